@@ -11,6 +11,7 @@
 #include "cli/cell_status.h"
 #include "cli/hint.h"
 #include "cli/mounts.h"
+#include "io/fuse/mount.h"
 #include "io/json.h"
 #include "node/explained.h"
 
@@ -86,13 +87,23 @@ struct seen {
     struct mount_entry mount; /* of a cell's */
 };
 
+/* Before all processes are asked what they have mounted. */
+static bool is_cell_home(const char *path)
+{
+    struct cell_home *cell = mount_is_point(path) ? NULL : cell_home_at(path);
+    bool is = cell != NULL;
+    free(cell);
+    return is;
+}
+
 /* Is `word` a directory in a mounted volume? */
 static bool is_seen(const struct arguments *arguments, const char *word, struct seen *seen)
 {
     char dir[HOME_PATH_MAX], path[HOME_PATH_MAX];
     struct store_error error;
     seen->cell = NULL;
-    if (!word || is_volume_home(word) || resolve_path(word, path, &error) != OK)
+    if (!word || is_volume_home(word) || resolve_path(word, path, &error) != OK ||
+        is_cell_home(path))
         return false;
     snprintf(dir, sizeof dir, "%s", path);
     if (mounts_above(arguments, dir, seen->home, &seen->mount))
