@@ -289,15 +289,21 @@ static void look_at(struct job *job)
     job_ask(job, act_stat);
 }
 
-static void stat_file(struct job *job)
+/* Of the open file, or of what has the path. */
+static void find_file(struct job *job, void (*found)(struct job *job))
 {
     if (job->call->file) {
         job->ino = job->call->file->ino;
-        look_at(job);
+        found(job);
         return;
     }
     job->follows = !(job->call->flags & O_NOFOLLOW);
-    job_walk(job, job->call->path, look_at);
+    job_walk(job, job->call->path, found);
+}
+
+static void stat_file(struct job *job)
+{
+    find_file(job, look_at);
 }
 
 /* --- whether it may be undone --- */
@@ -333,13 +339,7 @@ static void stays(struct job *job)
         job_finish(job, -EINVAL);
         return;
     }
-    if (job->call->file) {
-        job->ino = job->call->file->ino;
-        ask_state(job);
-        return;
-    }
-    job->follows = !(job->call->flags & O_NOFOLLOW);
-    job_walk(job, job->call->path, ask_state);
+    find_file(job, ask_state);
 }
 
 /* --- which --- */
