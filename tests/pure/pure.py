@@ -15,7 +15,7 @@ import subprocess
 import sys
 
 HEADERS = {
-    'assert.h', 'errno.h', 'inttypes.h', 'limits.h', 'stdarg.h', 'stdbool.h', 'stddef.h', 'stdint.h', 'stdio.h',
+    'assert.h', 'endian.h', 'errno.h', 'inttypes.h', 'limits.h', 'stdarg.h', 'stdbool.h', 'stddef.h', 'stdint.h', 'stdio.h',
     'stdlib.h', 'string.h', 'xxhash.h', 'protobuf-c/protobuf-c.h', 'pactfs.pb-c.h', 'wire.pb-c.h', 'registry.pb-c.h', 'backup.pb-c.h',
     'bsd/sys/tree.h',  # macros only
     'bsd/sys/queue.h',

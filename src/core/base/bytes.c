@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "core/base/bytes.h"
 
+#include <endian.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -22,36 +23,40 @@ static uint8_t *take(struct cursor *c, size_t len)
     return at;
 }
 
-static uint64_t get_little(struct cursor *c, unsigned width)
+/* Each of these four is one load or store, once the compiler knows the width: every key of the
+ * index and every inode passes here. */
+static inline uint64_t get_little(struct cursor *c, unsigned width)
 {
     const uint8_t *p = take(c, width);
     uint64_t v = 0;
-    for (unsigned i = 0; p && i < width; i++)
-        v |= (uint64_t)p[i] << (8 * i);
-    return v;
+    if (p)
+        memcpy(&v, p, width);
+    return le64toh(v);
 }
 
-static uint64_t get_big(struct cursor *c, unsigned width)
+static inline uint64_t get_big(struct cursor *c, unsigned width)
 {
     const uint8_t *p = take(c, width);
     uint64_t v = 0;
-    for (unsigned i = 0; p && i < width; i++)
-        v = v << 8 | p[i];
-    return v;
+    if (p)
+        memcpy(&v, p, width);
+    return be64toh(v) >> (64 - 8 * width);
 }
 
-static void put_little(struct cursor *c, uint64_t v, unsigned width)
+static inline void put_little(struct cursor *c, uint64_t v, unsigned width)
 {
     uint8_t *p = take(c, width);
-    for (unsigned i = 0; p && i < width; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
+    uint64_t ordered = htole64(v);
+    if (p)
+        memcpy(p, &ordered, width);
 }
 
-static void put_big(struct cursor *c, uint64_t v, unsigned width)
+static inline void put_big(struct cursor *c, uint64_t v, unsigned width)
 {
     uint8_t *p = take(c, width);
-    for (unsigned i = 0; p && i < width; i++)
-        p[i] = (uint8_t)(v >> (8 * (width - 1 - i)));
+    uint64_t ordered = htobe64(v << (64 - 8 * width));
+    if (p)
+        memcpy(p, &ordered, width);
 }
 
 uint8_t get_u8(struct cursor *c)
