@@ -572,7 +572,7 @@ const struct system_ops system_primary = {
               BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(DISK_LOST) | BIT(ROT) | BIT(CLOCK_JUMP) |
               BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) |
               BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) | BIT(REGISTRY_CUT) | BIT(HAND_OVER) |
-              BIT(RESTART),
+              BIT(RESTART) | BIT(CLOCK_YEAR),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,

@@ -15,6 +15,7 @@
 
 #define MS          UINT64_C(1000000)
 #define JUMP_MS     60000u /* farthest jump of a wall clock */
+#define YEAR_NS     (INT64_C(365) * 86400 * 1000000000)
 #define DRIFT_MOST  100000u
 #define SLOW_LEAST  10u
 #define SLOW_MOST   100u
@@ -85,6 +86,9 @@ static void node_fault_begin(struct running *r, const struct run_active *fault, 
         break;
     case FAULT_CLOCK_JUMP:
         sim_wall_jump(env, around_zero(strength, JUMP_MS) * (int64_t)MS);
+        break;
+    case FAULT_CLOCK_YEAR:
+        sim_wall_jump(env, strength % 3 ? YEAR_NS : -YEAR_NS);
         break;
     case FAULT_CLOCK_DRIFT:
         sim_clock_drift(env, (int32_t)around_zero(strength, DRIFT_MOST));

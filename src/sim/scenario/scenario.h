@@ -68,7 +68,8 @@
     X(REGISTRY_OUTAGE, "registry-outage", true, "the registry answers nobody")                 \
     X(REGISTRY_CUT, "registry-cut", true, "one node and the registry do not hear each other")  \
     X(HAND_OVER, "hand-over", false, "the primary's part is moved to another node")            \
-    X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")
+    X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")            \
+    X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,
