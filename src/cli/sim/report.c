@@ -72,7 +72,7 @@ static struct progress progress_of(const struct tasks *tasks)
         all.seeds += task->sums.seeds;
         all.simulated_ns += task->sums.simulated_ns;
         all.faults += all_faults(task->sums.faults);
-        if (task->under_way && !all.now)
+        if ((task->under_way || i >= tasks->told) && !all.now)
             all.now = task;
     }
     return all;
