@@ -66,8 +66,51 @@ void news_spreads(void **state)
         uint32_t late = 0;
         for (uint64_t seed = 1; seed <= GAMES; seed++)
             late += play(&ways[way], seed) > BOUND;
+        print_message("way %u: %u of %u games took more than %u rounds\n", way, late, GAMES, BOUND);
         assert_true(late <= GAMES / 20); /* it is a matter of chance */
     }
     for (uint64_t seed = 1; seed <= GAMES; seed++)
         play(&rumour, seed); /* it reaches all */
+}
+
+/* Of all sites, how many never hear a rumour if nobody asks. One calls at a time. */
+static uint32_t left_out(const struct spread *s, struct chance *chance)
+{
+    static bool knows[SITES];
+    static uint32_t interested[SITES];
+    uint32_t count = 1, left = SITES - 1;
+    memset(knows, 0, sizeof knows);
+    knows[0] = true;
+    interested[0] = 0;
+    while (count) {
+        uint32_t who = chance_below(chance, count);
+        uint32_t other = (interested[who] + 1 + chance_below(chance, SITES - 1)) % SITES;
+        if (!knows[other]) {
+            knows[other] = true;
+            interested[count++] = other;
+            left--;
+        } else if (spread_tires(s, chance_next(chance))) {
+            interested[who] = interested[--count];
+        }
+    }
+    return left;
+}
+
+/* The share s of these solves s = exp(-(k + 1)(1 - s)): Demers et al. 1987. */
+void rumours_miss_some(void **state)
+{
+    static const uint32_t of_100000[] = {20319, 5952, 1983, 698}; /* k = 1, 2, ... */
+    struct chance chance;
+    (void)state;
+    chance_seed(&chance, 1);
+    for (uint32_t k = 1; k <= 4; k++) {
+        const struct spread rumour = {PROPAGATE_RUMOUR, k};
+        uint32_t left = 0, theory = of_100000[k - 1] * (GAMES * SITES / 100000);
+        for (uint32_t game = 0; game < GAMES; game++)
+            left += left_out(&rumour, &chance);
+        print_message("k = %u: %u of %u are left out, by theory %u\n", k, left, GAMES * SITES,
+                      theory);
+        assert_in_range(left, theory - theory / 10, theory + theory / 10);
+        assert_false(spread_tells(&rumour, false));
+    }
 }
