@@ -35,8 +35,8 @@ _pactfs() {
     nodes) options='--zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
     leave | snapshot | trash | agree | apply) options='--home --json --help' ;;
-    take) options='--off --list --machines --gone --force --home --json --help' ;;
-    conflicts) options='--forget --keep --merge --home --json --help' ;;
+    take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
+    conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
     restore) options='--at --over --home --help' ;;
     versions) options='--show --restore --all --home --json --help' ;;
     certificates) options='--revoke --guests --home --json --help' ;;

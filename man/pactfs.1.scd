@@ -37,9 +37,9 @@ pactfs - a file system whose volumes say what they promise
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
 *pactfs* *take* _VOLUME_|_DIR_ [_PATH_...] [*--home* _HOME_] [*--json*]++
-*pactfs* *take* *--off* _VOLUME_|_DIR_ [_PATH_...] [*--force*]|*--list* [*--home* _HOME_] [*--json*]++
+*pactfs* *take* *--off* _VOLUME_|_DIR_ [_PATH_...] [*--force*|*--dry-run*]|*--list* [*--home* _HOME_] [*--json*]++
 *pactfs* *take* *--machines*|*--gone* _MACHINE_ _VOLUME_ [*--home* _HOME_] [*--json*]++
-*pactfs* *conflicts* [*--forget*|*--keep* *beside*|*named*|*--merge* *text*|*union*|_COMMAND_] _VOLUME_ [_PATTERN_]... [*--home* _HOME_] [*--json*]++
+*pactfs* *conflicts* [*--forget*|*--keep* _WHO_|*--merge* *text*|*union*|_COMMAND_] _VOLUME_ [_PATTERN_]... [*--dry-run*] [*--home* _HOME_] [*--json*]++
 *pactfs* *agree* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *certificates* [*--revoke* _SERIAL_|*--guests*] [*--home* _HOME_] [*--json*]++
 *pactfs* *web* [*--listen* _ADDR_:_PORT_] [*--certificate* _FILE_] [*--token* _FILE_] [*--revoke*] [*--foreground*] [*--home* _HOME_] [*--json*]++
@@ -155,19 +155,21 @@ _HOME_, *pactfs* takes _$PACTFS_HOME_, _$XDG_DATA_HOME/pactfs_ or _~/.local/shar
 	Takes a volume along that is mounted on this machine: the machine keeps a whole copy. Where the cell is out of reach, programs on
 	the mount work on with that; back in reach, their changes go to the cell. The contract has to say _apart = yes_, as preset
 	_offline_ does. *take* waits until the copy is whole; *status* says when the machine can be unplugged. *--off* removes the copy,
-	but not while only the copy has some changes, unless *--force* says that they may be lost. *--list* says what this machine has
+	but not while only the copy has some changes, unless *--force* says that they may be lost; *--dry-run* lists them, and removes
+	nothing. *--list* says what this machine has
 	taken along, *--machines* which machines have the volume along. *--gone* _MACHINE_ says that the copy of that machine is gone for good,
 	so that the volume need not remember what it has not seen. With a _PATH_, from the volume's root or in the mount, the copy has all
-	names, and only the contents of that and of what is below it; other files cannot be read where the cell is out of reach. Each
+	names, and only the contents of that, of what is below it, and of the files that programs have used last; other files cannot be read where the cell is out of reach. Each
 	further _PATH_ is added, and *--off* with a _PATH_ gives up its contents alone. See _docs/apart.md_.
 
 *conflicts*
 	Lists changes that machines made while they were out of reach, and that met changes of others: when and where they were made, what
-	became of them, and the path. *--forget* takes them from the list, or those whose name or path fits a _PATTERN_. *--keep* _beside_ puts the
-	version that lies beside a file in its place; *--keep* _named_ removes it. *--merge* makes one file of the two: *text* takes the lines
+	became of them, and the path. *--forget* takes them from the list, or those whose name or path fits a _PATTERN_. With *--keep* one version of
+	a file stays, under the file's name, and the other is lost: _WHO_ is the name of a machine, *others* for those that were in reach, *beside*
+	for the version that lies beside, or *named*. *--merge* makes one file of the two: *text* takes the lines
 	that either side changed, *union* also those that both did; a _COMMAND_ gets three files (the version with the name, the one from which
 	both began, the one beside) and writes the result to its standard output. A file that cannot be merged stays as it is, and the exit
-	code is 1.
+	code is 1. *--dry-run* says what would be lost, merged or forgotten, and changes nothing; a _COMMAND_ runs all the same.
 
 *apply*
 	Changes files in _DIR_, in a mounted volume with _replicate = bayou_ or _gossip_, by a rule: _RULE_ is a file with a short program in Lua, which

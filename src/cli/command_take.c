@@ -14,6 +14,7 @@
 #include "cli/hint.h"
 #include "cli/mounts.h"
 #include "cli/paths_now.h"
+#include "cli/take_lost.h"
 #include "cli/take_paths.h"
 #include "cli/taken.h"
 #include "cli/travellers.h"
@@ -326,6 +327,16 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
     return code;
 }
 
+static int say_lost(const struct arguments *arguments, const struct subject *subject)
+{
+    json_t *told = subject->mounted ? ask(subject, "tentative", false, TAKE_MS) : NULL;
+    bool unused = !told || strcmp(answer_text(told, "code"), err_name(ERR_NOENT)) == 0;
+    int code = take_lost_say(subject->home, subject->volume, unused ? NULL : told,
+                             option_given(arguments, "--json"));
+    json_decref(told);
+    return code;
+}
+
 /* --- all --- */
 
 static int list(const struct arguments *arguments)
@@ -367,6 +378,12 @@ int command_take(const struct arguments *arguments)
 {
     struct subject subject = {.mounted = false};
     bool lists = option_given(arguments, "--list"), off = option_given(arguments, "--off");
+    bool dry = option_given(arguments, "--dry-run");
+    if (dry && (!off || (arguments->words[0] && arguments->words[1]))) {
+        complain("only a copy that is given up as a whole can lose something: pactfs take --off "
+                 "--dry-run VOLUME");
+        return EXIT_USAGE;
+    }
     if (lists && (off || arguments->words[0])) {
         complain("--list stands alone: it says what this machine has taken along");
         return EXIT_USAGE;
@@ -392,6 +409,8 @@ int command_take(const struct arguments *arguments)
     int code = find(arguments, &subject);
     if (code != EXIT_DONE)
         return code;
+    if (dry)
+        return say_lost(arguments, &subject);
     if (off && arguments->words[1])
         return drop(arguments, &subject);
     return off ? give_up(arguments, &subject) : take(arguments, &subject);

@@ -103,13 +103,20 @@ static const struct option for_take[] = {{"--off", NULL},
                                          {"--list", NULL},
                                          {"--machines", NULL},
                                          {"--gone", "alpha"},
+                                         {"--dry-run", NULL},
                                          FORCE,
                                          HOME_OPTION,
                                          JSON,
                                          HELP,
                                          END};
-static const struct option for_conflicts[] = {
-    {"--forget", NULL}, {"--keep", "beside"}, {"--merge", "text"}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_conflicts[] = {{"--forget", NULL},
+                                              {"--keep", "beside"},
+                                              {"--merge", "text"},
+                                              {"--dry-run", NULL},
+                                              HOME_OPTION,
+                                              JSON,
+                                              HELP,
+                                              END};
 static const struct option for_where[] = {{"--trace", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_nodes[] = {{"--zone", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_web[] = {{"--listen", "10.0.0.1:4780"},
@@ -580,7 +587,7 @@ const struct command commands[] = {
      for_versions, 1, 1, command_versions},
     {"take",
      "take VOLUME|DIR [PATH]... [--home HOME] [--json]\n"
-     "       take --off VOLUME|DIR [PATH]... [--force]\n"
+     "       take --off VOLUME|DIR [PATH]... [--force|--dry-run]\n"
      "       take --list\n"
      "       take --machines VOLUME\n"
      "       take --gone MACHINE VOLUME",
@@ -591,11 +598,11 @@ const struct command commands[] = {
      "is whole; when you end it before, the copying goes on. pactfs status says when you can\n"
      "unplug the machine.\n"
      "With PATHs, from the volume's root or in the mount, the copy has all names, and only the\n"
-     "contents of these and of all below them. Other files cannot be read then where the cell\n"
-     "is out of reach. Later PATHs are added.\n"
+     "contents of these, of all below them, and of the files that programs have used last.\n"
+     "Others cannot be read then where the cell is out of reach. Later PATHs are added.\n"
      "--off removes the copy; with PATHs only their contents. While the cell lacks changes that\n"
-     "the copy has, it refuses, unless --force says that they may be lost. --list: what is taken\n"
-     "along.\n"
+     "the copy has, it refuses, unless --force says that they may be lost. --dry-run lists them,\n"
+     "and removes nothing. --list: what is taken along.\n"
      "--machines: which machines have the volume along. --gone: the copy of that machine is gone\n"
      "for good, so the volume need not remember what it has not seen.\n" CELL_HOME "\n"
      "\n"
@@ -605,16 +612,17 @@ const struct command commands[] = {
      for_take, 0, WORDS_MAX - 1, command_take},
     {"conflicts",
      "conflicts VOLUME [--home HOME] [--json]\n"
-     "       conflicts --forget VOLUME [PATTERN]...\n"
-     "       conflicts --keep beside|named VOLUME PATTERN...\n"
-     "       conflicts --merge text|union|COMMAND VOLUME [PATTERN]...",
+     "       conflicts --forget VOLUME [PATTERN]... [--dry-run]\n"
+     "       conflicts --keep MACHINE|others|beside|named VOLUME PATTERN... [--dry-run]\n"
+     "       conflicts --merge text|union|COMMAND VOLUME [PATTERN]... [--dry-run]",
      "what machines changed without knowing of each other",
      "Lists the changes of machines that were out of reach and met other changes: when and on\n"
      "which machine they were made, what became of them, and the path. Of two versions of a\n"
      "file the later has the name, and the other lies beside it. --forget: you have looked at\n"
      "them; with PATTERNs, of file names or of paths from the volume's root, only at those.\n"
-     "--keep beside: the version that lies beside a file takes its place; --keep named: it is\n"
-     "removed.\n"
+     "--keep: one version stays, under the file's name, and the other is lost: that of a\n"
+     "MACHINE, that of the others who were in reach, the one beside, or the one with the name.\n"
+     "--dry-run says what would be lost, merged or forgotten, and changes nothing.\n"
      "--merge makes one file of the two versions. text: the lines that either side changed, if\n"
      "no line was changed by both; union: there, the lines of both. A COMMAND gets three files\n"
      "as its last words: the version with the name, the one from which both began (empty when\n"
@@ -624,7 +632,7 @@ const struct command commands[] = {
      "  pactfs conflicts work\n"
      "  pactfs conflicts --merge text work '*.md' '*.c'\n"
      "  pactfs conflicts --merge 'git merge-file -p' work\n"
-     "  pactfs conflicts --keep beside work '*.odt'\n"
+     "  pactfs conflicts --keep alpha work '*.odt' --dry-run\n"
      "  pactfs conflicts --forget work",
      for_conflicts, 1, WORDS_MAX - 1, command_conflicts},
     {"agree", "agree VOLUME [--home HOME] [--json]",

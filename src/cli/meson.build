@@ -2,7 +2,7 @@
 cli_sources = files('arguments.c', 'cell_client.c', 'cell_status.c', 'check_print.c', 'client.c', 'command_agent.c', 'command_agree.c',
   'command_apply.c', 'command_cell.c', 'command_certificates.c', 'command_check.c', 'command_complete.c', 'command_mount.c', 'command_node.c', 'command_quota.c', 'command_record.c', 'command_restore.c', 'command_scrub.c', 'command_snapshot.c',
   'command_status.c', 'command_take.c', 'command_trash.c', 'command_txn.c', 'command_up.c', 'command_versions.c', 'command_volume.c', 'command_where.c', 'commands.c', 'dir_path.c', 'help.c', 'hint.c', 'inode_paths.c', 'main.c', 'mounts.c', 'paths_now.c', 'places.c', 'quota_place.c',
-  'say.c', 'start.c', 'table.c', 'take_paths.c', 'taken.c', 'travellers.c', 'volume_owner.c', 'volume_print.c', 'volume_rescue.c')
+  'say.c', 'start.c', 'table.c', 'take_lost.c', 'take_paths.c', 'taken.c', 'travellers.c', 'volume_owner.c', 'volume_print.c', 'volume_rescue.c')
 cli_sources += files('boot/group.c', 'boot/helper.c', 'boot/joined.c', 'boot/noted.c', 'boot/options.c', 'boot/umount.c')
 cli_sources += files('conflicts/command.c', 'conflicts/list.c', 'conflicts/merge.c', 'conflicts/pair.c', 'conflicts/procedure.c', 'conflicts/settle.c')
 cli_sources += files('demo/command.c', 'demo/make.c', 'demo/process.c', 'demo/sight.c', 'demo/state.c')

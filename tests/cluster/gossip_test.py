@@ -81,6 +81,8 @@ class Gossip(unittest.TestCase):
         self.assertEqual(insert(f'{two}/base', 'third'), 3)
         for node in self.nodes:
             self.assertEqual([one['path'] for one in node.json('conflicts', 'work')['conflicts']], ['/' + beside[0]])
+        for node, goes in ((self.nodes[0], 'both'), (self.nodes[2], beside[0])):
+            self.assertEqual(self.nodes[1].json('conflicts', '--keep', node.name, 'work', 'both', '--dry-run')['lost'], ['/' + goes])
         self.nodes[1].run('conflicts', '--merge', 'union', 'work', '--home', self.nodes[1].home)
         self.until_alike()
         self.assertEqual(read(f'{away}/both'), 'at home\non the way\n')

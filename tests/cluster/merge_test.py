@@ -55,6 +55,8 @@ class Merge(unittest.TestCase):
     def test_merge(self):
         both = BEFORE.replace('one', 'ONE').replace('five', 'laptop')
         self.both_change('versions=write(1d)')
+        self.assertIn('2 files would be merged', self.merge('text', 'work', '*.md', '--dry-run', code=1))
+        self.assertEqual(len(os.listdir(self.there)), 8)
         self.assertIn('same lines', self.merge('text', 'work', '*.md', code=1))
         for name in ('in place.md', 'saved.md'):
             self.assertEqual(read(f'{self.there}/{name}'), both)
@@ -68,6 +70,26 @@ class Merge(unittest.TestCase):
         self.assertEqual(read(f'{self.there}/same.md'), BEFORE.replace('one', 'ONE\nlaptop'))
         self.assertEqual((self.left(), len(os.listdir(self.there))), ([], 4))
         self.assertIn('0 files', self.merge('text', 'work'))
+
+    def keep(self, *words):
+        return self.node.json('conflicts', '--keep', *words)
+
+    def test_keep(self):
+        """By the name of a machine, wherever its version lies. The laptop is x, and has written each file last."""
+        self.both_change()
+        names = sorted(os.listdir(self.there))
+        self.assertEqual(self.keep('others', 'work', 'log', '--dry-run')['lost'], ['/log'])
+        self.assertEqual(self.keep('x', 'work', 'log', '--dry-run')['lost'], ['/' + name for name in names if name.startswith('log.')])
+        self.assertEqual(self.node.json('conflicts', '--forget', '--dry-run', 'work')['forgotten'], 4)
+        self.node.run('conflicts', '--keep', 'nobody', 'work', '*', '--home', self.node.home, code=2)
+        self.assertEqual((sorted(os.listdir(self.there)), len(self.left())), (names, 4))
+
+        self.keep('others', 'work', 'log')
+        self.keep('x', 'work', 'saved.md')
+        self.assertEqual((read(f'{self.there}/log'), read(f'{self.there}/saved.md')), (BEFORE.replace('one', 'ONE'), BEFORE.replace('five', 'laptop')))
+        os.unlink(f'{self.there}/same.md')  # what lies beside is all that is left of it
+        self.assertEqual([one['why'] for one in self.keep('named', 'work', 'same.md')['left']], ['it is the only version that is left'])
+        self.assertEqual((self.left(), len(os.listdir(self.there))), (['/in place', '/same'], 5))
 
     def test_before(self):
         """A snapshot has the version from which both began, or nobody has it."""

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """A laptop takes a volume along, is cut off, works on, and comes back; killed in each state; and gives the copy up.
 
-A cell of one node; the laptop; and whoever works on the volume meanwhile, on the node's machine.
+A cell of one node; the laptop; and whoever works on the volume meanwhile, on the node's machine. With PACTFS_SOAK=1 each side copies 10,000 files.
 """
 import errno
 import os
@@ -16,7 +16,7 @@ import unittest
 
 import machines as mm
 
-FILES = 100
+FILES = 10000 if os.environ.get('PACTFS_SOAK') else 100
 
 
 def write(path, text):
@@ -121,17 +121,19 @@ class Take(unittest.TestCase):
         mm.until('the laptop works alone', lambda: os.listdir(self.here) is not None and self.taken()['state'] == 'alone')
 
     def test_both_work(self):
-        for name in ('both', 'removed', 'renamed', 'marked', 'saved'):
+        for name in ('both', 'removed', 'renamed', 'marked', 'saved', 'saved too'):
             write(f'{self.there}/{name}', 'as it was\n')
         os.mkdir(f'{self.there}/project')
         git(f'{self.there}/project', 'init', '-q')
         commit(f'{self.there}/project', 'first')
-        subprocess.run(['cp', '-a', f'{self.there}/project', f'{self.there}/shared'], check=True, timeout=mm.TIMEOUT)
-        insert(f'{self.there}/base', 'first')
+        for name in ('shared', 'other project'):
+            subprocess.run(['cp', '-a', f'{self.there}/project', f'{self.there}/{name}'], check=True, timeout=mm.TIMEOUT)
+        for name in ('base', 'other base'):
+            insert(f'{self.there}/{name}', 'first')
         many = os.path.join(self.machines.top, 'many')
         os.mkdir(many)
         for number in range(FILES):
-            write(f'{many}/{number}', f'{number}\n' * number)
+            write(f'{many}/{number}', f'{number}\n' * (number % 1000))
         self.take()
         self.cut()
 
@@ -142,6 +144,10 @@ class Take(unittest.TestCase):
         self.assertEqual(insert(f'{self.here}/base', 'second', 'third'), 3)
         save(f'{self.here}/saved', 'saved on the way\n')
         subprocess.run(['cp', '-a', many, f'{self.here}/copied'], check=True, timeout=mm.TIMEOUT)
+        commit(f'{self.there}/other project', 'at home')
+        self.assertEqual(insert(f'{self.there}/other base', 'second'), 2)
+        save(f'{self.there}/saved too', 'saved at home\n')
+        subprocess.run(['cp', '-a', many, f'{self.there}/copied too'], check=True, timeout=mm.TIMEOUT)
         write(f'{self.there}/both', 'by the others\n')
         write(f'{self.here}/both', 'by the laptop\n')
         write(f'{self.here}/removed', 'still needed\n')
@@ -163,7 +169,11 @@ class Take(unittest.TestCase):
         self.assertEqual(read(f'{self.there}/both'), 'by the laptop\n')
         beside = [name for name in os.listdir(self.there) if name.startswith('both.')]
         self.assertEqual([read(f'{self.there}/{name}') for name in beside], ['by the others\n'])
-        self.assertEqual(len(os.listdir(f'{self.there}/copied')), FILES)
+        self.assertEqual(tree(f'{self.there}/copied'), tree(many))
+        self.assertEqual(tree(f'{self.here}/copied too'), tree(many))
+        self.assertEqual(read(f'{self.here}/saved too'), 'saved at home\n')
+        self.assertEqual(git(f'{self.here}/other project', 'log', '--format=%s').split('\n')[:2], ['at home', 'first'])
+        self.assertEqual(insert(f'{self.here}/other base', 'third'), 3)
         self.assertEqual(git(f'{self.there}/project', 'log', '--format=%s').split('\n')[:2], ['on the way', 'first'])
         git(f'{self.there}/project', 'fsck', '--strict')
         # Of the history that both have changed there are two, each whole.
@@ -237,7 +247,6 @@ class Take(unittest.TestCase):
         self.assertEqual(self.taken(), {})
         answer = self.laptop.json('take', 'work', 'thesis/', f'{self.here}/photos/last summer')
         self.assertEqual(([one['path'] for one in answer['paths']], answer['whole']), (['thesis', 'photos/last summer'], True))
-        self.assertEqual(read(f'{self.here}/note'), 'note\n' * 1000)  # through the cell
         self.assertEqual(os.getxattr(f'{self.here}/note', 'user.pactfs.contents'), b'elsewhere')
         self.assertEqual(os.getxattr(f'{self.here}/thesis/one', 'user.pactfs.contents'), b'here')
         os.rename(f'{self.there}/thesis', f'{self.there}/book')  # by others
@@ -265,7 +274,7 @@ class Take(unittest.TestCase):
         self.elsewhere(f'{self.here}/photos/large')
         self.assertEqual(read(f'{self.here}/note'), 'all new\n')
         self.laptop.heal_network()
-        self.compare()
+        self.until_safe()
         self.assertEqual(read(f'{self.there}/note'), 'all new\n')
         self.assertEqual(read(f'{self.there}/photos/renamed'), 'old\n' * 1000)
         self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
@@ -284,6 +293,74 @@ class Take(unittest.TestCase):
         self.until_safe()
         self.cut()
         self.compare_trees()
+        self.laptop.heal_network()
+
+    def test_used_last(self):
+        """What programs have used stays on the laptop, too, unless it is too large."""
+        for name in ('chosen', 'read', 'written', 'unused', 'huge'):
+            write(f'{self.there}/{name}', f'{name}\n' * 1000)
+        os.truncate(f'{self.there}/huge', 1 << 30)
+        self.laptop.json('take', 'work', 'chosen')
+        self.assertEqual(read(f'{self.here}/read'), 'read\n' * 1000)  # through the cell
+        for name, mode in (('written', 'a'), ('huge', 'r')):
+            with open(f'{self.here}/{name}', mode, encoding='utf-8') as file:
+                file.read(1) if mode == 'r' else file.write('more\n')
+        self.until_safe()
+        self.kill()  # they stay when the mount begins anew
+        write(f'{self.there}/read', 'by the others\n')
+        self.until_safe()
+        mm.until('the copy has heard of it', lambda: os.path.getsize(f'{self.here}/read') == 14)
+        self.cut()
+        self.assertEqual(read(f'{self.here}/read'), 'by the others\n')
+        self.assertEqual(read(f'{self.here}/written'), 'written\n' * 1000 + 'more\n')
+        for name in ('unused', 'huge'):
+            self.elsewhere(f'{self.here}/{name}')
+        self.laptop.heal_network()
+
+        # What was missed comes with the cell, and what has grown too large goes.
+        os.truncate(f'{self.there}/read', 1 << 30)
+        mm.until('it is back', lambda: self.taken()['state'] == 'together' and os.path.getsize(f'{self.here}/read') == 1 << 30)
+        self.until_safe()
+        read(f'{self.here}/unused')
+        for name, where in (('unused', b'here'), ('read', b'elsewhere')):
+            mm.until(f'{name} is {where}', lambda: os.getxattr(f'{self.here}/{name}', 'user.pactfs.contents') == where)
+
+    def lost(self):
+        answer = self.laptop.json('take', '--off', '--dry-run', 'work')
+        self.assertFalse(answer['more'])
+        return [(one['change'], one['path'], one.get('to')) for one in answer['lost']]
+
+    def states(self, *names):
+        return [os.getxattr(f'{self.here}/{name}', 'system.pactfs.state').decode() for name in names]
+
+    def test_tentative(self):
+        """Each file says whether only the laptop has it, and a dry run lists all of that."""
+        os.makedirs(f'{self.there}/a/b/gone')
+        for name in ('a/b/saved', 'a/b/gone/file', 'a/moved', 'marked', 'same'):
+            write(f'{self.there}/{name}', 'as it was\n')
+        self.take()
+        self.assertEqual((self.lost(), self.states('same')), ([], ['committed']))
+        self.cut()
+        self.assertEqual((self.lost(), self.states('a/b/saved', 'marked')), ([], 2 * ['committed']))
+        save(f'{self.here}/a/b/saved', 'saved on the way\n')
+        shutil.rmtree(f'{self.here}/a/b/gone')
+        os.rename(f'{self.here}/a/moved', f'{self.here}/elsewhere')
+        os.chmod(f'{self.here}/marked', 0o600)
+        durable(f'{self.here}/a/new\n\udcff', 'new\n')
+        for _ in range(2):
+            self.assertEqual(self.lost(), [('written', '/a/b/saved', None), ('removed', '/a/b/gone', None), ('moved', '/a/moved', '/elsewhere'),
+                                           ('attributes', '/marked', None), ('made', '/a/new\\x0a\\xff', None)])
+            self.assertEqual(self.states('a/b/saved', 'a/b', 'elsewhere', 'marked', 'same'), 4 * ['tentative'] + ['committed'])
+            self.kill()
+        self.assertIn('/a/moved to /elsewhere', self.laptop.run('take', '--off', '--force', '--dry-run', 'work', '--home', self.laptop.home))
+        self.laptop.heal_network()
+        self.compare()
+        self.assertEqual((self.lost(), self.states('a/b/saved', 'marked')), ([], 2 * ['committed']))
+        self.cut()
+        write(f'{self.here}/same', 'later\n')
+        self.assertEqual(self.states('marked', 'same'), ['committed', 'tentative'])
+        self.laptop.umount(self.here)
+        self.assertIn('To see them, mount it', self.refused('take', '--off', '--dry-run', 'work'))
         self.laptop.heal_network()
 
     def refused(self, *words):

@@ -79,18 +79,6 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
     return EXIT_DONE;
 }
 
-static int say_settled(const struct arguments *arguments, uint32_t count)
-{
-    if (option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:I}", "ok", 1, "forgotten", (json_int_t)count));
-    else if (option_given(arguments, "--keep"))
-        printf("of %u %s one version stays\n", count, count == 1 ? "file" : "files");
-    else
-        printf("%u %s forgotten; the files stay as they are\n", count,
-               count == 1 ? "conflict is" : "conflicts are");
-    return EXIT_DONE;
-}
-
 static bool is_sound(const struct arguments *arguments)
 {
     const char *keep = option_value(arguments, "--keep"),
@@ -99,12 +87,12 @@ static bool is_sound(const struct arguments *arguments)
         complain(
             "--merge makes one of two versions, so there is nothing to keep or to forget: say it "
             "alone");
-    else if (keep && strcmp(keep, "beside") != 0 && strcmp(keep, "named") != 0)
+    else if (option_given(arguments, "--dry-run") && !merge && !keep &&
+             !option_given(arguments, "--forget"))
         complain(
-            "--keep takes 'beside', the version that lies beside the file, or 'named', the one "
-            "that has its name");
+            "--dry-run goes with --keep, --merge or --forget; the list changes nothing anyway");
     else if (keep && arguments->word_count == 1)
-        complain("of which files? As in: pactfs conflicts --keep %s %s '*.odt'", keep,
+        complain("of which files? As in: pactfs conflicts --keep %s %s '*.odt'", shell_word(keep),
                  arguments->words[0]);
     else if (merge && !merge[strspn(merge, " \t\n")])
         complain("--merge takes 'text', 'union', or a command");
@@ -116,18 +104,22 @@ static bool is_sound(const struct arguments *arguments)
 /* What was asked for, with all that are meant; or the list. */
 static enum err carry_out(struct conflicts *c, const struct arguments *arguments, int *code)
 {
-    uint32_t count = 0;
+    const char *who = option_value(arguments, "--keep");
     if (option_given(arguments, "--merge"))
         return conflicts_merge(c, arguments, code);
-    if (!option_given(arguments, "--keep") && !option_given(arguments, "--forget")) {
+    if (!who && !option_given(arguments, "--forget")) {
         conflicts_drop_settled(c);
         *code = say_list(arguments, c);
         return OK;
     }
-    enum err err = conflicts_settle(c, arguments, &count);
-    if (err == OK)
-        *code = say_settled(arguments, count);
-    return err;
+    if (!who || conflicts_may_mean(c, who))
+        return conflicts_settle(c, arguments, code);
+    complain(
+        "no version is by %s. --keep takes the name of a machine, 'others' for those that were "
+        "in reach, 'beside' for the version that lies beside the file, or 'named'",
+        shell_word(who));
+    *code = EXIT_USAGE;
+    return OK;
 }
 
 int command_conflicts(const struct arguments *arguments)

@@ -20,8 +20,9 @@
 struct conflict {
     uint64_t dir, ino, key, ns; /* ns: when it was changed on the machine that was away */
     uint64_t began; /* names the volume's state that this machine had seen; 0: it is not known */
-    uint32_t machine, fate; /* fate: enum apart_fate */
-    bool settled;           /* what lay beside a file was removed, or renamed */
+    uint32_t machine, other; /* where it was made; and the change that it met, or 0 */
+    uint32_t fate;           /* enum apart_fate */
+    bool settled;            /* what lay beside a file was removed, or renamed */
     char *name, *path;
 };
 
@@ -53,14 +54,20 @@ const char *conflicts_machine(const struct conflicts *c, uint32_t number);
  * is no such name. */
 size_t conflicts_first_name(const struct conflicts *c, const char *name);
 
+enum version { VERSION_NEITHER, VERSION_NAMED, VERSION_BESIDE };
+/* Which of two versions is meant by "named", "beside", the name of a machine, or "others". */
+enum version conflicts_version(const struct conflicts *c, const struct conflict *one,
+                               const char *who);
+bool conflicts_may_mean(const struct conflicts *c, const char *who); /* of any conflict */
+
 /* --- settle.c --- */
 
 /* Of the words behind the volume; a pattern is for the whole path, or for its last name, of what
  * lies beside a file or of the file. */
 bool conflict_meant(const struct arguments *arguments, const struct conflicts *c,
                     const struct conflict *one);
-/* --forget or --keep, of all that are meant. */
-enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, uint32_t *count);
+/* --forget or --keep, of all that are meant. Sets the exit code after saying what was done. */
+enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code);
 enum err conflict_forget(struct conflicts *c, const struct conflict *one);
 
 /* --- merge.c --- */

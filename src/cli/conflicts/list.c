@@ -12,8 +12,9 @@
 #include "core/replica/apart/replay.h"
 
 #define LIST_MOST   100000u
-#define PAGE        1024u /* asked for at once */
-#define TIME_LENGTH 20u   /* "2026-12-21T09.35.46Z" */
+#define PAGE        1024u    /* asked for at once */
+#define OTHERS      "others" /* all that were in reach of the volume */
+#define TIME_LENGTH 20u      /* "2026-12-21T09.35.46Z" */
 
 static char *text_of(struct bytes bytes)
 {
@@ -30,6 +31,7 @@ static void take_conflict(struct conflicts *c, const struct fs_entry *entry)
                           .ns = (uint64_t)entry->attr.ctime,
                           .began = (uint64_t)entry->attr.btime,
                           .machine = entry->attr.uid,
+                          .other = entry->attr.gid,
                           .fate = entry->attr.nlink,
                           .settled = entry->attr.nlink == APART_BESIDE && (entry->attr.flags & 1),
                           .name = text_of(entry->name)};
@@ -123,16 +125,21 @@ void conflicts_free(struct conflicts *c)
 
 /* --- names --- */
 
-const char *conflicts_machine(const struct conflicts *c, uint32_t number)
+/* NULL: it has none of its own. */
+static const char *name_of(const struct conflicts *c, uint32_t number)
 {
     for (uint32_t i = 0; i < c->machine_count; i++)
         if (c->machines[i].number == number)
             return c->machines[i].name;
     /* where each replica answers alone: one life of the replica on that node */
     const struct cell_place *node = number >> 16 ? cell_file_node(c->cell, number >> 16) : NULL;
-    if (node)
-        return node->name;
-    return number ? "another machine" : "";
+    return node ? node->name : NULL;
+}
+
+const char *conflicts_machine(const struct conflicts *c, uint32_t number)
+{
+    const char *name = name_of(c, number);
+    return name ? name : number ? "another machine" : "";
 }
 
 static bool ends_with(const char *name, size_t length, const char *end)
@@ -160,10 +167,49 @@ size_t conflicts_first_name(const struct conflicts *c, const char *name)
     length -= TIME_LENGTH + 1;
     for (uint32_t i = 0; i <= c->machine_count; i++) {
         char end[FS_NAME_MAX + 2];
-        snprintf(end, sizeof end, ".%s", i ? c->machines[i - 1].name : "others");
+        snprintf(end, sizeof end, ".%s", i ? c->machines[i - 1].name : OTHERS);
         if (ends_with(name, length, end))
             return length - strlen(end);
     }
     size_t node = node_suffix(name, length);
     return node ? length - node : 0;
+}
+
+/* --- whose version --- */
+
+/* Is the machine called so: by people, or in the names of versions? */
+static bool is_called(const struct conflicts *c, uint32_t number, const char *who)
+{
+    char node[32];
+    const char *name = name_of(c, number);
+    snprintf(node, sizeof node, "node%u", (unsigned)(number >> 16));
+    return strcmp(name ? name : OTHERS, who) == 0 || (name && number >> 16 && !strcmp(node, who));
+}
+
+enum version conflicts_version(const struct conflicts *c, const struct conflict *one,
+                               const char *who)
+{
+    char author[FS_NAME_MAX + 1]; /* of the version beside */
+    size_t first = one->fate == APART_BESIDE ? conflicts_first_name(c, one->name) : 0;
+    if (!first)
+        return VERSION_NEITHER;
+    if (strcmp(who, "named") == 0 || strcmp(who, "beside") == 0)
+        return who[0] == 'n' ? VERSION_NAMED : VERSION_BESIDE;
+    const char *from = one->name + first + 1, *to = strrchr(one->name, 'Z') - TIME_LENGTH;
+    snprintf(author, sizeof author, "%.*s", (int)(to - from), from);
+    bool own = is_called(c, one->machine, author), met = is_called(c, one->other, author);
+    bool beside = strcmp(author, who) == 0 || (own && is_called(c, one->machine, who)) ||
+                  (met && is_called(c, one->other, who));
+    bool named = is_called(c, own ? one->other : one->machine, who);
+    return beside == named ? VERSION_NEITHER : beside ? VERSION_BESIDE : VERSION_NAMED;
+}
+
+bool conflicts_may_mean(const struct conflicts *c, const char *who)
+{
+    bool known = !strcmp(who, "named") || !strcmp(who, "beside") || !strcmp(who, OTHERS);
+    for (uint32_t i = 0; i < c->machine_count && !known; i++)
+        known = strcmp(c->machines[i].name, who) == 0;
+    for (uint32_t i = 0; i < c->count && !known; i++)
+        known = is_called(c, c->all[i].machine, who) || is_called(c, c->all[i].other, who);
+    return known;
 }

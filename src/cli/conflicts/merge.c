@@ -15,7 +15,7 @@ struct outcome {
     uint32_t merged;
     uint32_t left;
     json_t *merged_paths, *left_paths;
-    bool json;
+    bool json, dry;
 };
 
 /* Of errors that are about this file alone; NULL: it is about more. */
@@ -50,6 +50,8 @@ static void note(struct outcome *o, const struct conflict *one, const char *why)
     else if (why)
         complain("%s and the file beside which it lies stay as they are: %s", shell_word(one->path),
                  why);
+    else if (o->dry)
+        printf("would be merged: %s\n", shell_word(one->path));
 }
 
 static enum err merge_one(struct conflicts *c, const struct conflict *one, const char *procedure,
@@ -61,13 +63,13 @@ static enum err merge_one(struct conflicts *c, const struct conflict *one, const
     enum err err = pair_read(c, one, &pair);
     if (err == OK)
         why = procedure_run(procedure, &pair, &merged);
-    if (err == OK && !why) {
+    if (err == OK && !why && !o->dry) {
         struct bytes bytes = {(const uint8_t *)text_string(&merged), merged.len};
         err = pair_replace(c, one, &pair, bytes);
     }
     pair_free(&pair);
     text_free(&merged);
-    if (err == OK && !why)
+    if (err == OK && !why && !o->dry)
         err = conflict_forget(c, one);
     if (err != OK)
         why = reason(err);
@@ -80,16 +82,20 @@ static enum err merge_one(struct conflicts *c, const struct conflict *one, const
 static void say(const struct outcome *o)
 {
     if (o->json)
-        print_json(json_pack("{s:b, s:o, s:o}", "ok", o->left == 0, "merged", o->merged_paths,
-                             "left", o->left_paths));
+        print_json(json_pack("{s:b, s:b, s:o, s:o}", "ok", o->left == 0, "dry_run", o->dry,
+                             "merged", o->merged_paths, "left", o->left_paths));
     else if (o->merged || !o->left)
-        printf("%u %s merged\n", o->merged, o->merged == 1 ? "file is" : "files are");
+        printf("%u file%s %s merged\n", o->merged, o->merged == 1 ? "" : "s",
+               o->dry           ? "would be"
+               : o->merged == 1 ? "is"
+                                : "are");
 }
 
 enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments, int *code)
 {
     const char *procedure = option_value(arguments, "--merge");
-    struct outcome o = {.json = option_given(arguments, "--json")};
+    struct outcome o = {.json = option_given(arguments, "--json"),
+                        .dry = option_given(arguments, "--dry-run")};
     enum err err = OK;
     if (o.json) {
         o.merged_paths = json_array();

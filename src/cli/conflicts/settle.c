@@ -5,9 +5,12 @@
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/conflicts/conflicts.h"
+#include "cli/hint.h"
 #include "core/replica/apart/replay.h"
+#include "io/json_name.h"
 
 /* --- which --- */
 
@@ -16,17 +19,23 @@ static bool fits(const char *pattern, const char *path)
     return fnmatch(pattern, strchr(pattern, '/') ? path : strrchr(path, '/') + 1, 0) == 0;
 }
 
+/* The path of the file beside which it lies. False: it lies beside none. */
+static bool file_of(const struct conflicts *c, const struct conflict *one, struct text *out)
+{
+    size_t length = one->fate == APART_BESIDE ? conflicts_first_name(c, one->name) : 0;
+    if (length)
+        text_add(out, "%.*s", (int)(strlen(one->path) - strlen(one->name) + length), one->path);
+    return length != 0;
+}
+
 bool conflict_meant(const struct arguments *arguments, const struct conflicts *c,
                     const struct conflict *one)
 {
-    size_t length = one->fate == APART_BESIDE ? conflicts_first_name(c, one->name) : 0;
-    struct text file = {0}; /* that it lies beside */
-    bool meant = arguments->word_count == 1;
-    if (length)
-        text_add(&file, "%.*s", (int)(strlen(one->path) - strlen(one->name) + length), one->path);
+    struct text file = {0};
+    bool beside = file_of(c, one, &file), meant = arguments->word_count == 1;
     for (unsigned i = 1; i < arguments->word_count && !meant; i++)
         meant = fits(arguments->words[i], one->path) ||
-                (length && fits(arguments->words[i], text_string(&file)));
+                (beside && fits(arguments->words[i], text_string(&file)));
     text_free(&file);
     return meant;
 }
@@ -45,46 +54,135 @@ enum err conflict_forget(struct conflicts *c, const struct conflict *one)
 
 /* --- of two versions, one stays --- */
 
-/* Is it still what lies there? */
-static bool is_there(struct conflicts *c, const struct conflict *one)
+struct settling {
+    const char *who; /* whose version stays; NULL: both do */
+    bool dry, json;
+    uint32_t count;
+    json_t *paths, *lost, *left_paths; /* of conflicts; of versions that go; [{path, why}] */
+};
+
+/* NULL: there is no such name. Valid until the next question. */
+static const struct fs_attr *look_up(struct conflicts *c, uint64_t dir, struct bytes name)
 {
     struct fs_op *op = &errand_request(c->errand)->op;
     op->code = FS_LOOKUP;
-    op->ino = one->dir;
-    op->name = bytes_from(one->name);
-    return errand_do(c->errand) == OK && errand_result(c->errand)->attr.ino == one->ino;
+    op->ino = dir;
+    op->name = name;
+    return errand_do(c->errand) == OK ? &errand_result(c->errand)->attr : NULL;
 }
 
-/* `beside`: the version that lies beside takes the file's place; else it goes. */
-static enum err keep_one(struct conflicts *c, const struct conflict *one, bool beside)
+static struct bytes first_name(const struct conflicts *c, const struct conflict *one)
 {
-    size_t length = conflicts_first_name(c, one->name);
-    if (one->fate != APART_BESIDE || !length || !is_there(c, one))
-        return ERR_NOENT;
+    return (struct bytes){(const uint8_t *)one->name, conflicts_first_name(c, one->name)};
+}
+
+/* The version that lies beside takes the file's place, or else it goes. */
+static enum err keep_one(struct conflicts *c, const struct conflict *one, enum version stays)
+{
     struct fs_op *op = &errand_request(c->errand)->op;
-    op->code = beside ? FS_RENAME : FS_UNLINK;
+    op->code = stays == VERSION_BESIDE ? FS_RENAME : FS_UNLINK;
     op->ino = one->dir;
     op->name = bytes_from(one->name);
-    if (beside) {
+    if (stays == VERSION_BESIDE) {
         op->ino2 = one->dir;
-        op->name2 = (struct bytes){(const uint8_t *)one->name, length};
+        op->name2 = first_name(c, one);
     }
-    enum err err = errand_do(c->errand);
-    return err == OK ? conflict_forget(c, one) : err;
+    return errand_do(c->errand);
 }
 
-enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, uint32_t *count)
+static void leave(struct settling *s, const struct conflict *one, const char *why)
 {
-    const char *keep = option_value(arguments, "--keep");
+    json_array_append_new(s->left_paths,
+                          json_pack("{s:o, s:s}", "path", json_name(one->path), "why", why));
+    if (!s->json)
+        printf("%s stays as it is: %s\n", shell_word(one->path), why);
+}
+
+/* `goes`: the path of the version that is lost; NULL: none is. */
+static void note(struct settling *s, const struct conflict *one, const char *goes)
+{
+    s->count++;
+    json_array_append_new(s->paths, json_name(one->path));
+    if (goes)
+        json_array_append_new(s->lost, json_name(goes));
+    if (s->dry && !s->json && (goes || !s->who))
+        printf("%s: %s\n", goes ? "would be lost" : "would be forgotten",
+               shell_word(goes ? goes : one->path));
+}
+
+/* Why nothing is chosen, a part of a sentence; NULL: it is. `named`: what has the name, or NULL. */
+static const char *no_choice(enum version stays, bool folder, const struct fs_attr *named)
+{
+    if (stays == VERSION_NEITHER)
+        return "it is not known that just one of its versions is by that machine";
+    if (stays == VERSION_NAMED && !named)
+        return "it is the only version that is left";
+    if (folder || (stays == VERSION_BESIDE && named && S_ISDIR(named->mode)))
+        return "a directory would be lost; rename or remove that yourself";
+    return NULL;
+}
+
+static enum err choose(struct conflicts *c, const struct conflict *one, struct settling *s)
+{
+    struct text file = {0};
+    const struct fs_attr *attr = look_up(c, one->dir, bytes_from(one->name));
+    if (!attr || attr->ino != one->ino || !file_of(c, one, &file))
+        return OK; /* there is no choice, or no more */
+    enum version stays = conflicts_version(c, one, s->who);
+    bool folder = S_ISDIR(attr->mode);
+    const struct fs_attr *named = look_up(c, one->dir, first_name(c, one));
+    const char *why = no_choice(stays, folder && (named || stays == VERSION_NAMED), named);
+    const char *goes = stays == VERSION_NAMED ? one->path : named ? text_string(&file) : NULL;
+    enum err err = why || s->dry ? OK : keep_one(c, one, stays);
+    if (why)
+        leave(s, one, why);
+    else if (err == OK)
+        note(s, one, goes);
+    text_free(&file);
+    if (err == OK && !why && !s->dry)
+        err = conflict_forget(c, one);
+    return err == ERR_NOENT ? OK : err; /* somebody else was faster */
+}
+
+static enum err forget(struct conflicts *c, const struct conflict *one, struct settling *s)
+{
+    enum err err = s->dry ? OK : conflict_forget(c, one);
+    if (err == OK)
+        note(s, one, NULL);
+    return err;
+}
+
+static void say(const struct settling *s)
+{
+    const char *is = s->count == 1 ? "is" : "are", *plural = s->count == 1 ? "" : "s";
+    if (s->json)
+        print_json(json_pack("{s:b, s:I, s:b, s:O, s:O, s:O}", "ok", 1, "forgotten",
+                             (json_int_t)s->count, "dry_run", s->dry, "paths", s->paths, "lost",
+                             s->lost, "left", s->left_paths));
+    else if (s->who)
+        printf("of %u file%s one version %s\n", s->count, plural, s->dry ? "would stay" : "stays");
+    else
+        printf("%u conflict%s %s forgotten; the files stay as they are\n", s->count, plural,
+               s->dry ? "would be" : is);
+}
+
+enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code)
+{
+    struct settling s = {.who = option_value(arguments, "--keep"),
+                         .dry = option_given(arguments, "--dry-run"),
+                         .json = option_given(arguments, "--json"),
+                         .paths = json_array(),
+                         .lost = json_array(),
+                         .left_paths = json_array()};
     enum err err = OK;
-    for (uint32_t i = 0; i < c->count && !err; i++) {
-        const struct conflict *one = &c->all[i];
-        if (!conflict_meant(arguments, c, one))
-            continue;
-        err = keep ? keep_one(c, one, strcmp(keep, "beside") == 0) : conflict_forget(c, one);
-        *count += err == OK;
-        if (err == ERR_NOENT || err == ERR_ISDIR || err == ERR_NOTEMPTY)
-            err = OK; /* there is no choice, or no more */
-    }
+    for (uint32_t i = 0; i < c->count && !err; i++)
+        if (conflict_meant(arguments, c, &c->all[i]))
+            err = (s.who ? choose : forget)(c, &c->all[i], &s);
+    if (err == OK)
+        say(&s);
+    json_decref(s.paths);
+    json_decref(s.lost);
+    json_decref(s.left_paths);
+    *code = EXIT_DONE;
     return err;
 }

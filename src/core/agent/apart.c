@@ -74,6 +74,8 @@ static bool execute(struct executor *executor, struct request *request)
         apart_wait(a, request);
         return false;
     }
+    if (tentative_tells(a, request))
+        return true;
     if (a->state != APART_TOGETHER)
         return copy_ask(a, request);
     if (request->op.code == FS_RECLAIM && !request->op.txn) { /* the primary sees to it */
@@ -476,6 +478,7 @@ void apart_free(struct apart_agent *a)
     return_free(a);
     locks_free(a);
     names_drop(a);
+    tentative_forget(a);
     request_free(&a->probe);
     request_free(&a->numbering);
     replica_free(a->replica);
@@ -494,6 +497,7 @@ void apart_abandon(struct apart_agent *a)
     return_free(a);
     locks_free(a);
     names_drop(a);
+    tentative_forget(a);
     replica_abandon(a->replica);
     free(a);
 }

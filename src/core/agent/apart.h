@@ -94,4 +94,22 @@ struct apart_status {
 };
 void apart_status(const struct apart_agent *a, struct apart_status *out);
 
+enum apart_deed { APART_MADE, APART_WRITTEN, APART_MARKED, APART_MOVED, APART_REMOVED };
+
+struct apart_tentative {
+    enum apart_deed deed; /* MARKED: rights, times or attributes */
+    uint64_t ino;
+    const char *path, *to; /* from the volume's root, during the call; NULL: nobody can say */
+};
+
+struct apart_listing {
+    bool (*each)(void *ctx, const struct apart_tentative *one); /* false: not this one any more */
+    void *ctx;
+    bool more; /* out: there are others */
+};
+
+/* What only the copy has, in its order and folded, as far as the first 50,000 changes say. Errors
+ * are those of the store. Of one file the attribute system.pactfs.state says it. */
+enum err apart_each_tentative(const struct apart_agent *a, struct apart_listing *listing);
+
 #endif

@@ -100,7 +100,7 @@ static enum err may_ask(const struct apart_agent *a, const struct fs_op *op)
 /* Programs may know a file by the number that it had when it took another one's place on this
  * machine: now it has that one's. So that it is one file also in what is written down and folded,
  * nobody here goes by the other number. */
-static uint64_t number_here(const struct apart_agent *a, uint64_t ino)
+uint64_t copy_number(const struct apart_agent *a, uint64_t ino)
 {
     struct store *store = a->options.store;
     struct object_version version;
@@ -118,8 +118,8 @@ static uint64_t number_here(const struct apart_agent *a, uint64_t ino)
 
 static void find_numbers(const struct apart_agent *a, struct fs_op *op)
 {
-    op->ino = number_here(a, op->ino);
-    op->ino2 = number_here(a, op->ino2);
+    op->ino = copy_number(a, op->ino);
+    op->ino2 = copy_number(a, op->ino2);
 }
 
 /* What a file holds is sent whole where others have changed it, too: so where some of it is not
@@ -130,7 +130,7 @@ bool copy_lacks(const struct apart_agent *a, const struct fs_op *op)
                 (op->code == FS_SETATTR && (op->set & FS_SET_SIZE) && op->attr.size > 0);
     uint64_t ino = op->code == FS_COPY ? op->ino2 : op->ino;
     return some && follower_has_part(a->options.follower) && !MUTANT(part_without_rest) &&
-           follower_lacks(a->options.follower, number_here(a, ino));
+           follower_lacks(a->options.follower, copy_number(a, ino));
 }
 
 bool copy_ask(struct apart_agent *a, struct request *request)

@@ -175,19 +175,30 @@ enum err log_write_down(struct request *request)
 
 /* --- reading --- */
 
-static bool read_one(void *ctx, const struct object_key *key, const struct object_version *version)
+static bool decode_one(void *ctx, const struct object_key *key,
+                       const struct object_version *version)
 {
-    struct apart_round *round = ctx;
-    struct entry entry = {0};
-    struct bytes kept = {arena_copy(&round->arena, version->value.data, version->value.len),
+    struct log_walk *walk = ctx;
+    struct apart_change change;
+    struct bytes kept = {arena_copy(walk->arena, version->value.data, version->value.len),
                          version->value.len};
-    if (change_decode(kept, &round->arena, &entry.change) != OK)
-        return true;
+    return change_decode(kept, walk->arena, &change) != OK ||
+           walk->each(walk, key->sub & TRACE_HASH, &change);
+}
+
+enum err log_each(const struct apart_agent *a, struct log_walk *walk)
+{
+    return scan(a, walk->from, walk->to, decode_one, walk);
+}
+
+static bool read_one(struct log_walk *walk, uint64_t number, const struct apart_change *change)
+{
+    struct apart_round *round = walk->ctx;
     round->entries = grow(round->entries, round->count, &round->entry_room, sizeof *round->entries);
     round->numbers =
         grow(round->numbers, round->count, &round->number_room, sizeof *round->numbers);
-    round->entries[round->count] = entry;
-    round->numbers[round->count++] = key->sub & TRACE_HASH;
+    round->entries[round->count] = (struct entry){.change = *change};
+    round->numbers[round->count++] = number;
     return true;
 }
 
@@ -202,7 +213,8 @@ enum err log_read(struct apart_agent *a)
     a->weight = 0;
     round->count = 0;
     arena_reset(&round->arena);
-    return scan(a, a->kept.done + 1, a->kept.round_end, read_one, round);
+    struct log_walk walk = {a->kept.done + 1, a->kept.round_end, &round->arena, read_one, round};
+    return log_each(a, &walk);
 }
 
 /* --- forgetting --- */
@@ -227,6 +239,7 @@ void log_forget(struct apart_agent *a)
     struct forgetting *f = malloc(sizeof *f);
     INVARIANT(f != NULL);
     enum err err;
+    tentative_forget(a);
     do {
         f->count = 0;
         err = scan(a, 0, a->kept.done, forget_one, f);

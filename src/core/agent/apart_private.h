@@ -2,22 +2,25 @@
  *
  * apart_private.h: what the files of this agent share.
  *
- *   apart.c         the law; who answers; from one side to the other
- *   apart_copy.c    what the copy is asked
- *   apart_locks.c   locks meanwhile
- *   apart_log.c     what is done on the copy, as it is written down and read again
- *   apart_names.c   under which name programs found an inode
- *   apart_number.c  the machine's number, and those of inodes that it makes
- *   apart_owed.c    what was answered before the primary made it
- *   apart_return.c  how it goes to the primary
- *   apart_search.c  names for what comes without one
- *   apart_sets.c    files that belong together
+ *   apart.c            the law; who answers; from one side to the other
+ *   apart_copy.c       what the copy is asked
+ *   apart_locks.c      locks meanwhile
+ *   apart_log.c        what is done on the copy, as it is written down and read again
+ *   apart_names.c      under which name programs found an inode
+ *   apart_number.c     the machine's number, and those of inodes that it makes
+ *   apart_owed.c       what was answered before the primary made it
+ *   apart_return.c     how it goes to the primary
+ *   apart_search.c     names for what comes without one
+ *   apart_sets.c       files that belong together
+ *   apart_tentative.c  what only this machine has, for people who ask
  */
 #ifndef PACTFS_AGENT_APART_PRIVATE_H
 #define PACTFS_AGENT_APART_PRIVATE_H
 
 #include "core/agent/apart.h"
+#include "core/agent/apart_log.h"
 #include "core/lock/table.h"
+#include "core/replica/apart/ino_set.h"
 #include "core/replica/apart/take.h"
 
 /* So much the disk has to have left: several times what may be owed (P7). */
@@ -66,6 +69,12 @@ struct apart_round {
     enum err err;
 };
 
+/* The inodes that changes behind kept.done are about, as far as somebody has asked. */
+struct apart_touched {
+    struct ino_set inos;
+    uint64_t upto; /* the log has been read up to this change */
+};
+
 struct apart_name;
 struct owed_change;
 
@@ -112,6 +121,7 @@ struct apart_agent {
     uint64_t calm_at;                     /* and soon after it is not relied on */
     uint64_t hasty_until;                 /* P9: until then no answer waits for it */
     struct apart_name **names;
+    struct apart_touched touched;
     struct lock_table *locks; /* while the copy answers */
     struct request *for_locks, **for_locks_end;
     uint64_t lock_number;
@@ -149,6 +159,8 @@ static inline bool apart_unanswered(enum err err)
 
 /* As executor_ops.execute. */
 bool copy_ask(struct apart_agent *a, struct request *request);
+/* By which the copy knows what programs know by this number. */
+uint64_t copy_number(const struct apart_agent *a, uint64_t ino);
 /* Would it change a part of what a file holds, of which some is not here? */
 bool copy_lacks(const struct apart_agent *a, const struct fs_op *op);
 /* The same for a change that was answered already, and sent as this; or never (serial 0). */
@@ -209,22 +221,11 @@ void number_renew(struct apart_agent *a);
 /* P6 */
 void number_change(struct apart_agent *a);
 
-/* --- apart_log.c --- */
+/* --- apart_tentative.c --- */
 
-/* As request.record: writes down what the request has changed. */
-enum err log_write_down(struct request *request);
-void log_load(struct apart_agent *a); /* what the note and the log say */
-void log_keep(struct apart_agent *a); /* the note */
-/* Reads the changes behind kept.done up to kept.round_end into the round. */
-enum err log_read(struct apart_agent *a);
-/* Forgets those up to kept.done. */
-void log_forget(struct apart_agent *a);
-uint64_t log_last(const struct apart_agent *a);
-/* All up to this one are in the log, or never will be. */
-uint64_t log_written(const struct apart_agent *a);
-/* The next number is given to a change that may be written down later. */
-uint64_t log_promise(struct apart_agent *a);
-void log_settle(struct apart_agent *a, uint64_t number); /* it has been, or never will be */
+/* Answers a question for system.pactfs.state. False: something else is asked. */
+bool tentative_tells(struct apart_agent *a, struct request *request);
+void tentative_forget(struct apart_agent *a); /* the primary has taken some */
 
 /* --- apart_return.c --- */
 

@@ -142,6 +142,7 @@ struct bytes remote_sent(const struct remote *remote, uint64_t session, uint32_t
 uint64_t remote_session(const struct remote *remote); /* by which the replicas know it; or 0 */
 /* Has it answered changes that the primary has not made? */
 bool remote_owes(const struct remote *remote);
+bool remote_owes_inode(const struct remote *remote, uint64_t ino); /* of this one? */
 /* Nobody else can have changed what they are about. */
 bool remote_is_promised(const struct remote *remote);
 /* Somebody else makes these from now on, in this order: here they end, and nobody hears of it.

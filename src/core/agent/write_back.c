@@ -428,6 +428,11 @@ bool remote_owes(const struct remote *remote)
     return remote->write_back.count > 0;
 }
 
+bool remote_owes_inode(const struct remote *remote, uint64_t ino)
+{
+    return cache_is_ahead(&remote->leases.cache, ino);
+}
+
 bool remote_is_promised(const struct remote *remote)
 {
     return remote_now(remote) < remote->leases.until;

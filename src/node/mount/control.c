@@ -7,6 +7,7 @@
  *   take                 this machine is to take the volume along: see copy_host.h
  *   take-part, drop-part the contents of some paths only
  *   give-up              its copy
+ *   tentative            what only that has
  *   metrics              "text": for Prometheus
  *   top                  who uses it, and how: see node/figures/top.h
  *   log {level, slow}    what is logged: see node/logging.h
@@ -191,6 +192,8 @@ void mounting_request(void *ctx, struct control_peer *peer, char *line, size_t l
         copy_host_drop(mounting, peer, json_object_get(json, "paths"));
     else if (request && strcmp(request, "give-up") == 0 && !mounting->ended)
         copy_host_give_up(mounting, peer, json_get_true(json, "force"));
+    else if (request && strcmp(request, "tentative") == 0 && !mounting->ended)
+        control_finish_json(peer, copy_host_tentative(mounting));
     else if (request && strcmp(request, "metrics") == 0 && !mounting->ended)
         metrics(mounting, peer);
     else if (request && strcmp(request, "top") == 0 && !mounting->ended)
@@ -199,7 +202,7 @@ void mounting_request(void *ctx, struct control_peer *peer, char *line, size_t l
         control_finish_json(peer, logging_request(json));
     else
         control_finish_json(peer, json_refusal(OK, "A mount understands the requests status, "
-                                                   "umount, take, give-up, metrics, top and "
-                                                   "log."));
+                                                   "umount, take, give-up, tentative, metrics, "
+                                                   "top and log."));
     json_decref(json);
 }

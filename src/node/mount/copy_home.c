@@ -219,8 +219,8 @@ enum err copy_home_open(const struct copy_home *copy, struct env *env, struct st
 
 enum err copy_home_learn(struct copy_home *copy, const json_t *known, struct store_error *error)
 {
-    static const char *const names[] = {"name",  "contract", "replicas",
-                                        "apart", "machine",  "paths"};
+    static const char *const names[] = {"name",    "contract", "replicas", "apart",
+                                        "machine", "paths",    "looked"};
     bool news = false;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         json_t *value = json_object_get(known, names[i]);

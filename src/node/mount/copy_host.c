@@ -91,9 +91,10 @@ static bool execute(struct executor *executor, struct request *request)
 {
     struct copy_host *host = host_of(executor);
     struct executor *to = side_of(host);
-    if (asks_agent(host))
-        return copy_part_tells(host, request) || ask_agent(host, request, false);
-    return request->op.code == FS_RECLAIM || to->ops->execute(to, request); /* they do that there */
+    if (!asks_agent(host)) /* they reclaim there by themselves */
+        return request->op.code == FS_RECLAIM || to->ops->execute(to, request);
+    copy_looked_note(host, &request->op);
+    return copy_part_tells(host, request) || ask_agent(host, request, false);
 }
 
 static bool make_durable(struct executor *executor, struct request *request)
@@ -314,6 +315,7 @@ static void attach(struct mounting *mounting)
                                                 .failed = broke,
                                                 .ctx = mounting});
     copy_part_free(&part);
+    copy_looked_begin(host);
     host->agent =
         apart_new(&(struct apart_options){.env = connection->env,
                                           .remote = connection->remote,
@@ -646,6 +648,7 @@ static void close_store(struct copy_host *host)
         host->side = APART_TOGETHER;
         void_caches(owner_of(host));
     }
+    copy_looked_end(host);
     apart_free(host->agent);
     follower_free(host->follower);
     host->agent = NULL;
@@ -740,11 +743,12 @@ void copy_host_give_up(struct mounting *mounting, struct control_peer *peer, boo
         snprintf(text, sizeof text,
                  "the copy is just being made or given up; try again in a moment.");
     else if (status.state != APART_TOGETHER && !force)
-        snprintf(text, sizeof text,
-                 "programs here work on the copy, and it has %llu changes that the cell has not. "
-                 "Wait until it has them, which pactfs status says. To lose them: "
-                 "pactfs take --off --force %s",
-                 (unsigned long long)status.tentative, mounting->connection.volume);
+        snprintf(
+            text, sizeof text,
+            "programs here work on the copy, and it has %llu changes that the cell has not. "
+            "Wait until it has them, which pactfs status says; --dry-run lists them. To lose them: "
+            "pactfs take --off --force %s",
+            (unsigned long long)status.tentative, mounting->connection.volume);
     if (text[0]) {
         control_finish_json(peer,
                             json_refusal(host->state == COPY_NONE ? ERR_NOENT : ERR_BUSY, text));
@@ -785,6 +789,7 @@ void copy_host_tick(struct mounting *mounting)
     if (remote.view.number)
         follower_view(host->follower, &remote.view);
     note_number(host);
+    copy_looked_tick(host, false);
     if (connection->told && copy_home_learn(&host->home, connection->told, &error) != OK)
         journal_error("%s", error.text);
 }

@@ -22,6 +22,7 @@
 #include "core/agent/apart.h"
 #include "core/figures/figures.h"
 #include "node/mount/copy_home.h"
+#include "node/mount/copy_looked.h"
 
 struct control_peer;
 struct mounting;
@@ -45,6 +46,7 @@ struct copy_host {
     struct apart_agent *agent; /* NULL: what is asked goes to the session */
     enum apart_state side;     /* who answers, as it said last */
     uint32_t under_way;        /* asked of the agent */
+    struct looked_files looked;
 
     struct env_job job;
     bool works;               /* the job */
@@ -94,6 +96,8 @@ void copy_host_drop(struct mounting *mounting, struct control_peer *peer, const 
 void copy_host_give_up(struct mounting *mounting, struct control_peer *peer, bool force);
 /* For `status`: docs/apart.md. NULL: there is no copy, nor any trouble. */
 json_t *copy_host_json(const struct mounting *mounting);
+/* The answer to `tentative`: the changes that only the copy has; NOENT without a copy. */
+json_t *copy_host_tentative(const struct mounting *mounting);
 void copy_host_figures(const struct mounting *mounting, struct figures *figures,
                        const struct figure_label *labels);
 

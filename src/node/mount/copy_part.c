@@ -160,6 +160,7 @@ void copy_part_drop(struct mounting *mounting, struct control_peer *peer, const 
         }
         json_array_remove(all, place);
     }
+    copy_looked_tick(&mounting->copy, true); /* what was chosen is not kept as used lately */
     choose(mounting, peer, all);
 }
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT
  *
- * copy_report.c: what a mount's process says of the copy that it has: for `status` and `metrics`.
+ * copy_report.c: what a mount's process says of the copy that it has: for `status`, `tentative`
+ * and `metrics`.
  */
 #include "core/replica/apart/replay.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/mount/mounting_private.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -39,10 +41,11 @@ static const char *state_name(const struct copy_host *host, const struct apart_s
 }
 
 /* It has all that programs did, and all that others did, as far as was heard lately. */
-static bool is_safe(const struct apart_status *apart, const struct follower_status *follower)
+static bool is_safe(const struct copy_host *host, const struct apart_status *apart,
+                    const struct follower_status *follower)
 {
     return apart->state == APART_TOGETHER && apart->ready && follower->filled &&
-           !is_silent(follower) && !follower_has_own(follower->last) &&
+           !copy_looked_waits(host) && !is_silent(follower) && !follower_has_own(follower->last) &&
            stamp_compare(follower->last, follower->primary) >= 0;
 }
 
@@ -75,7 +78,7 @@ json_t *copy_host_json(const struct mounting *mounting)
     look(host, &apart, &follower, &store);
     json_t *json =
         json_pack("{s:s, s:b, s:b, s:o, s:o, s:o}", "state", state_name(host, &apart, &follower),
-                  "whole", apart.ready && follower.filled, "safe", is_safe(&apart, &follower),
+                  "whole", apart.ready && follower.filled, "safe", is_safe(host, &apart, &follower),
                   "bytes", json_number(store.live_bytes), "tentative", json_number(apart.tentative),
                   "seconds", json_number(apart.since_ns / SECOND_NS));
     if (host->agent && follower_has_part(host->follower))
@@ -88,6 +91,59 @@ json_t *copy_host_json(const struct mounting *mounting)
         json_object_set_new(json, "full", json_true());
     return json;
 }
+
+/* --- what only the copy has --- */
+
+#define LISTED_MOST  10000u
+#define LISTED_BYTES (400u << 10) /* of paths; in JSON a byte may take six */
+
+struct changes {
+    json_t *list;
+    size_t bytes;
+};
+
+static json_t *path_json(const char *path)
+{
+    return path ? json_name(path) : json_null();
+}
+
+static bool add_change(void *ctx, const struct apart_tentative *one)
+{
+    static const char *const deeds[] = {[APART_MADE] = "made",
+                                        [APART_WRITTEN] = "written",
+                                        [APART_MARKED] = "attributes",
+                                        [APART_MOVED] = "moved",
+                                        [APART_REMOVED] = "removed"};
+    struct changes *changes = ctx;
+    changes->bytes += (one->path ? strlen(one->path) : 0) + (one->to ? strlen(one->to) : 0);
+    if (json_array_size(changes->list) == LISTED_MOST || changes->bytes > LISTED_BYTES)
+        return false;
+    json_t *change = json_pack("{s:s, s:o, s:o}", "change", deeds[one->deed], "path",
+                               path_json(one->path), "inode", json_number(one->ino));
+    if (one->deed == APART_MOVED)
+        json_object_set_new(change, "to", path_json(one->to));
+    json_array_append_new(changes->list, change);
+    return true;
+}
+
+json_t *copy_host_tentative(const struct mounting *mounting)
+{
+    const struct copy_host *host = &mounting->copy;
+    if (host->state == COPY_NONE)
+        return json_refusal(ERR_NOENT, "this mount has no copy.");
+    if (host->state != COPY_OPEN || !host->agent)
+        return json_refusal(ERR_BUSY,
+                            "the copy is just being made or given up; try again in a moment.");
+    struct changes changes = {.list = json_array()};
+    struct apart_listing listing = {.each = add_change, .ctx = &changes};
+    enum err err = apart_each_tentative(host->agent, &listing);
+    if (err == OK)
+        return json_pack("{s:b, s:o, s:b}", "ok", 1, "changes", changes.list, "more", listing.more);
+    json_decref(changes.list);
+    return json_refusal(err, "the copy cannot be read; the log of the mount says why.");
+}
+
+/* --- figures --- */
 
 static const struct figure alone = {"pactfs_taken_alone", FIGURE_GAUGE,
                                     "1: the volume is out of reach, and programs work on the copy "

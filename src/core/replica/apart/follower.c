@@ -467,6 +467,16 @@ void follower_choose(struct follower *f, const struct follower_part *part)
     kept_choose(f->kept, part);
 }
 
+void follower_keep_also(struct follower *f, const uint64_t *inos, uint32_t count)
+{
+    kept_also(f->kept, inos, count);
+}
+
+bool follower_was_chosen(const struct follower *f, uint64_t ino)
+{
+    return kept_was_chosen(f->kept, ino);
+}
+
 bool follower_has_part(const struct follower *f)
 {
     return f->kept != NULL;

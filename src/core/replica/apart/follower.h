@@ -80,6 +80,11 @@ void follower_guard(struct follower *f, bool (*may)(void *ctx, const struct stor
 /* From now on the copy has these; what `part` says is copied. */
 void follower_choose(struct follower *f, const struct follower_part *part);
 bool follower_has_part(const struct follower *f); /* and not everything */
+/* Of a copy that has a part: these files besides, and no longer those that it had besides; copied.
+ */
+void follower_keep_also(struct follower *f, const uint64_t *inos, uint32_t count);
+/* Likewise: is this in the part, as far as is known yet? */
+bool follower_was_chosen(const struct follower *f, uint64_t ino);
 /* Are contents of this file elsewhere? Then it is changed as a whole, or not at all. Those of all
  * files are, as long as there is no copy yet. */
 bool follower_lacks(const struct follower *f, uint64_t ino);

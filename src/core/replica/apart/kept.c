@@ -32,7 +32,7 @@ struct fetch {
 struct kept {
     struct kept_options options;
     struct store_keeper keeper;
-    struct ino_set set;
+    struct ino_set set, also;
     struct ino_set dirs, names_in; /* with names of roots; and these names, as numbers */
     uint64_t *queue;               /* to be looked at */
     uint32_t queued, queue_room;
@@ -119,10 +119,15 @@ static uint64_t *whole_at(struct kept *k, uint64_t ino)
     return &k->whole[checksum64(&ino, sizeof ino, 0) % WHOLE];
 }
 
+static bool is_kept(const struct kept *k, uint64_t ino)
+{
+    return ino_set_has(&k->set, ino) || ino_set_has(&k->also, ino);
+}
+
 static bool keeps(void *ctx, uint64_t ino)
 {
     struct kept *k = ctx;
-    if (ino_set_has(&k->set, ino))
+    if (is_kept(k, ino))
         return true;
     if (owes(k) && !MUTANT(part_forgets_owed)) { /* KP4 */
         ino_set_add(&k->loose, ino);
@@ -151,6 +156,32 @@ void kept_choose(struct kept *k, const struct follower_part *part)
             look_later(k, one->dir);
         ino_set_add(&k->dirs, one->dir);
     }
+    for (uint32_t i = 0; i < k->also.room; i++)
+        if (k->also.slots[i])
+            look_later(k, k->also.slots[i]);
+}
+
+void kept_also(struct kept *k, const uint64_t *inos, uint32_t count)
+{
+    struct ino_set before = k->also;
+    k->also = (struct ino_set){0};
+    for (uint32_t i = 0; i < count; i++) {
+        if (!ino_set_has(&before, inos[i]))
+            look_later(k, inos[i]);
+        ino_set_add(&k->also, inos[i]);
+    }
+    for (uint32_t i = 0; i < before.room; i++)
+        if (before.slots[i] && !is_kept(k, before.slots[i]))
+            ino_set_add(&k->loose, before.slots[i]);
+    for (uint32_t i = 0; i < FETCHES; i++)
+        if (!is_kept(k, k->fetches[i].block.ino))
+            k->fetches[i] = (struct fetch){0};
+    ino_set_free(&before);
+}
+
+bool kept_was_chosen(const struct kept *k, uint64_t ino)
+{
+    return ino_set_has(&k->set, ino);
 }
 
 /* --- looking --- */
@@ -202,9 +233,10 @@ static struct fetch *free_fetch(struct kept *k)
 static bool look_at_blocks(struct kept *k)
 {
     struct fetch *fetch = free_fetch(k);
-    if (!fetch || k->full)
+    bool wanted = is_kept(k, k->block.ino); /* it may have waited for long */
+    if (wanted && (!fetch || k->full))
         return false;
-    enum err err = store_find_elsewhere(k->options.store, &k->block);
+    enum err err = wanted ? store_find_elsewhere(k->options.store, &k->block) : ERR_NOENT;
     if (err == ERR_NOENT) {
         k->block.kind = OBJECT_NONE;
         return true;
@@ -259,7 +291,7 @@ static enum err let_go(struct kept *k, struct object_key *at)
 {
     enum err err = store_let_go(k->options.store, at, LET_GO);
     for (uint32_t i = 0; i < WHOLE; i++) /* to look at a large file takes long: once is enough */
-        if (!ino_set_has(&k->set, k->whole[i]))
+        if (!is_kept(k, k->whole[i]))
             k->whole[i] = 0;
     if (err == ERR_FAILED || err == ERR_IO)
         k->options.failed(k->options.group, err);
@@ -438,6 +470,7 @@ void kept_abandon(struct kept *k)
     ino_set_free(&k->names_in);
     ino_set_free(&k->loose);
     ino_set_free(&k->going);
+    ino_set_free(&k->also);
     free(k->queue);
     free(k);
 }

@@ -5,7 +5,7 @@
  *
  * Words
  *   roots  files and directories that somebody chose, by their inodes; and what has their names
- *   kept   they, and what is below them
+ *   kept   they, and what is below them; and some files besides, which come and go
  *
  * Law
  *   KP1  What is kept and is elsewhere is fetched from the primary. All the while the copy is the
@@ -39,6 +39,10 @@ void kept_free(struct kept *k);
 void kept_abandon(struct kept *k); /* as if the process had died; for tests */
 /* From now on these count; copied. */
 void kept_choose(struct kept *k, const struct follower_part *part);
+/* From now on these files are kept besides, and no longer those that were; copied. */
+void kept_also(struct kept *k, const uint64_t *inos, uint32_t count);
+/* Is it a root, or below one, as far as is known yet? */
+bool kept_was_chosen(const struct kept *k, uint64_t ino);
 /* KP4; NULL: never. */
 void kept_set_debtor(struct kept *k, bool (*owes)(void *ctx), void *ctx);
 /* KP3 begins. */

@@ -6,9 +6,10 @@
  * An entry has the name of what a change was about, or of what lies beside it; and of its
  * attributes `rdev` is the directory's inode (0: the name is not known), `ino` its own, `ctime`
  * when the change was made, `btime` the time that names the state which its author had seen (0: it
- * is not known), `uid` the machine, `nlink` what became of it (enum apart_fate), and `size` the
- * number by which it is forgotten. With flags 1 the machines are listed: the name, and the number
- * as `ino`. `flags` 1: what the entry is about was removed, or has another name.
+ * is not known), `uid` the machine, `gid` that of the change which it met (0: it is not known),
+ * `nlink` what became of it (enum apart_fate), and `size` the number by which it is forgotten. With
+ * flags 1 the machines are listed: the name, and the number as `ino`. `flags` 1: what the entry is
+ * about was removed, or has another name.
  */
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
@@ -48,6 +49,7 @@ static bool add(void *ctx, const struct object_key *key, const struct object_ver
                  /* earlier versions noted the place of the change itself */
                  .btime = trace.order < trace.when.time ? (int64_t)trace.order : 0,
                  .uid = trace.when.node,
+                 .gid = trace.other.node,
                  .nlink = trace.fate,
                  .size = key->sub & TRACE_HASH}};
     return true;
