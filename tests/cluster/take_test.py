@@ -347,11 +347,11 @@ class Take(unittest.TestCase):
         os.rename(f'{self.here}/a/moved', f'{self.here}/elsewhere')
         os.chmod(f'{self.here}/marked', 0o600)
         durable(f'{self.here}/a/new\n\udcff', 'new\n')
-        for _ in range(2):
+        for then in (self.kill, lambda: None):
             self.assertEqual(self.lost(), [('written', '/a/b/saved', None), ('removed', '/a/b/gone', None), ('moved', '/a/moved', '/elsewhere'),
                                            ('attributes', '/marked', None), ('made', '/a/new\\x0a\\xff', None)])
             self.assertEqual(self.states('a/b/saved', 'a/b', 'elsewhere', 'marked', 'same'), 4 * ['tentative'] + ['committed'])
-            self.kill()
+            then()
         self.assertIn('/a/moved to /elsewhere', self.laptop.run('take', '--off', '--force', '--dry-run', 'work', '--home', self.laptop.home))
         self.laptop.heal_network()
         self.compare()
