@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: MIT
 """Small files a second with each order, and each kind of synchronisation, of volumes of which every machine has a copy, beside preset strong.
 
-  bench/orders.py [--seconds N] [--rounds N] [--build DIR]
+  bench/orders.py [--seconds N] [--rounds N] [--only CONTRACT...] [--build DIR]
 
 A cell of three nodes on this machine (pactfs demo) with a volume for each contract, mounted by two of them. One machine writes 4 KiB into one
-of 100 files, without and with fsync, and replaces files: makes one, writes it, syncs it and renames it. The other then opens and reads them. Medians of the rounds, in which the contracts take turns.
+of 100 files, without and with fsync, and replaces files: makes one, writes it, syncs it and renames it. The other then opens and reads them. Medians of the rounds, in which the contracts take turns;
+in brackets the median of what each round says beside strong.
 """
 import argparse
 import os
@@ -54,19 +55,25 @@ def measure(here, there, seconds):
     return per_second(seconds, write), per_second(seconds, lambda i: write(i, True)), per_second(seconds, replace), per_second(seconds, read)
 
 
+def cell(own: tuple[float, ...], strong: tuple[float, ...]) -> str:
+    return f'{statistics.median(own):,.0f} ({statistics.median(a / b for a, b in zip(own, strong)):.2f})'
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--seconds', type=float, default=1)
     parser.add_argument('--rounds', type=int, default=5)
+    parser.add_argument('--only', nargs='+', choices=CONTRACTS[1:], default=CONTRACTS[1:])
     parser.add_argument('--build', default='build')
     options = parser.parse_args()
+    contracts = (CONTRACTS[0], *options.only)
     top = tempfile.mkdtemp(prefix='pactfs-orders-')
     pactfs, demo = os.path.join(options.build, 'pactfs'), os.path.join(top, 'demo')
-    mounts, figures = {}, {contract: [] for contract in CONTRACTS}
+    mounts, figures = {}, {contract: [] for contract in contracts}
     try:
         subprocess.run([pactfs, 'demo', '--dir', demo, '--mount', os.path.join(top, 'mnt')], check=True, stdout=subprocess.DEVNULL)
         homes = [os.path.join(demo, name) for name in ('alpha', 'beta')]
-        for contract in CONTRACTS:
+        for contract in contracts:
             name = contract.split('=')[1]
             words = [name] if contract.startswith('preset') else ['config', contract]
             subprocess.run([pactfs, 'volume', 'create', name, '--contract', *words, '--home', homes[0]], check=True, stdout=subprocess.DEVNULL)
@@ -75,7 +82,7 @@ def main():
                 os.mkdir(where)
                 subprocess.run([pactfs, 'mount', name, where, '--home', home], check=True, stdout=subprocess.DEVNULL)
         for _ in range(options.rounds):
-            for contract in CONTRACTS:
+            for contract in contracts:
                 figures[contract].append(measure(*mounts[contract], options.seconds))
     finally:
         for where in sum(mounts.values(), []):
@@ -84,7 +91,8 @@ def main():
         shutil.rmtree(top, ignore_errors=True)
     print('| contract | writes/s | with fsync | replaced/s | reads/s elsewhere |\n|---|---|---|---|---|')
     for contract, rounds in figures.items():
-        print(f'| `{contract.replace("=", " = ")}` | ' + ' | '.join(f'{statistics.median(kind):,.0f}' for kind in zip(*rounds)) + ' |')
+        cells = (cell(own, strong) for own, strong in zip(zip(*rounds), zip(*figures[CONTRACTS[0]])))
+        print(f'| `{contract.replace("=", " = ")}` | ' + ' | '.join(cells) + ' |')
 
 
 if __name__ == '__main__':
