@@ -170,3 +170,30 @@ void locks_that_are_waited_for(void **state)
     assert_int_equal(manager_do(m, &asked, NULL), OK);
     m->session = own;
 }
+
+static void checkpoint_failed(struct store_sync *sync, enum err err)
+{
+    (void)sync;
+    assert_int_not_equal(err, OK);
+}
+
+/* The store stops in work of its own, and the first lock of a session finds that out. No program
+ * gets an error for it: another replica will give the lock. */
+void locks_on_a_store_that_has_stopped(void **state)
+{
+    struct manager *m = *state;
+    struct store_sync sync = {.done = checkpoint_failed};
+    struct store_status status = {0};
+    struct asked asked = asked_lock(0, LOCK_EXCLUSIVE, 0);
+    struct message reply;
+    sim_io_error_at(m->env, 1);
+    store_checkpoint(m->store, &sync);
+    while (!status.failed) {
+        assert_true(sim_step(m->sim));
+        store_status(m->store, &status);
+    }
+    manager_forget(m);
+    manager_ask(m, &asked);
+    manager_pass(m, HEARTBEAT);
+    assert_true(!manager_reply(m, &asked, &reply) || reply.err == ERR_AGAIN);
+}

@@ -696,6 +696,7 @@ int main(int argc, char **argv)
         TEST(locks_of_one_that_is_silent),
         TEST(locks_asked_for_long_ago),
         TEST(locks_that_are_waited_for),
+        TEST(locks_on_a_store_that_has_stopped),
     };
     if (!mutant_options(argc, argv))
         return 2;

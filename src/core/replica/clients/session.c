@@ -39,7 +39,11 @@ struct object_key session_key(uint64_t id, uint64_t slot)
 enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees)
 {
     struct write write = {.action = WRITE_PUT, .key = session_key(id, slot), .value = value};
-    return replica_commit(c->replica, &(struct write_set){&write, 1}, frees);
+    enum err err = replica_commit(c->replica, &(struct write_set){&write, 1}, frees);
+    if (err != ERR_FAILED)
+        return err;
+    c->group->ops->broke(c->group, err);
+    return ERR_AGAIN; /* its client asks again, and finds another replica */
 }
 
 struct session *session_find(struct clients *c, uint64_t id)
