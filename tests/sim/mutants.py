@@ -287,6 +287,7 @@ BYZANTINE = (
     'letter_unchecked',
     'own_time_taken',
     'failure_unkept',
+    'own_full_disk_answered',
     'copy_unchecked',
     'liar_untold',
     'answer_of_another',
@@ -319,6 +320,7 @@ CAST = (
     'cast_cut_open',
     'cast_given_twice',
     'cast_undecided_skipped',
+    'cast_life_ignored',
 )
 ONLY.update({name: 'sim' for name in CAST})
 ONLY.update({name: 'primary' for name in PRIMARY})

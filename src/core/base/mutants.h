@@ -6,6 +6,7 @@
 #define PACTFS_BASE_MUTANTS_H
 
 #include "core/base/mutants_apart.h"
+#include "core/base/mutants_cast.h"
 
 #define MUTANT_TABLE(X)                                                                            \
     /* the log */                                                                                  \
@@ -45,14 +46,7 @@
     X(release_before_writes, "a lock is free before what was written under it is seen")            \
     X(acquire_keeps_answers, "who has got a lock sees what it had seen before")                    \
     X(entry_forgets_file, "who has locked a file sees it as it was before")                        \
-    X(cast_sure_early, "a message counts as sure when one member has done it")                     \
-    X(cast_goes_on_shut, "a member delivers on after it has said what it has")                     \
-    X(cast_cut_least, "what one member lacks does not count for the others")                       \
-    X(cast_beyond_cut, "a member delivers what does not count any more")                           \
-    X(cast_causes_ignored, "a message is delivered before what its sender had heard")              \
-    X(cast_cut_open, "a message counts whose causes are lost")                                     \
-    X(cast_given_twice, "the sequencer says a message again that it has said")                     \
-    X(cast_undecided_skipped, "a message is delivered before one that may get a lower rank")       \
+    MUTANT_TABLE_CAST(X)                                                                           \
     /* what replicas tell one another that they hold */                                            \
     X(oral_late_counts, "what is said after its round counts")                                     \
     X(oral_commander_believed, "what a member says of itself is not compared with others")         \

@@ -20,6 +20,7 @@
     X(letter_unchecked, "what a leader says that a client wants is carried out")    \
     X(own_time_taken, "each replica carries a change out at its own time")          \
     X(failure_unkept, "a change that failed may succeed when it comes again")       \
+    X(own_full_disk_answered, "a replica answers that its own disk is full")        \
     X(copy_unchecked, "what a replica copies is taken as it comes")                 \
     X(liar_untold, "a proof of a lie is thrown away")                               \
     X(answer_of_another, "a client believes the answer to another question")        \

@@ -455,7 +455,7 @@ void cast_hear(struct cast *c, uint64_t now, uint32_t from, struct bytes bytes)
     }
     uint32_t member = member_find(&c->view, from);
     if (!c->member || m.view < c->view.number || member == NOBODY || member == c->self ||
-        c->view.members[member].life != m.life)
+        (c->view.members[member].life != m.life && !MUTANT(cast_life_ignored)))
         return;
     c->peers[member].heard = now;
     handlers[m.kind](c, member, &m);

@@ -35,7 +35,7 @@ uint32_t member_find(const struct cast_view *view, uint32_t node)
 static bool is_in(const struct cast_view *view, const struct cast_member *member)
 {
     uint32_t i = member_find(view, member->node);
-    return i != NOBODY && view->members[i].life == member->life;
+    return i != NOBODY && (view->members[i].life == member->life || MUTANT(cast_life_ignored));
 }
 
 static const struct timing *timing_in(const struct cast *c)

@@ -117,6 +117,28 @@ static void test_full_disks_are_agreed_on(void **state)
     scene_free(s);
 }
 
+/* The others have room, and decide: what this replica cannot write yet it writes later. */
+static void test_own_full_disk_is_no_answer(void **state)
+{
+    static const uint8_t value[60000];
+    struct scene *s = scene_new(1, 1);
+    struct message mark = {
+        .op = {.code = FS_SETXATTR, .name = bytes_from("user.a"), .value = {value, sizeof value}}};
+    const struct said *said;
+    (void)state;
+    sim_disk_full(s->disk, true);
+    do {
+        assert_true(++mark.serial < 1000); /* until what the store had reserved is used up */
+        said = order_one(s, letter(s, &s->pass, mark), 0);
+        assert_true(!said || said->err == OK);
+    } while (said);
+    sim_disk_full(s->disk, false);
+    sim_advance(s->sim, 2000 * MS);
+    assert_non_null(said = find_answer(s));
+    assert_int_equal(said->err, OK);
+    scene_free(s);
+}
+
 /* --- what time makes of it: LT4, BL2, BE4 --- */
 
 /* Somebody has kept it back. */
@@ -388,6 +410,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_clients_are_answered),
         cmocka_unit_test(test_carried_out_once),
         cmocka_unit_test(test_full_disks_are_agreed_on),
+        cmocka_unit_test(test_own_full_disk_is_no_answer),
         cmocka_unit_test(test_old_letters_are_void),
         cmocka_unit_test(test_locks_are_agreed_on),
         cmocka_unit_test(test_all_are_gone),

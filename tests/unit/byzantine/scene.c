@@ -276,7 +276,7 @@ struct bytes letter_by(struct scene *s, struct signer *client, const struct pass
     m.op.cred.checked = true;
     m.op.ino = FS_ROOT_INO;
     memcpy(m.volume, s->identity.uuid, sizeof m.volume);
-    return letter_write(client, pass, &m, &s->arena);
+    return letter_write(client, pass, &m, &s->kept); /* `arena` lasts until a message comes */
 }
 
 struct bytes letter(struct scene *s, const struct pass *pass, struct message m)

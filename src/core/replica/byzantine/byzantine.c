@@ -157,7 +157,7 @@ static enum err open_volume(struct byzantine *b)
     b->fresh_from = b->forgot ? FORGETFUL : 0;
     if (!err && empty)
         copy_mark(b, false); /* without room for it, the first copy does that */
-    replica_stop_waiting(b->replica, UINT64_MAX, ERR_NOSPC);
+    replica_stop_waiting(b->replica, MUTANT(own_full_disk_answered) ? 0 : UINT64_MAX, ERR_NOSPC);
     if (!err || err == ERR_NOENT)
         return OK;
     replica_abandon(b->replica);

@@ -307,6 +307,7 @@ static bool is_own_trouble(enum err err)
 {
     switch (err) {
     case ERR_NOSPC:
+        return !MUTANT(own_full_disk_answered);
     case ERR_NOMEM:
     case ERR_LIMIT:
     case ERR_AGAIN:
