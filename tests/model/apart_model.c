@@ -146,6 +146,9 @@ static const struct row rows[] = {
     {"a new directory for an old one", "mk d;w d/x 1", "mv d o;mk d;w d/y a;rmr o", "w g b", NULL},
     {"move, and move and save by a new file", "w f 1", "mv f g", "chmod 600 f", "mv f h;s h 2"},
     {"written and removed, and moved and edited", "w g 1", "mv g x;w x a", "", "w g 2;rm g"},
+    {"make, and make and move into a new directory", "", "w f a", "w f b;mk d;mv f d/g", NULL},
+    {"saved, moved and saved; and moved", "w f 1", "mv f g", "", "s f 2;mv f h;s h 3"},
+    {"move a directory, and remove it by and by", "mk d;w d/x 1", "mv d e", "rm d/x;rmr d", NULL},
     {"make a file inside, and a directory in its place", "mk d", "rmr d;mk d", "w d/x 1", NULL},
     {"edit inside, and a directory in its place", "mk d;w d/x 1", "rmr d;mk d", "w d/x b", NULL},
 };

@@ -70,10 +70,11 @@ static void append(struct plain *p, struct plain_thing *thing, const char *text)
         strncat(thing->added, text, sizeof thing->added - strlen(thing->added) - 1);
 }
 
+/* What was removed in a directory before goes with it, too: `rm -r` does nothing else. */
 static void take_away(struct plain_tree *tree, uint32_t i, uint32_t with)
 {
     for (uint32_t k = 1; k < tree->count; k++)
-        if (tree->things[k].there && tree->things[k].above == i)
+        if (tree->things[k].above == i)
             take_away(tree, k, with);
     tree->things[i].there = false;
     tree->things[i].with = with;
@@ -367,6 +368,7 @@ static void meet_new(struct meeting *m)
             const struct plain_thing *thing = &tree->things[i];
             struct met *met = &m->met[m->count++];
             *met = (struct met){.there = thing->there,
+                                .maybe = machine == 0 && !thing->there && carried_off(m, 0, i),
                                 .dir = thing->dir,
                                 .above = number(m, machine, thing->above),
                                 .mode = thing->mode,

@@ -264,6 +264,29 @@ static bool made_there(struct folding *f, const struct known *known, uint32_t pl
     return true;
 }
 
+/* It could not have been made there at once. Of a file nothing else is told in between, so it is
+ * made now: under its first name it would meet what others have made, and put that aside. */
+static bool made_now(struct folding *f, struct known *known, uint32_t place)
+{
+    struct entry *entry = entry_at(f, place);
+    const struct apart_change move = entry->change;
+    if (!known->made || known->bound || entry_at(f, known->made)->change.op.code != FS_MKNOD)
+        return false;
+    for (uint32_t at = known->first; at; at = f->next[at - 1])
+        if (at != known->made && !entry_at(f, at)->dropped)
+            return false;
+    drop(f, place);
+    *entry = *entry_at(f, known->made);
+    drop(f, known->made);
+    entry->change.when = move.when;
+    entry->change.op.ino = move.op.ino2;
+    entry->change.op.name = move.op.name2;
+    count_names(f, &entry->change.op, true);
+    known->made = place;
+    about(f, known, place);
+    return true;
+}
+
 static void fold_rename(struct folding *f, uint32_t place)
 {
     struct apart_change *change = &entry_at(f, place)->change;
@@ -278,7 +301,7 @@ static void fold_rename(struct folding *f, uint32_t place)
         put_in_place(f, place, moved, replaced);
         return;
     }
-    if (!replaced && plain && made_there(f, moved, place))
+    if (!replaced && plain && (made_there(f, moved, place) || made_now(f, moved, place)))
         return;
     moved->bound |= replaced != NULL || !plain;
     if (replaced) {

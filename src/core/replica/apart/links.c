@@ -41,15 +41,35 @@ enum err look_up(struct replay *r, uint64_t dir, struct bytes name, uint64_t *in
 
 /* --- where it is --- */
 
+/* The file has been saved since, maybe often, each time by a new one in its place: of these the last
+ * that had the name. */
+static enum err find_left(struct replay *r, const struct link *link, uint64_t *ino,
+                          struct trace *out)
+{
+    uint64_t next = r->change->subject;
+    for (uint32_t i = 0; next && i < HOPS_MOST; i++) {
+        struct trace left, alias;
+        enum err err = trace_get(r->ws, link->dir, trace_name(&link->name, next), &left);
+        if (err == OK)
+            err = trace_get(r->ws, next, TRACE_ALIAS, &alias);
+        if (err != OK)
+            return err;
+        if (trace_is(&left)) {
+            *ino = next;
+            *out = left;
+        }
+        next = trace_is(&alias) ? alias.ino : 0;
+    }
+    return OK;
+}
+
 static enum err hop(struct replay *r, struct whereabouts *at, bool *more)
 {
     struct trace left;
     uint64_t ino = at->link.ino;
     enum err err = trace_get(r->ws, at->link.dir, trace_name(&at->link.name, ino), &left);
-    if (err == OK && !trace_is(&left) && r->change->subject) {
-        ino = r->change->subject; /* it has been saved since by a new file in its place */
-        err = trace_get(r->ws, at->link.dir, trace_name(&at->link.name, ino), &left);
-    }
+    if (err == OK && !trace_is(&left))
+        err = find_left(r, &at->link, &ino, &left);
     *more = false;
     if (err != OK || !trace_is(&left) || left.ino != ino || left.left == LEFT_REMOVED)
         return err;
