@@ -434,16 +434,46 @@ static void large_files_change_places(void **state)
     world_end(&world);
 }
 
+/* Others have removed a file, and given its name to another one; nobody knows its age any more. */
+static void comes_back_without_traces(void **state)
+{
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 2);
+    play(&world, 0, "w f old");
+    world_forget(&world); /* all have seen who made it */
+    machine_take(&world, 1);
+    machine_take(&world, 2);
+    play(&world, 0, "rm f;w f new");
+    play(&world, 1, "w f a");
+    play(&world, 2, "mv f g");
+    machine_return_folded(&world, 1);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_string_equal(tree, "f=new f~A=a");
+    machine_return_folded(&world, 2);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_string_equal(tree, "f=new g=a");
+    world_end(&world);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rows_follow),           cmocka_unit_test(goes_on_with_its_own),
-        cmocka_unit_test(others_touch_its_own),  cmocka_unit_test(may_not_come_back),
-        cmocka_unit_test(made_like_its_own),     cmocka_unit_test(copied_and_renamed),
-        cmocka_unit_test(large_directory_moves), cmocka_unit_test(what_was_given_up),
-        cmocka_unit_test(away_for_too_long),     cmocka_unit_test(large_files_change_places),
-        cmocka_unit_test(batches_are_quick),     cmocka_unit_test(sets_are_quick),
-        cmocka_unit_test(lists_are_merged),      cmocka_unit_test(anything_goes),
+        cmocka_unit_test(rows_follow),
+        cmocka_unit_test(goes_on_with_its_own),
+        cmocka_unit_test(others_touch_its_own),
+        cmocka_unit_test(may_not_come_back),
+        cmocka_unit_test(made_like_its_own),
+        cmocka_unit_test(copied_and_renamed),
+        cmocka_unit_test(large_directory_moves),
+        cmocka_unit_test(what_was_given_up),
+        cmocka_unit_test(away_for_too_long),
+        cmocka_unit_test(large_files_change_places),
+        cmocka_unit_test(batches_are_quick),
+        cmocka_unit_test(sets_are_quick),
+        cmocka_unit_test(lists_are_merged),
+        cmocka_unit_test(anything_goes),
+        cmocka_unit_test(comes_back_without_traces),
     };
     if (!mutant_options(argc, argv))
         return 2;

@@ -369,13 +369,15 @@ enum err claim(struct replay *r, const struct claim *c)
     if (err != OK)
         return err;
     bool wins = c->is_dir == inode_is_dir(&inode) ? later(c->when, other) : c->is_dir;
+    /* What all have seen has left no trace, and so no time for a name beside. */
+    struct stamp when = c->when.time ? c->when : r->change->when;
     if (wins != MUTANT(apart_earlier_keeps_name))
-        return displace(r, &there, other.time ? other : c->when);
+        return displace(r, &there, other.time ? other : when);
     there = *c->link;
-    err = free_name_beside(r, c->link, c->when);
+    err = free_name_beside(r, c->link, when);
     if (err != OK)
         return err;
-    lead(r, &there, c->link, &(struct trace){.when = c->when, .left = LEFT_DISPLACED});
+    lead(r, &there, c->link, &(struct trace){.when = when, .left = LEFT_DISPLACED});
     tell_beside(r, c->link, other);
     return OK;
 }
