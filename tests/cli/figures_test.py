@@ -99,8 +99,12 @@ class Figures(volume.Case):
 
     def test_top(self):
         self.up()
+        self.good('top', '--json', self.home)  # names are noted from the first look on, and Linux asks for none twice
         child = self.work()
-        answer = json.loads(self.good('top', '--json', self.home))
+        deadline = time.monotonic() + volume.TIMEOUT
+        answer = {'volumes': [{'operations': 0}]}
+        while answer['volumes'][0]['operations'] <= 10 and time.monotonic() < deadline:  # it shows whole windows of time
+            answer = json.loads(self.good('top', '--json', self.home))
         text = self.good('top', '--sort', 'time', self.mount)
         self.end(child)
         one, = answer['volumes']

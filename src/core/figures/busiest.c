@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/figures/shown.h"
+#include "core/fs/inode.h"
 
 #define DEPTH_MOST 64u
 
@@ -22,6 +23,7 @@ struct busiest {
     uint64_t looked_ns;
     struct busiest_window now, last;
     struct name names[BUSIEST_NAMES];
+    struct name folders[BUSIEST_FOLDERS]; /* apart, so that files that come and go push none out */
 };
 
 /* --- rows --- */
@@ -61,19 +63,22 @@ static void row_add(struct busiest_row *row, const struct activity_event *event)
 
 /* --- names --- */
 
-static struct name *place_of(const struct busiest *busiest, uint64_t ino)
+static struct name *place_of(const struct busiest *busiest, uint64_t ino, bool folder)
 {
     uint64_t hash = ino * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-    return (struct name *)(uintptr_t)&busiest->names[hash % BUSIEST_NAMES];
+    return (struct name *)(uintptr_t)(folder ? &busiest->folders[hash % BUSIEST_FOLDERS]
+                                             : &busiest->names[hash % BUSIEST_NAMES]);
 }
 
-static void name_note(struct busiest *busiest, uint64_t ino, uint64_t parent, struct bytes name)
+static void name_note(struct busiest *busiest, const struct fs_attr *of, uint64_t parent,
+                      struct bytes name)
 {
+    uint64_t ino = of->ino;
     bool dots = name.len && name.data[0] == '.' &&
                 (name.len == 1 || (name.len == 2 && name.data[1] == '.'));
     if (!ino || ino == FS_ROOT_INO || !name.len || name.len > FS_NAME_MAX || dots)
         return;
-    struct name *place = place_of(busiest, ino);
+    struct name *place = place_of(busiest, ino, (of->mode & FS_TYPE) == FS_DIR);
     place->ino = ino;
     place->parent = parent;
     place->length = (uint8_t)name.len;
@@ -89,15 +94,15 @@ static void names_note(struct busiest *busiest, const struct activity_event *eve
     case FS_MKNOD:
     case FS_MKDIR:
     case FS_SYMLINK:
-        name_note(busiest, result->attr.ino, op->ino, op->name);
+        name_note(busiest, &result->attr, op->ino, op->name);
         break;
     case FS_LINK:
     case FS_RENAME:
-        name_note(busiest, result->attr.ino, op->ino2, op->name2);
+        name_note(busiest, &result->attr, op->ino2, op->name2);
         break;
     case FS_READDIR:
         for (uint32_t i = 0; i < result->entry_count && i < BUSIEST_NAMES; i++)
-            name_note(busiest, result->entries[i].attr.ino, op->ino, result->entries[i].name);
+            name_note(busiest, &result->entries[i].attr, op->ino, result->entries[i].name);
         break;
     default:
         break;
@@ -109,7 +114,9 @@ bool busiest_path(const struct busiest *busiest, uint64_t ino, struct text *out)
     const struct name *names[DEPTH_MOST];
     uint32_t depth = 0;
     while (ino != FS_ROOT_INO && depth < DEPTH_MOST) {
-        const struct name *name = place_of(busiest, ino);
+        const struct name *name = place_of(busiest, ino, true);
+        if (name->ino != ino)
+            name = place_of(busiest, ino, false);
         if (name->ino != ino)
             break;
         names[depth++] = name;

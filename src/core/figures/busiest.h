@@ -23,6 +23,7 @@
 #define BUSIEST_USERS   32u
 #define BUSIEST_FILES   64u
 #define BUSIEST_NAMES   2048u /* of files that were seen with their names */
+#define BUSIEST_FOLDERS 1024u /* likewise of directories */
 
 struct busiest_row {
     uint64_t key;             /* who << 32 | uid, or an inode */

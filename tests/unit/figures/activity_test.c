@@ -189,7 +189,11 @@ static void paths_are_put_together(void **state)
     struct text path = {0};
     (void)state;
     busiest_look(&w.activity.busiest, w.now_ns);
+    w.result.attr.mode = 0040755;
     found(&w, FS_ROOT_INO, "src", 10);
+    w.result.attr.mode = 0100644;
+    for (uint64_t ino = 1000; ino < 1000 + 4 * BUSIEST_NAMES; ino++) /* a directory outlasts them */
+        found(&w, 10, "tmp", ino);
     found(&w, 10, "ma\nin.c", 11);
     found(&w, 99, "lost", 12);
     found(&w, 11, "..", 10); /* says nothing new */
