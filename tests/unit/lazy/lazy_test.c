@@ -272,6 +272,23 @@ static void transactions_end_alike(void **state)
     try_seeds(200, true);
 }
 
+/* Something else is carried out while updates wait for room: they have not been taken by that. */
+static void what_found_no_room_is_not_there(void **state)
+{
+    static struct world w;
+    struct replica *one = &w.replicas[0], *full = &w.replicas[1];
+    struct fs_op make = {.code = FS_MKDIR, .ino = FS_ROOT_INO, .name = text("d"), .mode = 0755};
+    (void)state;
+    world_begin(&w, 1, 2);
+    assert_int_equal(replica_do(one, &make), OK);
+    replica_tell_in_vain(one, full);
+    assert_int_equal(replica_do(full, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO}), OK);
+    assert_false(past_covers(journal_past(full->journal), journal_past(one->journal)));
+    world_converge(&w);
+    assert_true(world_is_one(&w));
+    world_end(&w);
+}
+
 static uint64_t size_of(struct replica *r, uint64_t ino)
 {
     struct fs_op op = {.code = FS_GETATTR, .ino = ino};
@@ -684,6 +701,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(who_leaves_takes_nothing_along),
         cmocka_unit_test(what_is_committed_is_listed),
         cmocka_unit_test(what_was_removed_is_forgotten),
+        cmocka_unit_test(what_found_no_room_is_not_there),
         cmocka_unit_test(news_spreads),
         cmocka_unit_test(rumours_miss_some),
         cmocka_unit_test(who_has_lost_its_seat_listens_first),

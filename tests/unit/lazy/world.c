@@ -326,6 +326,22 @@ void replica_tell(struct replica *from, struct replica *to, uint32_t most)
     check_committed(to);
 }
 
+static enum err run_without_room(void *ctx, struct workspace *ws)
+{
+    uint64_t mark = ws_mark(ws);
+    enum err err = run(ctx, ws);
+    ws_rollback(ws, mark);
+    return err == OK ? ERR_NOSPC : err;
+}
+
+void replica_tell_in_vain(struct replica *from, struct replica *to)
+{
+    struct doing give = {.r = from, .what = GIVE, .has = *journal_past(to->journal), .most = 1000};
+    assert_int_equal(carry_out(&give), OK);
+    struct doing take = {.r = to, .what = TAKE, .updates = from->result.value};
+    assert_int_equal(fixture_run(&to->volume, run_without_room, &take), ERR_NOSPC);
+}
+
 void replica_trim(struct replica *r, uint64_t floor)
 {
     struct doing doing = {.r = r, .what = TRIM, .floor = {floor, UINT64_MAX}};

@@ -58,6 +58,8 @@ void replica_order(struct replica *r);
 void ask_both(struct replica *first, struct replica *second, struct fs_op *op);
 /* One replica tells another what that lacks: `most` bytes. */
 void replica_tell(struct replica *from, struct replica *to, uint32_t most);
+/* Likewise, but the disk there is full. */
+void replica_tell_in_vain(struct replica *from, struct replica *to);
 void replica_settle(struct replica *r);
 void replica_trim(struct replica *r, uint64_t floor);
 /* What it had at that time is put back, as from a backup. */

@@ -536,6 +536,7 @@ enum err journal_apply(struct journal *j, struct workspace *ws, const struct fs_
                        const struct update_call *call, struct fs_result *result)
 {
     uint64_t mark = ws_mark(ws);
+    plan_forget(j); /* some commit without a plan of their own, and would make that one count */
     enum err err = apply(j, ws, op, call, result);
     if (err != OK)
         ws_rollback(ws, mark);

@@ -185,7 +185,7 @@ static void copy_state(struct state *to, const struct state *from)
     memcpy(room, from->past.last, from->past.count * sizeof *room);
 }
 
-static void forget_plan(struct journal *j)
+void plan_forget(struct journal *j)
 {
     bool fresh = false, moved = false;
     for (uint32_t i = 0; i < j->planned_count; i++) {
@@ -224,7 +224,7 @@ static enum err is_current(struct journal *j, struct workspace *ws)
 
 enum err plan_begin(struct journal *j, struct workspace *ws)
 {
-    forget_plan(j);
+    plan_forget(j);
     return is_current(j, ws);
 }
 
@@ -410,7 +410,7 @@ enum err journal_load(struct journal *j, struct workspace *ws)
         return err;
     j->author = new_author(j);
     j->loaded = true;
-    forget_plan(j);
+    plan_forget(j);
     return OK;
 }
 
