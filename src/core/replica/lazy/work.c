@@ -133,12 +133,16 @@ static void given(struct work *work)
     const struct fs_result *result = &work->request.result;
     struct neighbour *to = neighbour_find(l, work->node);
     struct message m = message_new(&l->group, (enum message_kind)LAZY_UPDATES);
-    if (work->request.err != OK || !result->offset || !to)
+    if (!to)
+        return;
+    /* Also when there was nothing to give: the disk fails, or what it lacks is forgotten here. The
+     * next try would else follow at once, and for ever. */
+    to->wait = now_ns(l) + l->timing.retry;
+    if (work->request.err != OK || !result->offset)
         return;
     struct env_iov payload = {(void *)(uintptr_t)result->value.data, result->value.len};
     arena_reset(&l->group.arena);
     wire_send(l->group.net, work->node, &m, &payload, 1, &l->group.arena);
-    to->wait = now_ns(l) + l->timing.retry;
 }
 
 static void trimmed(struct work *work)
