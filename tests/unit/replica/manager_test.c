@@ -662,6 +662,28 @@ static void hands_over_when_promises_have_ended(void **state)
     assert_int_equal(m->proposed.primary, 2);
 }
 
+/* It is cut off from both others, and has heard one of them a little later. They may go on without
+ * it: no view of its own has them begin to wait anew. */
+static void cut_off_primary_lets_others_go_first(void **state)
+{
+    struct manager *m = *state;
+    m->contract.least = 2;
+    manager_restart(m);
+    manager_pass(m, FAILOVER);
+    m->alive[2] = m->takes[2] = m->alive[3] = m->takes[3] = true;
+    m->has[2] = m->has[3] = last_of(m);
+    manager_view(m, m->view.number + 1, SELF, BIT(1) | BIT(2) | BIT(3));
+    manager_pass(m, FAILOVER);
+    assert_int_equal(m->view.count, 3);
+    m->alive[3] = false;
+    manager_pass(m, HEARTBEAT);
+    m->alive[2] = false;
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.count, 3);
+    manager_pass(m, FAILOVER / 2); /* they have not */
+    assert_int_equal(m->view.count, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(int argc, char **argv)
@@ -691,6 +713,7 @@ int main(int argc, char **argv)
         TEST(holder_that_is_silent),
         TEST(successor_owes_what_was_promised),
         TEST(hands_over_when_promises_have_ended),
+        TEST(cut_off_primary_lets_others_go_first),
         TEST(locks_outlive_a_reign),
         TEST(locks_wait_for_the_end_of_their_holder),
         TEST(locks_of_one_that_is_silent),

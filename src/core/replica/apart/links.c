@@ -41,8 +41,8 @@ enum err look_up(struct replay *r, uint64_t dir, struct bytes name, uint64_t *in
 
 /* --- where it is --- */
 
-/* The file has been saved since, maybe often, each time by a new one in its place: of these the last
- * that had the name. */
+/* The file has been saved since, maybe often, each time by a new one in its place: of these the
+ * last that had the name. */
 static enum err find_left(struct replay *r, const struct link *link, uint64_t *ino,
                           struct trace *out)
 {

@@ -151,8 +151,8 @@ struct slot *session_slot(struct session *session, uint32_t slot); /* NULL: too 
 /* The reply to the call is kept in memory. */
 void slot_keep(struct slot *slot, const struct call *call, struct stamp rests_on);
 struct object_key session_key(uint64_t id, uint64_t slot);
-/* An object of the session, in a record of its own; `frees` as with replica_commit. AGAIN: the store
- * has stopped, and the scheme has been told. */
+/* An object of the session, in a record of its own; `frees` as with replica_commit. AGAIN: the
+ * store has stopped, and the scheme has been told. */
 enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees);
 
 /* serve.c */

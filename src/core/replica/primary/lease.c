@@ -130,6 +130,16 @@ static bool stands_still(const struct primary *p)
     return false;
 }
 
+/* Of its members, so many are not about to be taken for failed, too. */
+static uint32_t well_heard(const struct primary *p, const struct view *view)
+{
+    uint32_t count = view->count;
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        if (view_has(view, p->peers[i].node) && silence_of(p, &p->peers[i]) > p->timing.suspect / 2)
+            count--;
+    return count;
+}
+
 static void take_out(struct primary *p)
 {
     struct view next = p->group.view;
@@ -158,8 +168,8 @@ static void take_out(struct primary *p)
     if (next.count == p->group.view.count)
         return;
     /* With too few left, those that are cut off from here may do better among themselves: they go
-     * first. */
-    if (next.count < p->contract.least && longest < p->timing.suspect * 3 / 2)
+     * first. A view in between would have them begin to wait anew. */
+    if (well_heard(p, &next) < p->contract.least && longest < p->timing.suspect * 3 / 2)
         return;
     /* A primary that hears nobody may still be heard, by the registry too: its view of itself alone
      * would stand, it would not know, and the others could not go on. */
