@@ -113,10 +113,8 @@ enum err make_update(struct journal *j, struct workspace *ws, struct apart_chang
 uint64_t journal_when(struct journal *j);
 void journal_saw(struct journal *j, uint64_t when);
 
-/* What was planned and not committed, because the disk was full, say. */
-void plan_forget(struct journal *j);
-/* Whatever was planned before is forgotten. CONFLICT, as journal_apply. */
-enum err plan_begin(struct journal *j, struct workspace *ws);
+void plan_forget(struct journal *j); /* what was planned, and was not committed */
+enum err plan_begin(struct journal *j, struct workspace *ws); /* the same; CONFLICT: ws is old */
 /* The plan for this record may differ from what is committed. */
 void plan_record(struct journal *j, struct record *record);
 /* One that was not known; its objects are written by the caller. */
