@@ -323,7 +323,8 @@ bool agent_locks_execute(struct executor *executor, struct request *request)
     }
     if (gives_back && !lock_holds(remote->locks.table, 0, lock) && !has_ask(remote, lock, true)) {
         request->err = forget_lost(remote, lock) ? ERR_LOCK_LOST : OK;
-        return true;
+        if (request->err != OK || remote->options.sync == SYNC_ALWAYS)
+            return true; /* else it is a release all the same: AQ2, AQ3 of acquired.c */
     }
     struct lock_ask *ask = calloc(1, sizeof *ask);
     INVARIANT(ask != NULL);

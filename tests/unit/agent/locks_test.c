@@ -49,6 +49,19 @@ static void nothing_to_give_back_costs_nothing(void **state)
     managers_free(all);
 }
 
+/* Where programs say so when they want to see what others did. */
+static void nothing_to_give_back_synchronises(void **state)
+{
+    (void)state;
+    struct managers *all = managers_new(1, 3);
+    managers_view(all, 1, 1);
+    managers_agent(all, (struct remote_options){.sync = SYNC_WEAK});
+    assert_int_equal(begin(all, SECOND), OK);
+    assert_int_equal(locks(all, 3, LOCK_NONE), OK);
+    assert_int_equal(managers_heard(all, MESSAGE_REQUEST), 1);
+    managers_free(all);
+}
+
 /* W5 */
 static void a_lost_session_takes_its_locks(void **state)
 {
@@ -170,6 +183,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_to_give_back_costs_nothing),
+        cmocka_unit_test(nothing_to_give_back_synchronises),
         cmocka_unit_test(a_lost_session_takes_its_locks),
         cmocka_unit_test(claims_are_what_is_sure),
         cmocka_unit_test(a_late_answer_counts_no_more),
