@@ -13,7 +13,7 @@
  * refused by the file service. */
 static enum err begin(struct replay *r, uint64_t *ino, struct inode *inode)
 {
-    struct trace rights;
+    struct trace rights = {0};
     enum err err = resolve(r, ino);
     if (err == OK)
         err = get_inode(r, *ino, inode);

@@ -347,7 +347,7 @@ enum err displace(struct replay *r, const struct link *link, struct stamp when)
 /* Its last change that a person would name: where it was put, or what it holds. */
 static enum err last_change(struct replay *r, uint64_t ino, struct stamp *when)
 {
-    struct trace place, contents;
+    struct trace place = {0}, contents = {0};
     enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_CONTENTS, &contents);
