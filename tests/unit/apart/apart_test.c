@@ -334,6 +334,8 @@ static void away_for_too_long(void **state)
         {"w f old", "w f a", "w f b", "f=b found~A/ found~A/f=a"},
         {"w f old", "s f a", "w g b", "f=old found~A/ found~A/f=a g=b"},
         {"w f old", "w f a;w f aa;a f a", "w f b", "f=b found~A/ found~A/f=aaa"},
+        {"mk g;mk h;w h/d 1", "w g/f a;rmr h", "mv g h/e",
+         "found~A/ found~A/h/ found~A/h/e/ found~A/h/e/f=a h/ h/d=1 h/e/"},
         {"w f old;w g 1", "mv f h;rm g;chmod 600 h", "w f b", "f=b g=1"},
         {"mk d;w d/x 1", "w d/x a;mk d/e;w d/e/y a", "w d/x b",
          "d/ d/x=b found~A/ found~A/d/ found~A/d/e/ found~A/d/e/y=a found~A/d/x=a"},

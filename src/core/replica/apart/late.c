@@ -310,6 +310,9 @@ static enum err late_names(struct replay *r, struct apart_change *change)
         return err;
     change->op.ino = place.dir;
     change->op.name = place.name;
+    /* Directories lie in the room as others have put them: `rm -r` would take what its author has
+     * elsewhere. */
+    change->tree &= r->aside;
     if (change->op.code != FS_RENAME)
         return replay_remove(r);
     err = enter_room(r, &change->op.ino2);
