@@ -458,6 +458,27 @@ static void comes_back_without_traces(void **state)
     world_end(&world);
 }
 
+/* A file was removed, and comes back for one line; who appends another and then writes it anew has
+ * not seen the first. */
+static void own_line_hides_no_other(void **state)
+{
+    const char *const scripts[] = {"w f x;rm f", "a f <1>", "a f <2>;w f <3>"};
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 3);
+    play(&world, 0, "w f old");
+    for (uint32_t node = 1; node <= 3; node++)
+        machine_take(&world, node);
+    for (uint32_t node = 1; node <= 3; node++)
+        play(&world, node, scripts[node - 1]);
+    for (uint32_t node = 1; node <= 3; node++)
+        machine_return(&world, node, ROOM);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_non_null(strstr(tree, "<1>"));
+    assert_non_null(strstr(tree, "<3>"));
+    world_end(&world);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -476,6 +497,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(lists_are_merged),
         cmocka_unit_test(anything_goes),
         cmocka_unit_test(comes_back_without_traces),
+        cmocka_unit_test(own_line_hides_no_other),
     };
     if (!mutant_options(argc, argv))
         return 2;

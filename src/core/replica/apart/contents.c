@@ -460,7 +460,8 @@ static enum err was_given_up(struct replay *r, uint64_t ino, const struct trace 
     enum err err = trace_get(r->ws, ino, TRACE_GONE, &gone);
     if (err == OK && !r->change->past)
         err = trace_get(r->ws, ino, TRACE_APPENDED, &appended);
-    bool since = !seen(r, &appended) && appended.order > gone.order;
+    /* Also when it is the author's own: that may hide what another had appended before. */
+    bool since = appended.order > gone.order;
     *yes |=
         err == OK && trace_is(&gone) && !seen(r, &gone) && gone.order >= theirs->order && !since;
     return err;
