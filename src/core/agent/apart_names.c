@@ -66,9 +66,7 @@ void names_learn(struct apart_agent *a, const struct request *request)
 void names_tell(const struct apart_agent *a, struct fs_op *op)
 {
     const struct apart_name *one = a->names ? *place_of(a, op->ino) : NULL;
-    bool nameless = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
-                    op->code == FS_REMOVEXATTR;
-    if (!nameless || !one || one->ino != op->ino)
+    if (!is_of_inode(op) || !one || one->ino != op->ino)
         return;
     op->ino2 = one->dir;
     op->name2 = (struct bytes){one->name, one->len};

@@ -188,6 +188,13 @@ void owed_abandon(struct apart_agent *a);
 
 /* --- apart_names.c --- */
 
+/* It changes contents or attributes, and names nothing: ino2 and name2 only say where that is. */
+static inline bool is_of_inode(const struct fs_op *op)
+{
+    return op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
+           op->code == FS_REMOVEXATTR;
+}
+
 void names_learn(struct apart_agent *a, const struct request *request); /* from its answer */
 /* Puts a name of op->ino into ino2 and name2 of what comes without one, if it is known. Valid until
  * the next answer. */

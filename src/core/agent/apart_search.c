@@ -29,9 +29,7 @@ struct name_search {
 static bool lacks_name(const struct entry *entry)
 {
     const struct fs_op *op = &entry->change.op;
-    bool nameless = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
-                    op->code == FS_REMOVEXATTR;
-    return nameless && !entry->dropped && !entry->change.nameless && !op->name2.len &&
+    return is_of_inode(op) && !entry->dropped && !entry->change.nameless && !op->name2.len &&
            op->ino != FS_ROOT_INO;
 }
 

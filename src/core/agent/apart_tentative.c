@@ -18,13 +18,6 @@
 
 /* --- of one file --- */
 
-/* With a change of contents or attributes, ino2 only says where the file is. */
-static bool is_of_inode(const struct fs_op *op)
-{
-    return op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
-           op->code == FS_REMOVEXATTR;
-}
-
 static bool note_touched(struct log_walk *walk, uint64_t number, const struct apart_change *change)
 {
     struct apart_touched *touched = walk->ctx;
