@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * cast.c: how fast three members of a group order messages (core/group/cast.h), over the TLS
+ * cast.c: how fast three members of a group order messages (core/multicast/cast.h), over the TLS
  * connections of nodes; bench/multicast.py runs it beside corosync.
  *
  *   cast_bench DIR keys                                    certificates for three nodes
@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "core/base/assert.h"
-#include "core/group/cast.h"
+#include "core/multicast/cast.h"
 #include "io/tls/transport.h"
 #include "io/uv/awake.h"
 #include "keys.h"

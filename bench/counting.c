@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT
  *
- * counting.c: what counting an operation costs (core/figures/activity.h), with the one look at the
+ * counting.c: what counting an operation costs (core/metrics/activity.h), with the one look at the
  * clock that a mount needs for it besides.
  *
- *     ninja -C build tests/unit/figures/counting_bench && build/tests/unit/figures/counting_bench
+ *     ninja -C build tests/unit/metrics/counting_bench && build/tests/unit/figures/counting_bench
  */
 #include <stdio.h>
 #include <time.h>
 
-#include "core/figures/activity.h"
+#include "core/metrics/activity.h"
 
 #define ROUNDS     300u
 #define OPERATIONS 10000u

@@ -30,7 +30,7 @@ option   = volumes 3
 option   = failover-ms 2000
 check    = strict-serialisable
 """
-# What the client has asked for when it dies: of the participants' states the one that follows. Phases: core/agent/joint.h.
+# What the client has asked for when it dies: of the participants' states the one that follows. Phases: core/client/transaction/joint.h.
 MOMENTS = [('prepare', 3, 3), ('decide: the first to commit, or all to precommit', 5, 4), ('tell: all to commit', 6, 6)]
 SETTLED = re.compile(r'what client 0 left behind in 3 volumes is settled after ([\d.]+) s')
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""How fast three machines order messages: core/group/cast.h beside corosync's closed process groups (CPG).
+"""How fast three machines order messages: core/multicast/cast.h beside corosync's closed process groups (CPG).
 
   bench/multicast.py [--build DIR] [--rounds N] [--count N] [--json FILE]
 

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/cell_status.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "io/json.h"

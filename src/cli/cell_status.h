@@ -5,7 +5,7 @@
 #ifndef PACTFS_CLI_CELL_STATUS_H
 #define PACTFS_CLI_CELL_STATUS_H
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
 
 int cell_status(const struct arguments *arguments, const struct cell_home *home);
 /* {"ok": true, "topics": [...]}, or why not; never NULL. */

@@ -8,8 +8,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "io/json.h"
 
 #define DIGITS         8  /* of a digest, to people */

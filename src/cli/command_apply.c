@@ -9,7 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/hint.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "core/base/saved.h"
 #include "core/rule/request.h"

@@ -10,18 +10,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/base/settings.h"
+#include "core/discovery/srv.h"
 #include "core/registry/invitation.h"
-#include "core/where/srv.h"
 #include "io/json.h"
 #include "node/cell/machines/discovery.h"
 #include "node/cell/machines/renewal.h"
 #include "node/cell/machines/setup.h"
-#include "node/where/homes.h"
+#include "node/discovery/homes.h"
 
 #define START_MS      60000
 #define KNOWN_MS      20000

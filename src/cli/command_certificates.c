@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "io/json.h"
 #include "node/cell/machines/renewal.h"
 

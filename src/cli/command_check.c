@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/check.h"
+#include "cli/cli.h"
 #include "core/base/assert.h"
 
 #define STEPS_DEFAULT 20000000 /* of a search: some seconds */

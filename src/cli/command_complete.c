@@ -10,10 +10,11 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "cli/cell_client.h"
-#include "cli/mounts.h"
-#include "cli/sim/sim.h"
+#include "admin/cell_client.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "core/contract/keys.h"
+#include "sim_runner/sim.h"
 
 #define PATIENCE_MS 700
 

@@ -9,33 +9,23 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/boot/joined.h"
-#include "cli/cell_client.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "cli/volume.h"
 #include "core/registry/records.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
+#include "mount_helper/joined.h"
+#include "node/discovery/homes.h"
 #include "node/mount/time_text.h"
-#include "node/where/homes.h"
 
 #define LOOK_MS    100u   /* between two looks at a mount that begins or ends */
 #define SILENT_MS  1000u  /* so long nothing is said of that */
 #define OUTCOME_MS 50000u /* and it takes no longer, beside the time for a cell that starts */
-
-/* Not asked of what lies in a mount: the cell may be out of reach. */
-bool is_volume_home(const char *word)
-{
-    char home[HOME_PATH_MAX], from[HOME_PATH_MAX];
-    struct store_error error;
-    enum home_kind kind = HOME_MISSING;
-    return word && resolve_home(word, home, &error) == OK &&
-           !(mount_is_point(home) && mounts_home_of(home, from)) &&
-           home_inspect(home, &kind, &error) == OK && kind == HOME_VOLUME;
-}
 
 int choose_moment(const char *text, uint64_t *at_ns)
 {

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
-#include "cli/hint.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 #include "node/local/node.h"

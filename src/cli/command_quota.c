@@ -12,13 +12,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
+#include "cli/cli.h"
 #include "cli/inode_paths.h"
 #include "cli/quota_place.h"
 #include "core/base/assert.h"
 #include "core/contract/size.h"
-#include "core/figures/shown.h"
 #include "core/fs/quota.h"
+#include "core/metrics/shown.h"
 
 #define VALUE_MAX 65536u
 #define NAME_MOST 64u

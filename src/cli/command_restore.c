@@ -19,11 +19,12 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/dir_path.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
 #include "cli/snapshot.h"
-#include "core/agent/snapshots.h"
+#include "core/client/snapshots.h"
 #include "core/fs/quota.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + 300)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/cell_status.h"
+#include "cli/cli.h"
 #include "io/json.h"
 #include "node/local/offline.h"
 

@@ -7,8 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "core/registry/records.h"
 #include "io/json.h"

@@ -8,9 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/cell_status.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "cli/cli.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 #include "node/explained.h"

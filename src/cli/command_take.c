@@ -10,9 +10,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/paths_now.h"
 #include "cli/take_lost.h"
 #include "cli/take_paths.h"

@@ -8,9 +8,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/dir_path.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
 #include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"

@@ -22,7 +22,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/mounts.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "node/mount/mounting.h"
 
 #define RETRY_MOST    1000000u

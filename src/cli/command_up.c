@@ -12,8 +12,9 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/top/top.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"

@@ -14,8 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"

@@ -11,11 +11,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/hint.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "core/contract/nearest.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 

@@ -8,11 +8,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
+#include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/base/text.h"
 #include "io/json.h"
-#include "node/where/homes.h"
+#include "node/discovery/homes.h"
 
 #define QUICK_MS 700 /* for a cell that is well, when there are others to ask */
 

@@ -4,12 +4,13 @@
  */
 #include <string.h>
 
-#include "cli/backup/backup.h"
-#include "cli/cell_client.h"
-#include "cli/space/commands.h"
+#include "admin/cell_client.h"
+#include "automount/commands.h"
+#include "backup/backup.h"
+#include "cli/cli.h"
 #include "cli/top/top.h"
-#include "cli/web/web.h"
 #include "core/rule/rule.h"
+#include "dashboard/web.h"
 
 #define DEFAULTS                                                       \
     "HOME is the directory of the volume; without it, $PACTFS_HOME,\n" \

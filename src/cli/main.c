@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/boot/helper.h"
 #include "cli/cli.h"
+#include "mount_helper/helper.h"
 
 #define COMMANDS_MAX 48u
 

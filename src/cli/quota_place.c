@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
 #include "core/registry/records.h"
 
 /* --- which --- */

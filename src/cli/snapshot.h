@@ -5,8 +5,8 @@
 #ifndef PACTFS_CLI_SNAPSHOT_H
 #define PACTFS_CLI_SNAPSHOT_H
 
-#include "cli/cell_client.h"
-#include "cli/mounts.h"
+#include "admin/cell_client.h"
+#include "admin/mounts.h"
 #include "core/fs/snapshots.h"
 #include "node/client/errand.h"
 

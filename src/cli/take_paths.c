@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/hint.h"
+#include "admin/hint.h"
 #include "io/json.h"
 
 #define NAMED  3u /* so many are named, the others counted */

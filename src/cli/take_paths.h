@@ -5,7 +5,7 @@
 #ifndef PACTFS_CLI_TAKE_PATHS_H
 #define PACTFS_CLI_TAKE_PATHS_H
 
-#include "cli/mounts.h"
+#include "admin/mounts.h"
 
 /* [{"ino": N, "path": from the volume's root, "dir": the inode above it}] of the words, each from
  * the volume's root, or a path of this machine that is in the mount. The caller's; NULL after

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
 #include "cli/take_paths.h"
 #include "io/json.h"
 #include "node/mount/copy_home.h"

@@ -16,7 +16,7 @@
 #ifndef PACTFS_CLI_TAKEN_H
 #define PACTFS_CLI_TAKEN_H
 
-#include "cli/mounts.h"
+#include "admin/mounts.h"
 
 /* Of every volume of which there is a copy, by name. The caller's. */
 json_t *taken_all(const char *home);

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/cell_client.h"
-#include "cli/hint.h"
+#include "admin/cell_client.h"
+#include "admin/hint.h"
 #include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
@@ -50,7 +50,7 @@ static enum err read_all(struct travellers *t)
         struct fs_op *op = &errand_request(t->errand)->op;
         op->code = FS_READDIR;
         op->ino = FS_TOLD_INO;
-        op->flags = 1; /* replica/clients/told.c */
+        op->flags = 1; /* replica/reconcile/serving/told.c */
         op->offset = ino;
         op->offset2 = sub;
         op->length = PAGE;

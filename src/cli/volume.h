@@ -5,7 +5,7 @@
 #ifndef PACTFS_CLI_VOLUME_H
 #define PACTFS_CLI_VOLUME_H
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
 #include "core/contract/explain.h"
 
 /* --- volume_print.c --- */

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "core/contract/duration.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "io/json.h"
 #include "node/client/connection.h"
 #include "node/explained.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/hint.h"
+#include "admin/hint.h"
 #include "cli/volume.h"
 #include "io/json.h"
 

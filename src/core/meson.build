@@ -1,6 +1,6 @@
 # PURE: sees only the C library, protobuf-c and xxHash. tests/pure checks its undefined symbols.
 core_sources = []
-foreach room : ['base', 'group', 'contract', 'lock', 'merge', 'fs', 'txn', 'store', 'rule', 'replica', 'agent', 'registry', 'where', 'wire', 'backup', 'figures']
+foreach room : ['base', 'membership', 'multicast', 'agreement', 'contract', 'lock', 'merge', 'fs', 'txn', 'store', 'rule', 'replica', 'client', 'registry', 'discovery', 'wire', 'backup', 'metrics']
   subdir(room)
 endforeach
 core_lib = static_library('pactfs_core', core_sources,

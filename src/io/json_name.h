@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "core/figures/shown.h"
+#include "core/metrics/shown.h"
 
 /* As it is; where that is no UTF-8, as people are shown it: "caf\xe9". */
 static inline json_t *json_name(const char *name)

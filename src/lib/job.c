@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/replica/lazy/journal.h"
+#include "core/replica/gossip/journal.h"
 #include "lib/job.h"
 
 /* --- the end --- */

@@ -14,8 +14,8 @@
 #include <pthread.h>
 #include <semaphore.h>
 
-#include "core/agent/joint.h"
-#include "core/agent/moment.h"
+#include "core/client/moment.h"
+#include "core/client/transaction/joint.h"
 #include "node/client/connection.h"
 #include "pactfs/pactfs.h"
 

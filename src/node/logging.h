@@ -12,7 +12,7 @@
 
 #include <jansson.h>
 
-#include "core/figures/activity.h"
+#include "core/metrics/activity.h"
 
 /* Of options and requests; NULL leaves it as it is. USAGE with a sentence, and nothing changed. */
 enum err logging_set(const char *level, const char *slow, struct store_error *error);

@@ -22,7 +22,7 @@ sim_sources += files('cluster/cluster_away.c', 'cluster/cluster_client.c', 'clus
 # several replicated volumes
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
 # replicas that may lie
-sim_sources += files('byzantine/bft_client.c', 'byzantine/bft_node.c', 'byzantine/system_byzantine.c')
+sim_sources += files('pbft/bft_client.c', 'pbft/bft_node.c', 'pbft/system_byzantine.c')
 # a group whose members tell each other of every change
 sim_sources += files('multicast/caster.c', 'multicast/judge.c', 'multicast/system_cast.c', 'multicast/table.c')
 # reference systems: the simulator and the checkers are tried on them

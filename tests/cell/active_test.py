@@ -12,7 +12,7 @@ import locks_test
 import mount_test
 import txn_test
 
-RESTS_S = 1.5  # so long after the last change a copy has noted what it may show alone: replica/primary/reader.c
+RESTS_S = 1.5  # so long after the last change a copy has noted what it may show alone: replica/primary_backup/reader.c
 GIVES_UP_S = 2.5  # CONNECTION_ALONE times `failover`
 
 

@@ -14,8 +14,8 @@
 #include <string.h>
 #include <uv.h>
 
-#include "core/agent/remote.h"
 #include "core/base/assert.h"
+#include "core/client/session/remote.h"
 #include "core/fs/fs.h"
 #include "core/registry/records.h"
 #include "io/tls/transport.h"

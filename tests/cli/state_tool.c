@@ -5,7 +5,7 @@
  */
 #include <stdio.h>
 
-#include "cli/web/state.h"
+#include "dashboard/state.h"
 
 int state_tool(void); /* the linker takes it for main */
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/replica/apart/take.h"
-#include "core/replica/apart/trace.h"
+#include "core/replica/reconcile/take.h"
+#include "core/replica/reconcile/trace.h"
 
 static void look_at(const struct apart_change *change)
 {

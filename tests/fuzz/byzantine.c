@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/replica/byzantine/batch.h"
-#include "core/replica/byzantine/letter.h"
-#include "core/replica/byzantine/locks.h"
-#include "core/replica/byzantine/vote.h"
+#include "core/replica/pbft/batch.h"
+#include "core/replica/pbft/letter.h"
+#include "core/replica/pbft/locks.h"
+#include "core/replica/pbft/vote.h"
 #include "sim/signer.h"
 
 enum { CHARTER, LETTER, VOTES, BATCH, ANSWER, LOCKS, KINDS };

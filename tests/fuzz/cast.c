@@ -3,7 +3,7 @@
  * cast.c: what members of a group say to each other, and their views. What is accepted comes back
  * the same.
  */
-#include "core/group/cast_private.h"
+#include "core/multicast/cast_private.h"
 
 #include <string.h>
 

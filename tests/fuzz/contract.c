@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/web/doors.h"
 #include "core/base/assert.h"
+#include "dashboard/doors.h"
 #include "fuzz.h"
 #include "node/cell/overview/hour.h"
 

@@ -3,7 +3,7 @@
  * figures.c: figures of other processes. What is read comes out as a text that is read again, and
  * then stays as it is.
  */
-#include "core/figures/figures.h"
+#include "core/metrics/figures.h"
 
 #include <string.h>
 

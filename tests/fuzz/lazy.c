@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/replica/lazy/gossip.h"
-#include "core/replica/optimist/bundle.h"
+#include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/optimistic/bundle.h"
 
 static void check_past(const struct past *past)
 {

@@ -2,7 +2,7 @@
 wire_samples_dep = declare_dependency(sources: files('../unit/wire/samples.c'),
   include_directories: include_directories('../unit/wire'), dependencies: core_dep)
 rule_files_dep = declare_dependency(sources: files('../unit/rule/files.c'), dependencies: core_dep)
-doors_dep = declare_dependency(sources: files('../../src/cli/web/doors.c'), dependencies: cell_dep)
+doors_dep = declare_dependency(sources: files('../../src/dashboard/doors.c'), dependencies: cell_dep)
 fuzz_targets = {
   'record': [core_dep, '200000'], 'index': [core_dep, '200000'], 'contract': [core_dep, '200000'], 'saved': [core_dep, '200000'],
   'fs': [core_dep, '1000000'], 'store': [sim_dep, '1000'],

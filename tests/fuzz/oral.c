@@ -3,7 +3,7 @@
  * oral.c: what replicas tell one another that they hold. What is accepted can be decided with, and
  * comes back the same.
  */
-#include "core/group/oral.h"
+#include "core/agreement/oral.h"
 
 #include <string.h>
 

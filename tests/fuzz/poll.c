@@ -3,7 +3,7 @@
  * poll.c: who votes, as the log of a replica says it; and what a replica has noted to answer reads
  * alone. What is accepted can be counted with, and comes back the same.
  */
-#include "core/replica/voting/voting.h"
+#include "core/replica/primary_backup/quorum/voting.h"
 
 #include <string.h>
 

@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/discovery/heard.h"
+#include "core/discovery/where.h"
 #include "core/registry/invitation.h"
-#include "core/where/heard.h"
-#include "core/where/where.h"
 #include "fuzz.h"
 #include "io/dns/dns.h"
-#include "node/where/homes.h"
+#include "node/discovery/homes.h"
 
 #define STEPS 200u
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * apart_plain.h: what a volume holds when machines that were apart have come back, by the plainest
- * program that gives the law of core/replica/apart/replay.h.
+ * program that gives the law of core/replica/reconcile/replay.h.
  *
  * Each machine has a tree of its own, as it was when all parted, and changes it. Nobody replays
  * anything: of each file and directory the model looks what each machine has made of it in the end,
@@ -54,10 +54,10 @@ struct plain {
 void plain_begin(struct plain *p, uint32_t machines);
 /* They part: each has what the volume has. */
 void plain_part(struct plain *p);
-/* As `play` of ../unit/apart/script.c, for some of its words. */
+/* As `play` of ../unit/reconcile/script.c, for some of its words. */
 void plain_play(struct plain *p, uint32_t machine, const char *script);
 /* All names with what they stand for, when the machines have come back in this order: the words of
- * print_tree in ../unit/apart/machines.h, in another order. "?d/": it may be there, too: that
+ * print_tree in ../unit/reconcile/machines.h, in another order. "?d/": it may be there, too: that
  * depends on who came back first. */
 void plain_meet(const struct plain *p, const uint32_t *order, char *out, size_t size);
 /* The path of a thing as the machine has it. */

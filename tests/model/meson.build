@@ -3,6 +3,6 @@ test('voting_model', executable('voting_model', 'voting_model.c', dependencies: 
 voting_model_instrumented = executable('voting_model_instrumented', 'voting_model.c', build_by_default: false,
   dependencies: core_instrumented_dep)
 # What machines did that were apart, against a plain model of the rules.
-apart_model_sources = files('apart_model.c', 'apart_plain.c', '../unit/apart/machines.c', '../unit/apart/script.c', '../unit/fs/fixture.c')
-test('apart_model', executable('apart_model', apart_model_sources, include_directories: include_directories('../unit/apart', '../unit/fs'),
+apart_model_sources = files('apart_model.c', 'apart_plain.c', '../unit/reconcile/machines.c', '../unit/reconcile/script.c', '../unit/fs/fixture.c')
+test('apart_model', executable('apart_model', apart_model_sources, include_directories: include_directories('../unit/reconcile', '../unit/fs'),
   dependencies: [core_dep, cmocka]), suite: 'model', timeout: 300)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * voting_model.c: every order of events in a small world of replicas that vote, on the rules of
- * core/replica/voting/votes.h.
+ * core/replica/primary_backup/quorum/votes.h.
  *
  * Whatever a replica has ever said stays in the world and may be heard at any time, any number of
  * times, or never: so messages are late, lost, repeated and out of order in every way there is. A
@@ -20,7 +20,7 @@
 
 #include "../unit/mutants.h"
 #include "core/base/mark.h"
-#include "core/replica/voting/votes.h"
+#include "core/replica/primary_backup/quorum/votes.h"
 
 #define REPLICAS 4u
 #define RECORDS  3u /* in a log, at most */

@@ -27,9 +27,9 @@ RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 
         'primary_left': 1}  # (in 600 seeds of quorum-places)
 # Only this program can reach these: the other has no such faults. Left out where it is not given.
 ONLY = {'recovery_refused': 'sim', 'read_refused': 'sim'}
-# Machines that go on with a copy: reached by tests/unit/apart alone.
+# Machines that go on with a copy: reached by tests/unit/reconcile alone.
 ONLY.update({name: 'journey' for name in ('apart_alone', 'apart_joined', 'apart_answer_found', 'apart_answer_unknown', 'apart_lock_lost', 'trace_trimmed', 'copy_rejoined')})
-# Replicas that all take changes: tests/unit/lazy.
+# Replicas that all take changes: tests/unit/gossip.
 ONLY.update({name: 'lazy' for name in ('lazy_cause_missing', 'lazy_not_whole', 'lazy_outvoted')})
 # Of a replicated volume: reached by its own scenarios, in a run of their own.
 PRIMARY = (
@@ -132,8 +132,8 @@ UNREACHED = (
     'near_behind',
     'change_held',
     'session_expired',
-    'answer_overtaken',      # see tests/unit/agent
-    'lock_answer_late',      # see tests/unit/agent
+    'answer_overtaken',      # see tests/unit/client
+    'lock_answer_late',      # see tests/unit/client
     'cache_full',            # 32 MiB of names and attributes
     'transaction_too_large', # see tests/unit/replica
     'transaction_in_the_way',

@@ -102,7 +102,7 @@ PRIMARY = (
     'rule_loses_late',
 )
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
-# and of an agent's locks and leases (tests/unit/agent/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
+# and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
     'memo_of_changed',
     'oral_late_counts',
@@ -198,7 +198,7 @@ BY_HAND = (
     'quota_mark_lost',
     'quota_names_skipped',
 )
-# Of the rules by which changes of machines that were cut off are judged (tests/unit/apart).
+# Of the rules by which changes of machines that were cut off are judged (tests/unit/reconcile).
 APART = (
     'apart_sees_all',
     'apart_loses_version',
@@ -246,7 +246,7 @@ JOURNEY = (
     'owed_follows_others',
     'owed_after_failed',
 )
-# Of replicas that all take changes (tests/unit/lazy).
+# Of replicas that all take changes (tests/unit/gossip).
 LAZY = (
     'lazy_late_at_end',
     'lazy_order_changes',
@@ -274,7 +274,7 @@ LAZY = (
 )
 # Of mounts that change their replica: by hand, `pactfs-instrumented sim gossip-sessions --mutant NAME`.
 GOSSIP = ('lazy_client_goes_back',)
-# Of replicas that may lie, and their clients (tests/unit/byzantine).
+# Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (
     'believes_too_few',
     'signatures_counted',

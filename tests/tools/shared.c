@@ -22,9 +22,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/agent/agent.h"
-#include "core/agent/local.h"
 #include "core/base/assert.h"
+#include "core/client/agent.h"
+#include "core/client/local.h"
 #include "io/fuse/mount.h"
 #include "io/uv/env_uv.h"
 

@@ -6,9 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/conflicts/conflicts.h"
-#include "cli/hint.h"
-#include "core/replica/apart/replay.h"
+#include "core/replica/reconcile/replay.h"
 #include "io/json_name.h"
 #include "node/mount/time_text.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * list.c: a volume's list of conflicts, as replicas tell it (core/replica/clients/told.c).
+ * list.c: a volume's list of conflicts, as replicas tell it
+ * (core/replica/reconcile/serving/told.c).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,7 @@
 #include "cli/conflicts/conflicts.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
-#include "core/replica/apart/replay.h"
+#include "core/replica/reconcile/replay.h"
 
 #define LIST_MOST   100000u
 #define PAGE        1024u    /* asked for at once */

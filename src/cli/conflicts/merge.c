@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/hint.h"
 #include "cli/conflicts/conflicts.h"
-#include "cli/hint.h"
-#include "core/replica/apart/replay.h"
+#include "core/replica/reconcile/replay.h"
 #include "io/json_name.h"
 
 struct outcome {

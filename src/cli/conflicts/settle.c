@@ -7,9 +7,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "admin/hint.h"
 #include "cli/conflicts/conflicts.h"
-#include "cli/hint.h"
-#include "core/replica/apart/replay.h"
+#include "core/replica/reconcile/replay.h"
 #include "io/json_name.h"
 
 /* --- which --- */

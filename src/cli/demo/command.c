@@ -8,11 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/demo/demo.h"
 #include "cli/demo/sight.h"
-#include "cli/hint.h"
 #include "cli/volume.h"
-#include "cli/web/web.h"
+#include "dashboard/web.h"
 #include "io/json.h"
 
 #define LIFE_MS     5000

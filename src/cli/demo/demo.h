@@ -14,7 +14,7 @@
 #ifndef PACTFS_CLI_DEMO_DEMO_H
 #define PACTFS_CLI_DEMO_DEMO_H
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
 
 #define DEMO_NODES      3u /* without other words */
 #define DEMO_NODES_MAX  7u

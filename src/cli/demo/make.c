@@ -14,8 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/mounts.h"
+#include "cli/cli.h"
 #include "cli/demo/demo.h"
-#include "cli/mounts.h"
 #include "cli/volume.h"
 #include "core/registry/membership.h"
 #include "io/fuse/mount.h"

@@ -11,7 +11,7 @@
 
 #include "cli/demo/demo.h"
 #include "io/json.h"
-#include "node/where/homes.h"
+#include "node/discovery/homes.h"
 
 #define FILE_NAME "demo.json"
 #define LOCK_MS   60000 /* making one takes some seconds */

@@ -12,11 +12,12 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "cli/hint.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/top/top.h"
 #include "io/json.h"
-#include "node/figures/machine.h"
 #include "node/logging.h"
+#include "node/metrics/machine.h"
 
 #define REFRESH_MS 2000
 

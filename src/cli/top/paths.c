@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "cli/top/top.h"
-#include "core/figures/shown.h"
+#include "core/metrics/shown.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 

@@ -9,7 +9,7 @@
 
 #include "cli/top/top.h"
 #include "core/base/assert.h"
-#include "core/figures/shown.h"
+#include "core/metrics/shown.h"
 #include "io/json.h"
 
 #define ROWS_USUAL  10u
@@ -46,7 +46,7 @@ struct row {
     double key;
 };
 
-/* Without what belongs to those whose row it was before (core/figures/busiest.h, V3). */
+/* Without what belongs to those whose row it was before (core/metrics/busiest.h, V3). */
 static uint64_t own(const json_t *row)
 {
     return answer_number(row, "operations") - answer_number(row, "too_many");

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/hint.h"
-#include "cli/mounts.h"
+#include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/top/top.h"
 #include "io/fuse/mount.h"
 

@@ -4,14 +4,14 @@
  *
  *     subject.c   which processes are meant
  *     command.c   the commands
- *     look.c      what top is told by them (node/figures/top.h)
+ *     look.c      what top is told by them (node/metrics/top.h)
  *     print.c     top's tables
  *     paths.c     names of files that programs have open
  */
 #ifndef PACTFS_CLI_TOP_TOP_H
 #define PACTFS_CLI_TOP_TOP_H
 
-#include "cli/cell_client.h"
+#include "admin/cell_client.h"
 
 /* What a command is about: all of a home, one volume, or what is mounted at `dir`. */
 struct subject {

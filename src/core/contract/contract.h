@@ -30,7 +30,7 @@
 #include "core/base/bytes.h"
 #include "core/base/err.h"
 #include "core/contract/kept.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 #define CONTRACT_TEXT_MAX  16384u /* bytes of a contract's text */
 #define CONTRACT_PRINT_MAX 2400u  /* bytes that contract_print writes, at most, with the NUL */
@@ -130,7 +130,7 @@ struct contract {
     uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */
     uint32_t least;         /* with fewer members in the view, writes wait: 1 to replicas */
     uint64_t expire_ns;     /* CACHE_EXPIRE: how old an answer may be; else 0 */
-    uint64_t failover_ns;   /* see group/view.h; 0 for one copy */
+    uint64_t failover_ns;   /* see membership/view.h; 0 for one copy */
     uint64_t replace_ns;    /* a replica away so long is replaced by a spare node; 0: never */
     uint64_t versions_ns;   /* a version stays so long after the next one; VERSIONS_NONE: 0 */
     uint32_t versions_last; /* VERSIONS_CLOSE: so many of each file, however old they are; or 0 */
@@ -189,7 +189,7 @@ static inline bool contract_reads_alone(const struct contract *contract)
 {
     return contract->replicate == REPLICATE_ACTIVE && contract->read == READ_ONE;
 }
-/* Does each machine answer its changes before others have them? See core/agent/tokens.c. */
+/* Does each machine answer its changes before others have them? See core/client/cache/tokens.c. */
 static inline bool contract_has_tokens(const struct contract *contract)
 {
     return contract->replicate == REPLICATE_ACTIVE &&

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_apart.c: the promise to machines that have taken a volume along. It rests on the laws of
- * agent/apart.h and replica/apart/replay.h.
+ * client/offline/apart.h and replica/reconcile/replay.h.
  */
 #include "core/contract/explain_private.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 /* So long a mount hears nothing of the primary before its copy answers. */
 static const char *patience(const struct contract *c, char buf[DURATION_TEXT_MAX])

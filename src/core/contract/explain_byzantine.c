@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_byzantine.c: the promise where some replicas may lie. It rests on the laws of
- * replica/byzantine and of agent/jury.h.
+ * replica/pbft and of client/routing/jury.h.
  */
 #include "core/contract/explain_private.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/contract/size.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 const char *plural(uint64_t n, const char *one, const char *many)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_lazy.c: the promise where each replica answers its clients alone. It rests on the laws of
- * replica/lazy, and, of what becomes of changes that met, on those of replica/apart/replay.h.
+ * replica/gossip, and, of what becomes of changes that met, on those of replica/reconcile/replay.h.
  */
 #include "core/contract/explain_private.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_optimist.c: the promise where both sides of a cut go on as one copy each. It rests on the
- * laws of replica/optimist (who answers: orderer.c; what is undone: judge.h), and, of single
- * changes that met, on those of replica/apart/replay.h.
+ * laws of replica/gossip/optimistic (who answers: orderer.c; what is undone: judge.h), and, of
+ * single changes that met, on those of replica/reconcile/replay.h.
  */
 #include "core/contract/explain_private.h"
 

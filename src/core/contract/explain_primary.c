@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_primary.c: the promise of primary copy. Each sentence rests on a law: views, leases and
- * answers on those of replica/primary, times on group/view.h, the identity of requests on
- * agent/remote.h.
+ * answers on those of replica/primary_backup, times on membership/view.h, the identity of requests
+ * on client/session/remote.h.
  */
 #include "core/contract/explain_private.h"
 
@@ -11,7 +11,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/duration.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 struct times {
     char failover[DURATION_TEXT_MAX], lease[DURATION_TEXT_MAX], suspect[DURATION_TEXT_MAX];

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_share.c: who sees a write, and when, where that is not at once. It rests on the laws of
- * agent/editions.c (session, transaction), and of io/fuse/making.c and fs/setattr.c (immutable).
+ * client/transaction/editions.c (session, transaction), and of io/fuse/making.c and fs/setattr.c
+ * (immutable).
  */
 #include "core/contract/explain_private.h"
 

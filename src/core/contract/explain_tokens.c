@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * explain_tokens.c: what programs see where machines answer their changes by themselves, and others
- * read on meanwhile. It rests on the laws of core/agent/tokens.c and acquired.c.
+ * read on meanwhile. It rests on the laws of core/client/cache/tokens.c and acquired.c.
  */
 #include "core/contract/explain_private.h"
 

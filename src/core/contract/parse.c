@@ -17,7 +17,7 @@
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
 #include "core/contract/votes.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 #define WORD_MAX  128u
 #define VALUE_MAX (VOTES_TEXT_MAX + 64)

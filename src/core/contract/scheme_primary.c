@@ -61,8 +61,8 @@ static enum err not_with_share(struct reading *r, enum rule_key key, const char 
 }
 
 /* A file that is open here stays as it was opened, because this machine is asked before another
- * changes it (agent/editions.c); and what it writes is a transaction, which must keep nobody
- * waiting for as long as the file is open. */
+ * changes it (client/transaction/editions.c); and what it writes is a transaction, which must keep
+ * nobody waiting for as long as the file is open. */
 static enum err check_share(struct reading *r)
 {
     struct contract *c = &r->contract;

@@ -162,7 +162,7 @@ static void on_xattrs(struct fs_check *check, const struct object_key *key, stru
 static void on_block(struct fs_check *check, const struct object_key *key, uint32_t mask)
 {
     if (key->ino >> 62 == 3)
-        return; /* what replica control keeps (replica/lazy/blob.c) */
+        return; /* what replica control keeps (replica/gossip/blob.c) */
     node *n = check_find(check, key->ino);
     check->blocks++;
     check->chunks += ws_count_chunks(mask);

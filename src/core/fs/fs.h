@@ -123,7 +123,7 @@ enum {
                             or ctime, or a day old */
     FS_WRITE_APPEND = 1,  /* at the end of the file, whatever `offset` says */
     FS_WRITE_CACHED = 2,  /* from a kernel's write-back cache: it sees to times and set-id bits */
-    FS_WRITE_CHANGES = 4, /* the value is what a machine did that was apart: replica/apart/take.h */
+    FS_WRITE_CHANGES = 4, /* the value is what an offline machine did: replica/reconcile/take.h */
     FS_READDIR_PLUS = 1,  /* with attributes */
     FS_READDIR_ATIME = 2, /* as FS_READ_ATIME */
     FS_SEEK_BLOCKS = 16,  /* offset: number of a block -> value: of each block from there on its

@@ -16,7 +16,7 @@
 /* What was removed: READDIR, replica/clients/trash.c. */
 #define FS_TRASH_INO UINT64_C(0x3ffffffffffffffe)
 /* What somebody should know of changes that machines made apart: READDIR, UNLINK,
- * replica/clients/told.c. */
+ * replica/reconcile/serving/told.c. */
 #define FS_TOLD_INO UINT64_C(0x3ffffffffffffffd)
 /* What a file held before: READDIR, replica/clients/closed_list.c. */
 #define FS_VERSIONS_INO UINT64_C(0x3ffffffffffffffc)

@@ -21,7 +21,7 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "core/store/store.h"
 
 #define RECORD_NAME_MAX    64u    /* bytes of a name of a cell, node or volume, with its NUL */
@@ -58,7 +58,7 @@ struct record_volume {
     int64_t created;
     int64_t deleted; /* when; 0: it is not. Can be had back for a time. */
     uint32_t made_by;
-    struct bytes charter; /* where replicas may lie: core/replica/byzantine/charter.h; or empty */
+    struct bytes charter; /* where replicas may lie: core/replica/pbft/charter.h; or empty */
 };
 
 struct record_invite {

@@ -27,9 +27,9 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/fs/snapshots.h"
-#include "core/replica/apart/take.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
+#include "core/replica/reconcile/take.h"
 
 #define ALONE_AFTER  4u
 #define GROWTH_MOST  (4u << 20) /* of one request: with so much left nobody looks closer */

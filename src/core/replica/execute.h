@@ -69,7 +69,7 @@ struct replica_rules {
 void replica_set_rules(struct replica *replica, const struct replica_rules *rules);
 
 /* Machines may take the volume along. From the first on that does, each change leaves traces, by
- * which theirs are judged that come later (replica/apart/trace.h). */
+ * which theirs are judged that come later (replica/reconcile/trace.h). */
 void replica_allow_apart(struct replica *replica);
 bool replica_leaves_traces(const struct replica *replica);
 /* As before the first; false: one of them is waited for. */

@@ -11,7 +11,7 @@
 #define PACTFS_REPLICA_GROUP_H
 
 #include "core/env/net.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "core/registry/registry.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"

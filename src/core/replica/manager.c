@@ -5,9 +5,9 @@
 #include "core/replica/manager.h"
 
 #include "core/base/assert.h"
-#include "core/replica/byzantine/byzantine.h"
-#include "core/replica/lazy/lazy.h"
-#include "core/replica/primary/primary.h"
+#include "core/replica/gossip/lazy.h"
+#include "core/replica/pbft/byzantine.h"
+#include "core/replica/primary_backup/primary.h"
 
 static const struct rm_ops *const schemes[] = {
     [REPLICATE_PRIMARY] = &primary_scheme,   [REPLICATE_QUORUM] = &primary_scheme,

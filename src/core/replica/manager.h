@@ -11,7 +11,7 @@
 #define PACTFS_REPLICA_MANAGER_H
 
 #include "core/contract/contract.h"
-#include "core/figures/waits.h"
+#include "core/metrics/waits.h"
 #include "core/registry/registry.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"
@@ -34,7 +34,7 @@ struct rm_options {
     /* The replica manager can do nothing more (its store failed): free it and make a new one. May
      * be NULL. */
     void (*failed)(void *ctx, enum err err);
-    /* A client's request has been answered: for figures (core/figures/activity.h). May be NULL. */
+    /* A client's request has been answered: for figures (core/metrics/activity.h). May be NULL. */
     void (*served)(void *ctx, const struct activity_event *event);
     void *ctx;
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
@@ -44,7 +44,7 @@ struct rm_options {
     uint32_t answers;           /* that are kept, where nothing is kept of clients; 0: 65,536 */
     uint32_t leases;            /* that a client may have; 0: 131,072 */
     uint64_t transaction_bytes; /* of memory, for all transactions together; 0: 512 MiB */
-    /* Where replicas may lie (replica/byzantine): with this one's key; the volume's first record,
+    /* Where replicas may lie (replica/pbft): with this one's key; the volume's first record,
      * as charter_encode made it. */
     struct signer *signer;
     struct bytes charter;

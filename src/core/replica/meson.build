@@ -1,10 +1,20 @@
-core_sources += files('changes.c', 'execute.c', 'fetch.c', 'group.c', 'growth.c', 'manager.c', 'reclaim.c', 'replica.c', 'request.c', 'starved.c')
-core_sources += files('quota_use.c', 'quota_work.c')
-subdir('apart')
-subdir('byzantine')
+core_sources += files(
+  'changes.c',
+  'execute.c',
+  'fetch.c',
+  'group.c',
+  'growth.c',
+  'manager.c',
+  'quota_use.c',
+  'quota_work.c',
+  'reclaim.c',
+  'replica.c',
+  'request.c',
+  'starved.c',
+)
 subdir('clients')
-subdir('lazy')
-subdir('optimist')
-subdir('primary')
+subdir('gossip')
+subdir('pbft')
+subdir('primary_backup')
+subdir('reconcile')
 subdir('repair')
-subdir('voting')

@@ -13,7 +13,7 @@
 
 /* With so little left for each agent, what they have answered already might go beyond the limit: an
  * agent has 16 MiB and two changes a slot that are not made, and answers as much again before it
- * hears that it must not (core/agent/write_back.c). */
+ * hears that it must not (core/client/cache/write_back.c). */
 #define NEAR_BYTES (UINT64_C(32) << 20)
 #define NEAR_FILES 1024u
 #define LOOK_NS    UINT64_C(10000000000) /* somebody may have got away from a limit */

@@ -7,8 +7,8 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/fs/snapshots.h"
-#include "core/replica/apart/travellers.h"
 #include "core/replica/execute_private.h"
+#include "core/replica/reconcile/travellers.h"
 #include "core/store/snapshots.h"
 
 #define GAP (UINT64_C(1) << 30) /* of stamps: a quarter of a second */

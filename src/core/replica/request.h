@@ -2,15 +2,15 @@
  *
  * request.h: one operation on a volume, from who asks to who executes, and back.
  *
- * On its way it passes through layers (core/agent). One that wants to hear of its end before the
+ * On its way it passes through layers (core/client). One that wants to hear of its end before the
  * layer above does puts itself on top of the request's layers, and takes itself away again before
  * it lets the answer go on.
  */
 #ifndef PACTFS_REPLICA_REQUEST_H
 #define PACTFS_REPLICA_REQUEST_H
 
-#include "core/figures/waits.h"
 #include "core/fs/fs.h"
+#include "core/metrics/waits.h"
 #include "core/replica/starved.h"
 #include "core/store/store.h"
 
@@ -46,7 +46,7 @@ struct request {
     struct stamp at;
     struct stamp commit_at;  /* greater than all before; several steps take the next ones, too.
                                 STAMP_ZERO: whoever commits takes one */
-    struct edition *edition; /* what an open file sees, agent/editions.h; or NULL */
+    struct edition *edition; /* what an open file sees, client/transaction/editions.h; or NULL */
     bool by_name;            /* but the request does not come through an open file */
     struct waited waited;    /* out; grows while it is executed, as often as that is */
     /* out */
@@ -54,7 +54,7 @@ struct request {
     struct stamp seen;       /* when tracked: the answer rests on nothing behind it */
     struct fs_result result; /* its memory lives until request_end */
     struct stamp stamp;      /* of the commit, STAMP_ZERO when nothing was written */
-    bool parted;             /* the change may be undone yet, or has been: replica/optimist */
+    bool parted; /* the change may be undone yet, or has been: replica/gossip/optimistic */
     /* For how long whoever gets the answer may keep it without asking again, unless the agent says
      * otherwise meanwhile (remote_options.recalled); 0: not at all. Set by agents with leases. */
     uint64_t keep_ns;

@@ -2,10 +2,10 @@
  *
  * rule.h: small programs that travel with an update and say what it does: a part of Lua 5.4.
  *
- * Each replica runs them when the update takes effect there (replica/lazy/ruled.c), maybe several
- * times, and all have to come to the same. So the interpreter is the core's own: liblua salts its
- * hashes with addresses and the time, on which the memory that a program takes and the length of
- * some tables depend, and its releases count instructions differently.
+ * Each replica runs them when the update takes effect there (replica/gossip/bayou/ruled.c), maybe
+ * several times, and all have to come to the same. So the interpreter is the core's own: liblua
+ * salts its hashes with addresses and the time, on which the memory that a program takes and the
+ * length of some tables depend, and its releases count instructions differently.
  *
  * Law
  *   RU1  What a rule does follows from its text, its words, and what the files hold. There is no

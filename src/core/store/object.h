@@ -53,8 +53,9 @@ struct object_key {
     uint64_t ino, sub;
 };
 
-/* Inodes with numbers from here on were made by machines that were apart (agent/apart_log.c):
- * nobody counts on from them. All numbers are below twice as much (agent/snapshots.h). */
+/* Inodes with numbers from here on were made by machines that were apart
+ * (client/offline/apart_log.c): nobody counts on from them. All numbers are below twice as much
+ * (client/snapshots.h). */
 #define APART_INO (UINT64_C(1) << 43)
 
 /* True for the kinds that the file service reads: of these the store keeps versions. */

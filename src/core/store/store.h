@@ -13,7 +13,7 @@
 #define PACTFS_STORE_STORE_H
 
 #include "core/env/env.h"
-#include "core/figures/histogram.h"
+#include "core/metrics/histogram.h"
 #include "core/store/policy.h"
 #include "core/store/write_set.h"
 

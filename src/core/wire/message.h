@@ -26,7 +26,7 @@
 #include "core/base/arena.h"
 #include "core/env/net.h"
 #include "core/fs/fs.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "core/store/replicate.h"
 
 #define WIRE_OLDEST      1u    /* the oldest version that is understood */
@@ -191,10 +191,10 @@ struct message {
                                    has the least left */
 
     /* --- the log, and who has it --- */
-    struct stamp before; /* REPLY: how far the replica was that answered: see agent/memo.c */
+    struct stamp before; /* REPLY: how far the replica was that answered: see client/cache/memo.c */
     struct bytes head;   /* RECORD, OBJECTS: an encoded Record */
     uint64_t life;       /* HEARD, ACK, JOIN: the sender's; HEARTBEAT: the receiver's, as far as the
-                          sender knows. See replica/primary/durability.c */
+                          sender knows. See replica/primary_backup/durability.c */
     bool forgot;         /* FLUSH, FLUSHED: the sender may lack what it had acknowledged */
 
     /* --- repair --- */

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/where/hint.h"
+#include "core/discovery/hint.h"
 #include "io/dns/dns.h"
 
 #define SRV_FIXED 6 /* bytes before the host */

@@ -2,13 +2,13 @@
  *
  * dns.h: the servers of a service in DNS: SRV records (RFC 2782) and the addresses of their hosts,
  * by c-ares, from the name servers that this machine uses. Nothing that DNS says is believed
- * (core/where/where.h), so no DNSSEC is needed.
+ * (core/discovery/where.h), so no DNSSEC is needed.
  */
 #ifndef PACTFS_IO_DNS_DNS_H
 #define PACTFS_IO_DNS_DNS_H
 
 #include "core/base/bytes.h"
-#include "core/where/srv.h"
+#include "core/discovery/srv.h"
 
 #define DNS_RECORDS 512u /* that are read of one answer */
 #define DNS_SERVERS 16u  /* whose hosts are looked up */

@@ -13,7 +13,7 @@
 #include <time.h>
 
 #include "core/base/assert.h"
-#include "core/figures/activity.h"
+#include "core/metrics/activity.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 

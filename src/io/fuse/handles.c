@@ -27,8 +27,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/agent/refs.h"
 #include "core/base/assert.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define TRIES_MOST 100u

@@ -39,9 +39,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "core/agent/refs.h"
 #include "core/base/assert.h"
 #include "core/base/bytes.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define AGAIN_NS UINT64_C(1000000) /* between two questions about an answer that is on its way */

@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "core/agent/refs.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 static bool is_immutable(const struct mount *mount)

@@ -16,7 +16,7 @@
 #ifndef PACTFS_IO_FUSE_MOUNT_H
 #define PACTFS_IO_FUSE_MOUNT_H
 
-#include "core/agent/agent.h"
+#include "core/client/agent.h"
 #include "core/contract/contract.h"
 
 struct activity;
@@ -39,7 +39,7 @@ struct mount_options {
     bool judged; /* shared: others judge what programs here may do: see judged.c */
     enum contract_share share; /* of the volume's contract */
     const char *machine;       /* see mount_number_closes */
-    struct activity *activity; /* where requests are counted (core/figures); or NULL */
+    struct activity *activity; /* where requests are counted (core/metrics); or NULL */
     struct editions *editions; /* of SHARE_SESSION and SHARE_TRANSACTION; the agent's executor */
     uint32_t expire_ms;    /* shared: so long the kernel may keep what it was told, whatever others
                               change; 0: as long as the agent promises */

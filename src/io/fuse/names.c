@@ -36,9 +36,9 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "core/agent/refs.h"
 #include "core/base/assert.h"
 #include "core/base/bytes.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define MS        UINT64_C(1000000)

@@ -33,7 +33,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "core/agent/refs.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define NUMBERS_MAX 255u

@@ -10,7 +10,7 @@
 #include <linux/fuse.h>
 #include <uv.h>
 
-#include "core/agent/editions.h"
+#include "core/client/transaction/editions.h"
 #include "core/fs/stat.h"
 #include "io/fuse/accessed.h"
 #include "io/fuse/ahead.h"

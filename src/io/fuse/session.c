@@ -2,8 +2,8 @@
  *
  * session.c: opening and closing files whose changes are seen when they have been closed.
  *
- * Each open file has an edition (core/agent/editions.h), which most often it shares with all that
- * have the file open on this machine.
+ * Each open file has an edition (core/client/transaction/editions.h), which most often it shares
+ * with all that have the file open on this machine.
  *
  * close(2) publishes what was changed, and waits for it, so that it can answer an error. The kernel
  * sends a FLUSH for each descriptor that is closed, and does not say whether it is the last: a

@@ -23,8 +23,8 @@
 
 #include <stdlib.h>
 
-#include "core/agent/refs.h"
 #include "core/base/assert.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define AGAIN_NS UINT64_C(1000000)

@@ -2,8 +2,8 @@
  *
  * call.c: one question to whichever node answers first, from a process without a loop.
  *
- * core/where decides which address is tried when, so a machine that is off costs a fraction of a
- * second and a stopped process no more. A name may lead to several addresses, and the node listen
+ * core/discovery decides which address is tried when, so a machine that is off costs a fraction of
+ * a second and a stopped process no more. A name may lead to several addresses, and the node listen
  * at one of them: each is tried.
  * The question goes to the first node that has accepted this side, and to no other: it may change
  * something. Only where the caller judges answers (call->refuse) others are asked, too.
@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
-#include "core/where/hint.h"
+#include "core/discovery/hint.h"
 #include "core/wire/message.h"
 #include "io/tls/transport_private.h"
 

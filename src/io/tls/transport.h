@@ -32,8 +32,8 @@
 
 #include <uv.h>
 
+#include "core/discovery/where.h"
 #include "core/env/net.h"
-#include "core/where/where.h"
 #include "io/tls/identity.h"
 
 #define TRANSPORT_NODES  65536u
@@ -104,7 +104,7 @@ void transport_public(const struct transport *transport,
                       void (*each)(void *ctx, const struct identity *who, const char *host),
                       void *ctx);
 
-/* Other ways to find a node than the addresses of a call (core/where/where.h). */
+/* Other ways to find a node than the addresses of a call (core/discovery/where.h). */
 struct transport_search {
     uint32_t ways; /* WHERE_BIT of each */
     int fd;        /* can be read while `heard` has something */

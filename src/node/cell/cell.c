@@ -20,9 +20,9 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
+#include "node/discovery/homes.h"
 #include "node/priority.h"
 #include "node/service.h"
-#include "node/where/homes.h"
 
 #define HOUSEKEEPING_MS 1000u
 #define GRACE_MS        1000u

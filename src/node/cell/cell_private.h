@@ -17,7 +17,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/contract.h"
-#include "core/group/placement.h"
+#include "core/membership/placement.h"
 #include "core/replica/manager.h"
 #include "core/wire/versions.h"
 #include "io/control/control.h"

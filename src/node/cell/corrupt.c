@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/replica/byzantine/liar.h"
+#include "core/replica/pbft/liar.h"
 #include "io/json.h"
 #include "node/cell/ask.h"
 #include "node/cell/volumes/host.h"

@@ -14,7 +14,7 @@
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
-#include "node/figures/volume.h"
+#include "node/metrics/volume.h"
 
 #define END                      \
     {                            \

@@ -7,14 +7,14 @@
 #define PACTFS_NODE_CELL_FIGURES_H
 
 #include "core/base/text.h"
-#include "core/figures/figures.h"
+#include "core/metrics/figures.h"
 
 struct cell;
 
 /* On the loop, of which it takes some milliseconds when there are hundreds of volumes. */
 void cell_figures(struct cell *cell, struct figures *figures);
 /* The same as the text that Prometheus reads (Content-Type: text/plain; version=0.0.4), added to
- * `out`. What mounts on this machine have to say is not in it: see node/figures/machine.h. */
+ * `out`. What mounts on this machine have to say is not in it: see node/metrics/machine.h. */
 void cell_figures_text(struct cell *cell, struct text *out);
 
 #endif

@@ -23,8 +23,8 @@
  *       (inbox.c).
  *
  * A message that is sent again, or played back by somebody, has no effect a second time: sessions,
- * slots and serial numbers make requests idempotent (core/agent/remote.h), and TLS keeps third
- * parties from sending anything of one connection in another.
+ * slots and serial numbers make requests idempotent (core/client/session/remote.h), and TLS keeps
+ * third parties from sending anything of one connection in another.
  */
 #ifndef PACTFS_NODE_CELL_GATE_H
 #define PACTFS_NODE_CELL_GATE_H

@@ -9,7 +9,7 @@
 #include <sys/queue.h>
 
 #include "core/env/net.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "core/registry/records.h"
 
 struct transport;

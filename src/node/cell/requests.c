@@ -27,7 +27,7 @@
  *     volume-delete {volume}, volume-restore {volume, name?}, volume-move {volume, to},
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
  *     scrub {volume, node?}, clean {volume}, agree {volume}
- *     top {volume?}                                     who uses it: see node/figures/top.h
+ *     top {volume?}                                     who uses it: see node/metrics/top.h
  *   nodes, and who may use the control socket
  *     history-here                                      this node's last hour
  *     guests-here                                       the guests that are connected to it

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
- * top.c: who uses the volumes whose primary is on this node, and how (node/figures/top.h). Clients
+ * top.c: who uses the volumes whose primary is on this node, and how (node/metrics/top.h). Clients
  * are machines here; what they answer by themselves, under leases, nobody else sees.
  */
-#include "node/figures/top.h"
+#include "node/metrics/top.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/requests.h"

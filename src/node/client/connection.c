@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/agent/jury.h"
 #include "core/base/assert.h"
+#include "core/client/routing/jury.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"

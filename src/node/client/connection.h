@@ -17,11 +17,11 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "core/agent/joint.h"
-#include "core/agent/remote.h"
-#include "core/agent/whence.h"
+#include "core/client/offline/whence.h"
+#include "core/client/session/remote.h"
+#include "core/client/transaction/joint.h"
 #include "core/contract/contract.h"
-#include "core/replica/byzantine/charter.h"
+#include "core/replica/pbft/charter.h"
 #include "core/store/store.h"
 #include "io/tls/transport.h"
 #include "node/cell/cell_file.h"
@@ -36,7 +36,8 @@
 struct connection;
 struct jury;
 
-/* The search for a cell whose nodes are not where this machine knows them (node/where/search.h). */
+/* The search for a cell whose nodes are not where this machine knows them
+ * (node/discovery/search.h). */
 struct seeking {
     struct discovery *discovery; /* NULL: none is under way */
     uint64_t next_ns, wait_ns;   /* when the next may begin; how long that was put off */

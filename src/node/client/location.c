@@ -11,7 +11,7 @@
 #include "io/json.h"
 #include "node/cell/machines/discovery.h"
 #include "node/client/connection.h"
-#include "node/where/network.h"
+#include "node/discovery/network.h"
 
 #define WAVE           4u /* nodes asked at once */
 #define WAVE_NS        UINT64_C(300000000)

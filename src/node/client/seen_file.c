@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/agent/seen.h"
 #include "core/base/assert.h"
+#include "core/client/routing/seen.h"
 #include "io/whole_file.h"
 #include "node/client/connection.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * seen_file.h: what the mounts of a volume whose replicas answer alone have seen of it
- * (core/agent/seen.h), kept in the home of this machine: so a program that goes on after a remount
- * finds all that it had seen.
+ * (core/client/routing/seen.h), kept in the home of this machine: so a program that goes on after a
+ * remount finds all that it had seen.
  */
 #ifndef PACTFS_NODE_CLIENT_SEEN_FILE_H
 #define PACTFS_NODE_CLIENT_SEEN_FILE_H

@@ -15,7 +15,7 @@
 #include <jansson.h>
 
 #include "core/contract/contract.h"
-#include "core/replica/byzantine/charter.h"
+#include "core/replica/pbft/charter.h"
 #include "core/store/store.h"
 
 /* The key of HOME's owner, which is made when `make` says so. An error with a sentence. */

@@ -15,8 +15,8 @@
 
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
-#include "node/figures/volume.h"
 #include "node/logging.h"
+#include "node/metrics/volume.h"
 #include "node/service.h"
 
 #define HOUSEKEEPING_MS 5000u
@@ -138,7 +138,7 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
     node->others = err == OK && others;
     node->while_mounted = err == OK && order->ends;
     if (node->while_mounted)
-        setsid(); /* before, it was in the group of whoever mounts (cli/start.c) */
+        setsid(); /* before, it was in the group of whoever mounts (admin/start.c) */
     return err;
 }
 

@@ -8,11 +8,11 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "core/agent/agent.h"
-#include "core/agent/local.h"
-#include "core/agent/snapshots.h"
 #include "core/base/assert.h"
-#include "core/figures/activity.h"
+#include "core/client/agent.h"
+#include "core/client/local.h"
+#include "core/client/snapshots.h"
+#include "core/metrics/activity.h"
 #include "io/control/control.h"
 #include "io/fuse/mount.h"
 #include "node/home.h"

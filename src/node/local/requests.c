@@ -12,7 +12,7 @@
  *   read {message}      the volume as it was when the reader began: see reading.h
  *   scrub               {"progress": ...} and {"problem": ...} lines, then the sum
  *   metrics             "text": for Prometheus
- *   top                 who uses it, and how: see node/figures/top.h
+ *   top                 who uses it, and how: see node/metrics/top.h
  *   log {level, slow}   what is logged: see node/logging.h
  *   stop {force}        answered when everything is closed and the home is free; refused as umount
  */
@@ -28,11 +28,11 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/mounted.h"
-#include "node/figures/top.h"
-#include "node/figures/volume.h"
 #include "node/local/order.h"
 #include "node/local/reading.h"
 #include "node/logging.h"
+#include "node/metrics/top.h"
+#include "node/metrics/volume.h"
 #include "node/service.h"
 
 #define PROGRESS_NS 50000000u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * as_of.h: a mount that shows the volume as it was at an earlier time (core/agent/moment.h), and
+ * as_of.h: a mount that shows the volume as it was at an earlier time (core/client/moment.h), and
  * cannot change it.
  *
  * Start: ... a session at the primary -> the state is there -> mounted
@@ -8,7 +8,7 @@
 #ifndef PACTFS_NODE_MOUNT_AS_OF_H
 #define PACTFS_NODE_MOUNT_AS_OF_H
 
-#include "core/agent/moment.h"
+#include "core/client/moment.h"
 
 struct mounting;
 struct as_of;

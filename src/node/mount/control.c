@@ -9,16 +9,16 @@
  *   give-up              its copy
  *   tentative            what only that has
  *   metrics              "text": for Prometheus
- *   top                  who uses it, and how: see node/figures/top.h
+ *   top                  who uses it, and how: see node/metrics/top.h
  *   log {level, slow}    what is logged: see node/logging.h
  */
 #include <string.h>
 
 #include "io/fuse/mounted.h"
 #include "io/json.h"
-#include "node/figures/top.h"
-#include "node/figures/volume.h"
 #include "node/logging.h"
+#include "node/metrics/top.h"
+#include "node/metrics/volume.h"
 #include "node/mount/mounting_private.h"
 
 static json_t *view_json(const struct view *view)

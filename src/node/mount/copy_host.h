@@ -2,7 +2,7 @@
  *
  * copy_host.h: the copy of a volume that this machine takes along (copy_home.h), in the process of
  * the volume's mount: it follows the primary, and goes on for it when that is out of reach
- * (core/agent/apart.h).
+ * (core/client/offline/apart.h).
  *
  *     NONE -> TAKING ----.
  *     NONE -> OPENING --> OPEN -> LEAVING -> CLOSING -> NONE
@@ -19,8 +19,8 @@
 
 #include <jansson.h>
 
-#include "core/agent/apart.h"
-#include "core/figures/figures.h"
+#include "core/client/offline/apart.h"
+#include "core/metrics/figures.h"
 #include "node/mount/copy_home.h"
 #include "node/mount/copy_looked.h"
 

@@ -15,7 +15,7 @@
 #ifndef PACTFS_NODE_MOUNT_COPY_LOOKED_H
 #define PACTFS_NODE_MOUNT_COPY_LOOKED_H
 
-#include "core/replica/apart/ino_set.h"
+#include "core/replica/reconcile/ino_set.h"
 
 #define LOOKED_FILES 4096u
 #define LOOKED_BYTES (UINT64_C(1) << 30)

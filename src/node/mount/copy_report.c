@@ -3,7 +3,7 @@
  * copy_report.c: what a mount's process says of the copy that it has: for `status`, `tentative`
  * and `metrics`.
  */
-#include "core/replica/apart/replay.h"
+#include "core/replica/reconcile/replay.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/mount/mounting_private.h"

@@ -19,8 +19,8 @@
 
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
-#include "node/figures/volume.h"
 #include "node/logging.h"
+#include "node/metrics/volume.h"
 #include "node/priority.h"
 #include "node/service.h"
 
@@ -412,7 +412,7 @@ static uint32_t expire_ms(const struct mounting *mounting)
 static bool asks_always(const struct mounting *mounting)
 {
     const struct contract *contract = &mounting->connection.contract;
-    bool remembers = contract_reads_alone(contract); /* core/agent/memo.c */
+    bool remembers = contract_reads_alone(contract); /* core/client/cache/memo.c */
     return (contract->access == ACCESS_REMOTE && !remembers) || mounting->connection.isolated;
 }
 
@@ -458,7 +458,7 @@ static enum err open_mount(struct mounting *mounting)
         err = mount_open(mounting->connection.env, mounting->agent, &options, &mounting->mount,
                          &mounting->connection.error);
     if (err == OK && mounting->options->background)
-        setsid(); /* before, it may have been in the group of whoever mounts (cli/start.c) */
+        setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     return err;
 }
 

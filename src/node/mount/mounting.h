@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * mounting.h: the process behind one mount of a cell's volume: finds the volume by the cell's
- * nodes, runs the agent (core/agent/remote.h) and the mount, until it is unmounted.
+ * nodes, runs the agent (core/client/session/remote.h) and the mount, until it is unmounted.
  *
  *     HOME/mounts/ID           {"volume": name, "dir": mount point, "pid": n}, and "at": a time,
  *                              when it shows the volume as it was
@@ -73,7 +73,7 @@ struct mounting_options {
     bool background;    /* stdout and stderr become HOME/mounts/ID.log */
     const struct mounting_transaction *transaction; /* or NULL: a mount for everybody */
     uint64_t at_ns; /* not 0: shows the volume as it was then, nanoseconds since 1970; read-only */
-    uint64_t at_state;    /* beside at_ns: names that state (core/agent/moment.h); 0: at_ns does */
+    uint64_t at_state;    /* beside at_ns: names that state (core/client/moment.h); 0: at_ns does */
     const char *at_name;  /* and its snapshot, for people; or NULL */
     bool committed;       /* shows only what has its final place (replicate = bayou); read-only */
     uint64_t patience_ns; /* so long it waits for a cell that may be starting */

@@ -22,12 +22,12 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "core/agent/agent.h"
-#include "core/agent/committed.h"
-#include "core/agent/remote.h"
-#include "core/agent/snapshots.h"
+#include "core/client/agent.h"
+#include "core/client/committed.h"
+#include "core/client/session/remote.h"
+#include "core/client/snapshots.h"
 #include "core/contract/contract.h"
-#include "core/figures/activity.h"
+#include "core/metrics/activity.h"
 #include "io/control/control.h"
 #include "io/fuse/mount.h"
 #include "io/tls/transport.h"

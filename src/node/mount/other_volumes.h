@@ -11,7 +11,7 @@
 #ifndef PACTFS_NODE_MOUNT_OTHER_VOLUMES_H
 #define PACTFS_NODE_MOUNT_OTHER_VOLUMES_H
 
-#include "core/agent/joint.h"
+#include "core/client/transaction/joint.h"
 
 struct mounting;
 struct other_volumes;

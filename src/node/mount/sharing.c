@@ -10,8 +10,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "core/agent/editions.h"
 #include "core/base/assert.h"
+#include "core/client/transaction/editions.h"
 #include "node/mount/mounting_private.h"
 
 /* Before 6.6 files are read through pages that all who have them open share (io/fuse/shared.c). */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * sharing.h: a mount whose files are seen as they were closed: between its agent and the volume are
- * the editions of what is open (core/agent/editions.h).
+ * the editions of what is open (core/client/transaction/editions.h).
  */
 #ifndef PACTFS_NODE_MOUNT_SHARING_H
 #define PACTFS_NODE_MOUNT_SHARING_H

@@ -20,9 +20,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/agent/editions.h"
-#include "core/agent/joint.h"
 #include "core/base/assert.h"
+#include "core/client/transaction/editions.h"
+#include "core/client/transaction/joint.h"
 #include "node/mount/mounting_private.h"
 
 #define GRACE_MS 5000u /* between SIGTERM and SIGKILL */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
  * transaction.h: a mount's process that carries out one command as a transaction: the mount covers
- * the volume's ordinary one, and shows the transaction's view (core/agent/isolated.h). It may go
- * over several volumes (core/agent/joint.h); the others are in other_volumes.h.
+ * the volume's ordinary one, and shows the transaction's view (core/client/transaction/isolated.h).
+ * It may go over several volumes (core/client/transaction/joint.h); the others are in
+ * other_volumes.h.
  *
  * Start: ... sessions at the primaries -> the transaction begun -> mounted -> the command runs
  * Stop:  ... unmounted, all written back -> agent drained -> committed or rolled back -> ...
@@ -10,7 +11,7 @@
 #ifndef PACTFS_NODE_MOUNT_TRANSACTION_H
 #define PACTFS_NODE_MOUNT_TRANSACTION_H
 
-#include "core/agent/executor.h"
+#include "core/client/executor.h"
 #include "node/mount/mounting.h"
 
 struct mounting;

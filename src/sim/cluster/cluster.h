@@ -23,8 +23,8 @@
 #ifndef PACTFS_SIM_CLUSTER_H
 #define PACTFS_SIM_CLUSTER_H
 
-#include "core/agent/isolated.h"
-#include "core/agent/remote.h"
+#include "core/client/session/remote.h"
+#include "core/client/transaction/isolated.h"
 #include "core/replica/manager.h"
 #include "sim/acts/acts.h"
 #include "sim/cluster/cluster_kept.h"

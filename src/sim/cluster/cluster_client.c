@@ -53,7 +53,7 @@ bool client_expects(const struct cluster_client *client, enum err err)
     }
 }
 
-/* No answer: certain to have had no effect, or not. See R1 of core/agent/remote.h. */
+/* No answer: certain to have had no effect, or not. See R1 of core/client/session/remote.h. */
 static void client_fail(struct cluster_client *client, enum err err)
 {
     struct run *run = cluster_run(client->cluster);

@@ -7,7 +7,8 @@
  *
  * It keeps attributes for as long as it is told that it may (request.keep_ns), and answers from
  * them without the agent. When they are recalled it takes its time. What it asks for itself may be
- * seen by others before the answer is here: meanwhile it keeps nothing (core/agent/remote.h).
+ * seen by others before the answer is here: meanwhile it keeps nothing
+ * (core/client/session/remote.h).
  *
  * It keeps names of directories for some milliseconds when it is told that this machine is alone
  * with them (request.alone). Before a directory is moved to another, it has forgotten them.
@@ -15,9 +16,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "core/agent/remote.h"
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/session/remote.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
 

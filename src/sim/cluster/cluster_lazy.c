@@ -7,8 +7,8 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
-#include "core/replica/lazy/journal.h"
-#include "core/replica/lazy/lazy.h"
+#include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/lazy.h"
 #include "sim/cluster/cluster_lazy.h"
 
 static const struct past *past_of(const struct cluster_node *node)

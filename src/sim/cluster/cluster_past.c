@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/agent/moment.h"
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/moment.h"
 #include "core/fs/snapshots.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_past.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * cluster_transaction.c: transactions of several acts: each through an executor of its own
- * (core/agent/isolated.h) over the client's agent. One that others have overtaken is tried again,
- * ATTEMPTS_MOST times, from ALONE_AFTER on alone.
+ * (core/client/transaction/isolated.h) over the client's agent. One that others have overtaken is
+ * tried again, ATTEMPTS_MOST times, from ALONE_AFTER on alone.
  */
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * judge.c: holds what every process delivered against the law of core/group/cast.h, without knowing
- * how it came about.
+ * judge.c: holds what every process delivered against the law of core/multicast/cast.h, without
+ * knowing how it came about.
  *
  * Definitions
  *   life   of a process; each has a number of its own, so it names a member for ever

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * multicast.h: the system "cast": nodes that keep registers, lists or sets in memory, and tell each
- * other of every change by core/group/cast.h. Clients are at one node each.
+ * other of every change by core/multicast/cast.h. Clients are at one node each.
  *
  *   system_cast.c     as a run sees it: options, faults, clients
  *   caster.c          a node: its life, the registry, messages
@@ -16,7 +16,7 @@
 #ifndef PACTFS_SIM_MULTICAST_H
 #define PACTFS_SIM_MULTICAST_H
 
-#include "core/group/cast.h"
+#include "core/multicast/cast.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 

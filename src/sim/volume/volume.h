@@ -23,8 +23,8 @@
 #ifndef PACTFS_SIM_VOLUME_H
 #define PACTFS_SIM_VOLUME_H
 
-#include "core/agent/agent.h"
-#include "core/agent/local.h"
+#include "core/client/agent.h"
+#include "core/client/local.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/rot.h"
 #include "sim/run/system.h"

@@ -8,7 +8,8 @@
  *          mixed          1: each volume has another scheduler, beginning with `isolate`
  *          lost-clients   of a thousand commits, so many in which the client dies
  *          die-in         client 0 dies, once, when its commit has come to this phase (enum
- *                         joint_phase in core/agent/joint.h); 0: never. For bench/doubt.py
+ *                         joint_phase in core/client/transaction/joint.h); 0: never. For
+ *                         bench/doubt.py
  *          first-away-ms  then the nodes of the first volume are away for so long, too
  *          and those of the system primary, for each volume
  */

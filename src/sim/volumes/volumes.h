@@ -8,15 +8,15 @@
  *   home   of a key: the volume that has its file
  *
  * Law
- *   V1  A transaction of several acts is one of core/agent/joint.h; one of a single act goes the
- *       way that it goes in the system "primary".
+ *   V1  A transaction of several acts is one of core/client/transaction/joint.h; one of a single
+ *       act goes the way that it goes in the system "primary".
  *   V2  A client may die at any moment of its commit, and comes back as another, with new sessions.
  *       What became of the transaction it does not know.
  */
 #ifndef PACTFS_SIM_VOLUMES_H
 #define PACTFS_SIM_VOLUMES_H
 
-#include "core/agent/joint.h"
+#include "core/client/transaction/joint.h"
 #include "sim/cluster/cluster.h"
 
 #define VOLUMES_MAX 4u

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cli/web/doors.h"
+#include "dashboard/doors.h"
 
 #define NOW 1000u
 

@@ -1,2 +1,2 @@
-test('doors', executable('doors_test', 'doors_test.c', '../../../src/cli/web/doors.c', dependencies: [core_dep, cmocka]), suite: 'unit')
+test('doors', executable('doors_test', 'doors_test.c', '../../../src/dashboard/doors.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('time_text', executable('time_text_test', 'time_text_test.c', '../../../src/node/mount/time_text.c', dependencies: [core_dep, cmocka]), suite: 'unit')

@@ -16,7 +16,7 @@
 #include "core/contract/explain.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
-#include "core/group/view.h"
+#include "core/membership/view.h"
 
 static enum err parse(const char *text, struct contract_fault *fault)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * hosted_test.c: transactions that another replica has, at the one that orders all changes: each
- * test is one schedule, by hand, for one law of core/replica/clients/hosted.c or work.c.
+ * test is one schedule, by hand, for one law of core/replica/primary_backup/active/hosted.c or
+ * work.c.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "core/replica/clients/hosted.h"
+#include "core/replica/primary_backup/active/hosted.h"
 #include "core/txn/carried.h"
 #include "manager.h"
 

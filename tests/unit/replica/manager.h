@@ -7,7 +7,7 @@
 #define PACTFS_TESTS_UNIT_REPLICA_MANAGER_H
 
 #include "core/registry/records.h"
-#include "core/replica/primary/primary.h"
+#include "core/replica/primary_backup/primary.h"
 #include "sim/sim.h"
 
 #define SELF     1u

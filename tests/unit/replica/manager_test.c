@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * A replica manager in histories that chance seldom makes: each test is one schedule, by hand, for
- * one law of core/replica/primary. The mutants that break these laws are tried here (tests/sim).
+ * one law of core/replica/primary_backup. The mutants that break these laws are tried here
+ * (tests/sim).
  */
 #include <setjmp.h>
 #include <stdarg.h>

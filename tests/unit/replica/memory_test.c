@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * memory_test.c: a replica manager that answers for what it has in memory, and forgets it:
- * schedules by hand for core/replica/primary/durability.c. And one that hears nobody.
+ * schedules by hand for core/replica/primary_backup/durability.c. And one that hears nobody.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * Members that answer reads from their own copy: the law of core/replica/primary/reader.c, each
- * part in a schedule by hand.
+ * Members that answer reads from their own copy: the law of core/replica/primary_backup/reader.c,
+ * each part in a schedule by hand.
  */
 #include <setjmp.h>
 #include <stdarg.h>

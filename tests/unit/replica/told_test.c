@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * told_test.c: who hears of conflicts: the listing of core/replica/clients/told.c.
+ * told_test.c: who hears of conflicts: the listing of core/replica/reconcile/serving/told.c.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "core/fs/snapshots.h"
-#include "core/replica/apart/trace.h"
+#include "core/replica/reconcile/trace.h"
 #include "manager.h"
 
 static uint32_t hears(struct manager *m, uint32_t uid)

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "core/replica/voting/voting.h"
+#include "core/replica/primary_backup/quorum/voting.h"
 #include "manager.h"
 
 #define LIFE(node) (100u + (node))

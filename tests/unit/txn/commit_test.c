@@ -60,7 +60,7 @@ static void take_back(struct run *run, uint32_t i)
     run->states[i] = PARTICIPANT_GONE;
 }
 
-/* --- the client: core/agent/joint.c --- */
+/* --- the client: core/client/transaction/joint.c --- */
 
 static void tell(struct run *run, enum outcome outcome)
 {

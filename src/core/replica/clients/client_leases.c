@@ -17,7 +17,7 @@
  *       writes and a promise that lasts. Until then it is parked. To the commit of a transaction
  *       its own session is as any other.
  *   H2  A promise ends before the lease of the primary that gave it, whatever the clocks
- *       (primary/primary.c, L3).
+ *       (primary_backup/primary.c, L3).
  *   H3  No change is committed before all that is inherited has ended.
  *   H4  A session that was asked for a lease, and has not given it back within F/20, or was not
  *       waited for, is promised nothing until it has.
@@ -26,7 +26,7 @@
  *       loop, that of the commit.
  *
  * Of its own changes a session is not told: the answer supplies what they made. Until it has that
- * answer it uses nothing that they may have changed (core/agent/leases.c).
+ * answer it uses nothing that they may have changed (core/client/cache/leases.c).
  *
  * Reads are never parked: whoever is to let go of something may have to finish one first. The time
  * of access is left as it is where others would have to be asked.

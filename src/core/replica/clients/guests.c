@@ -9,7 +9,7 @@
  *   GR2  A guest changes nothing, and gets neither a lease nor a lock; nor does it wait for those
  *        of others, and so has nobody give them back. No change waits for a guest.
  *   GR3  It is shown what is committed, by any copy that has it, and never anything older than it
- *        has seen (R4 of agent/remote.h).
+ *        has seen (R4 of client/session/remote.h).
  *   GR4  GUESTS_AT_ONCE of their requests are executed at a time, GUESTS_WAITING wait, and
  *        GUESTS_OF_ONE of one guest. More are not answered: they come again.
  */

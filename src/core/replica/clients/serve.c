@@ -69,7 +69,7 @@ static void response(struct call *call)
     if (m.err == OK)
         c->server->give_handle(call);
     if (call->near && contract_reads_alone(&c->contract))
-        m.before = call->state; /* see core/agent/memo.c */
+        m.before = call->state; /* see core/client/cache/memo.c */
     if (call->near && call->transaction)
         m.life = call->transaction->life; /* hosted.c, HO5 */
     if (serve_tells(call))
@@ -690,7 +690,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
 }
 
 /* May any copy answer it? Where machines hold tokens, one that is to keep what it is told, or has
- * answered changes that it has to see, asks the primary: core/agent/tokens.c, TK4. */
+ * answered changes that it has to see, asks the primary: core/client/cache/tokens.c, TK4. */
 static bool may_be_near(const struct clients *c, const struct message *m)
 {
     return contract_reads_any(&c->contract) && serve_only_reads(&m->op) && !m->op.txn &&

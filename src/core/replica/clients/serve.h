@@ -169,7 +169,7 @@ enum before serve_asked_before(struct clients *c, struct slot *slot, struct obje
                                uint32_t from, const struct message *message);
 /* Does the answer say what the change came to? An agent that has answered it wants to know only
  * whether it was made; but where it gives answers of a replica nearby again, also of which inodes
- * these are too old by that (AQ4 of core/agent/acquired.c). */
+ * these are too old by that (AQ4 of core/client/cache/acquired.c). */
 bool serve_tells(const struct call *call);
 /* Answers a request, or a renewal, with an error alone. */
 void serve_refuse(struct clients *c, uint32_t to, const struct message *about, enum err err);

@@ -12,8 +12,9 @@
  *       memory when it comes again, for as long as the reign lasts.
  *   I3  A request names the view that its sender knew; only those of this reign are taken. So what
  *       was sent to an earlier primary and comes late does nothing. And the sender takes no answer
- *       to a change from a view older than the one in which it was sent last (core/agent/slots.c):
- *       what changed nothing then may do so when it is carried out by the next primary.
+ *       to a change from a view older than the one in which it was sent last
+ *       (core/client/session/slots.c): what changed nothing then may do so when it is carried out
+ *       by the next primary.
  *   I4  A session that was not heard of for timing.session is closed: its objects go.
  */
 #include <stdlib.h>

@@ -31,8 +31,8 @@
  */
 #include <string.h>
 
-#include "core/replica/clients/deeds.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/gossip/optimistic/deeds.h"
 
 /* --- seals: Z1 --- */
 

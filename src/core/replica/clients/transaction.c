@@ -39,11 +39,11 @@
 #include <string.h>
 
 #include "core/base/grow.h"
-#include "core/replica/apart/replay.h"
-#include "core/replica/apart/trace.h"
-#include "core/replica/clients/deeds.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/fetch.h"
+#include "core/replica/gossip/optimistic/deeds.h"
+#include "core/replica/reconcile/replay.h"
+#include "core/replica/reconcile/trace.h"
 
 /* Of a record, for each change: its key, length and stamps; and a checksum for each chunk. */
 #define ENTRY_BYTES 64u

@@ -11,7 +11,7 @@
  * Law
  *   J1  Others neither read nor change an inode before an exclusive lease on it has been given
  *       back, and it is given back only when every change has been made that was answered before
- *       (core/agent/write_back.c).
+ *       (core/client/cache/write_back.c).
  *   J2  Changes that a session has answered are made in the order of their numbers, each once;
  *       whatever else it asks for is done behind those that it had answered by then. One that its
  *       agent does not wait for any more is not made: those before it may never come.

@@ -10,7 +10,7 @@
  * Objects are given one message at a time, in the order of the questions, and clients go first
  * (pace.h). What was deleted behind the snapshot is not given any more: the records that follow the
  * snapshot delete it there, too. But only what a committed record deleted: any other may turn out
- * not to have been (primary/primary.c, L4).
+ * not to have been (primary_backup/primary.c, L4).
  */
 #include <stdlib.h>
 #include <string.h>

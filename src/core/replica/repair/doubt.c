@@ -2,10 +2,10 @@
  *
  * doubt.c: objects that are whole, but not the same on all replicas. Which copy is right?
  *
- * Nothing that replicas do by themselves leads there (primary/primary.c, L7); a bit that flips in
- * memory before its checksum is made does, and so does a bug. Every member says what it holds, and
- * what most of them hold is right (Pease, Shostak and Lamport 1980 need that many for one that
- * errs); with as many on either side, the primary's.
+ * Nothing that replicas do by themselves leads there (primary_backup/primary.c, L7); a bit that
+ * flips in memory before its checksum is made does, and so does a bug. Every member says what it
+ * holds, and what most of them hold is right (Pease, Shostak and Lamport 1980 need that many for
+ * one that errs); with as many on either side, the primary's.
  *
  * Law
  *   V1  Votes count for one state of the volume: none of the copies was changed behind the earliest

@@ -1,1 +1,10 @@
-core_sources += files('compare.c', 'copy.c', 'donor.c', 'doubt.c', 'mend.c', 'pace.c', 'repair.c', 'scrub.c')
+core_sources += files(
+  'compare.c',
+  'copy.c',
+  'donor.c',
+  'doubt.c',
+  'mend.c',
+  'pace.c',
+  'repair.c',
+  'scrub.c',
+)

@@ -6,7 +6,7 @@
 #ifndef PACTFS_REPLICA_REPAIR_SCRUB_H
 #define PACTFS_REPLICA_REPAIR_SCRUB_H
 
-#include "core/group/view.h"
+#include "core/membership/view.h"
 #include "core/replica/manager.h"
 
 struct repair;

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "core/base/text.h"
-#include "core/where/srv.h"
-#include "core/where/where.h"
+#include "core/discovery/srv.h"
+#include "core/discovery/where.h"
 #include "io/dns/dns.h"
-#include "node/where/helper.h"
+#include "node/discovery/helper.h"
 
 #define AGAIN_TICKS  60u   /* after a failure */
 #define RENEW_TICKS  3600u /* the records, as somebody may have changed them */

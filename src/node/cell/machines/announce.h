@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * announce.h: a node says where it is, so that machines find the cell that know only old addresses
- * (node/where/search.h):
+ * (node/discovery/search.h):
  *
  *     on its own network   as a service of DNS-SD, by avahi
  *     in DNS               the cell's leader keeps the SRV records of all nodes up to date, when an

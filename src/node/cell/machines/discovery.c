@@ -18,8 +18,8 @@
 #include "io/json.h"
 #include "io/tls/transport.h"
 #include "node/cell/machines/setup.h"
+#include "node/discovery/search.h"
 #include "node/home.h"
-#include "node/where/search.h"
 
 #define SEEK_MS       5000u
 #define ASKED_AT_ONCE 12u /* addresses; of more, others each time */

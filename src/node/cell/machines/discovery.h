@@ -4,7 +4,7 @@
  * all of them have other addresses, nobody listens where it looks. There are three ways back:
  *
  *     it searches                    at every address that it knows, then by DNS and multicast
- *                                    (node/where/search.h); any node of the cell will do
+ *                                    (node/discovery/search.h); any node of the cell will do
  *     it is told one by a person     pactfs nodes HOST:PORT
  *     the cell calls it              nodes that are away are told where the cell is
  *

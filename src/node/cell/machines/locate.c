@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: MIT
  *
  * locate.c: where another cell is, for clients that have no way out themselves
- * (node/where/way_cell.c). The node asks DNS and its own network, once for all who want to know,
- * and remembers the answer (core/where/cache.h). It asks no other node, so questions do not travel
- * in circles.
+ * (node/discovery/way_cell.c). The node asks DNS and its own network, once for all who want to
+ * know, and remembers the answer (core/discovery/cache.h). It asks no other node, so questions do
+ * not travel in circles.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/where/cache.h"
+#include "core/discovery/cache.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/requests.h"
-#include "node/where/homes.h"
-#include "node/where/search.h"
+#include "node/discovery/homes.h"
+#include "node/discovery/search.h"
 
 #define SEARCHES 2u  /* at once: each has a worker thread */
 #define WAITING  64u /* who wait for one answer */

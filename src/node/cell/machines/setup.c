@@ -25,7 +25,7 @@
 #include "node/cell/machines/setup_private.h"
 #include "node/cell/registry/external.h"
 #include "node/cell/registry/manager.h"
-#include "node/where/homes.h"
+#include "node/discovery/homes.h"
 
 #define FIRST_NS UINT64_C(1500000000) /* an etcd that is there has so long for the first change */
 

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/group/oral.h"
+#include "core/agreement/oral.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/group/oral.h"
+#include "core/agreement/oral.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "node/cell/calls.h"

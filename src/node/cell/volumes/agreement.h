@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * agreement.h: the replicas of a volume agree on what each of them holds (core/group/oral.h), when
- * somebody asks for it: `pactfs agree`.
+ * agreement.h: the replicas of a volume agree on what each of them holds (core/agreement/oral.h),
+ * when somebody asks for it: `pactfs agree`.
  *
  * The node that was asked (agree.c) leads all others through these steps, and each one begins when
  * no node is at an earlier one any more. What the replicas say of what they hold, they say to one

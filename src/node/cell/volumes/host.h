@@ -9,8 +9,8 @@
 #ifndef PACTFS_NODE_CELL_HOST_H
 #define PACTFS_NODE_CELL_HOST_H
 
-#include "core/figures/activity.h"
-#include "core/replica/byzantine/charter.h"
+#include "core/metrics/activity.h"
+#include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
 
 /* Bytes of the log: for replicas that are away, and while none is. */

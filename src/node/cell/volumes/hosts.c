@@ -25,7 +25,7 @@
 #include <unistd.h>
 
 #include "core/fs/closed.h"
-#include "core/replica/byzantine/liar.h"
+#include "core/replica/pbft/liar.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "io/uv/env_uv.h"

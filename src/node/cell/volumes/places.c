@@ -110,7 +110,7 @@ enum err places_sound(const struct cell *cell, const struct contract *contract,
 }
 
 /* One that is to come: does it take the place of a witness whose node leaves? As the replicas
- * choose (voting/poll.c), who do not know that. */
+ * choose (primary_backup/quorum/poll.c), who do not know that. */
 static bool follows_witness(struct cell *cell, const struct places_view *view, uint32_t node)
 {
     const struct cell_volume *volume = view->volume;
@@ -205,7 +205,8 @@ static bool keeps_votes_only(const struct cell *cell, const struct places_view *
                 : row && strcasecmp(view->volume->contract.witness, row->record.name) == 0;
 }
 
-/* As core/replica/voting/poll.c counts: by the contract, once all are there that it speaks of. */
+/* As core/replica/primary_backup/quorum/poll.c counts: by the contract, once all are there that it
+ * speaks of. */
 static void count_needed(struct places_view *view)
 {
     const struct contract *contract = &view->volume->contract;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * trusted.h: volumes whose replicas may lie: the key of this node, and the first record of such a
- * volume (core/replica/byzantine/charter.h).
+ * volume (core/replica/pbft/charter.h).
  *
  * The record is made once, by the node that is asked for the volume, from the keys that the
  * replicas' nodes say they have. From then on nobody has to be believed: the volume's UUID is its
@@ -10,7 +10,7 @@
 #ifndef PACTFS_NODE_CELL_TRUSTED_H
 #define PACTFS_NODE_CELL_TRUSTED_H
 
-#include "core/replica/byzantine/charter.h"
+#include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
 
 /* This node's, of the key in HOME/tls/replica.key, which is made when it is needed first. NULL: it

@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cell_client.c: which way a question takes.
+ */
+#include "admin/cell_client.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+#include "io/tls/transport.h"
+#include "node/cell/machines/discovery.h"
+#include "node/cell/machines/setup.h"
+
+/* --- the home --- */
+
+static const char *home_word(const struct arguments *arguments, const char *word)
+{
+    return word ? word : option_value(arguments, "--home");
+}
+
+bool may_invite(const struct cell_file *file)
+{
+    return file->role != ROLE_CLIENT && file->role != ROLE_GUEST;
+}
+
+static struct cell_home *load(const char *word, bool silent)
+{
+    struct cell_home *home = zalloc(sizeof *home);
+    struct store_error error = {""};
+    enum home_kind kind = HOME_MISSING;
+    enum err err = resolve_home(word, home->path, &error);
+    if (err == OK)
+        err = home_inspect(home->path, &kind, &error);
+    if (err == OK && kind == HOME_CELL)
+        err = cell_file_load(home->path, &home->file, &error);
+    if (err == OK && kind == HOME_CELL) {
+        hint_home(home->path, may_invite(&home->file));
+        return home;
+    }
+    if (!silent && err == OK && kind == HOME_VOLUME)
+        complain("the home %s is of one volume on this machine, not of a cell; name another with "
+                 "--home, or make a cell with: pactfs init",
+                 home->path);
+    else if (!silent && err == OK)
+        complain("there is no home of a cell at %s; name one with --home, make a cell with pactfs "
+                 "init, or join one with pactfs join",
+                 home->path);
+    else if (!silent)
+        complain_error(&error, err);
+    free(home);
+    return NULL;
+}
+
+struct cell_home *cell_home_find(const struct arguments *arguments, const char *word)
+{
+    return load(home_word(arguments, word), false);
+}
+
+struct cell_home *cell_home_look(const struct arguments *arguments)
+{
+    return load(home_word(arguments, NULL), true);
+}
+
+struct cell_home *cell_home_at(const char *path)
+{
+    struct store_error error;
+    struct cell_home *home = zalloc(sizeof *home);
+    snprintf(home->path, sizeof home->path, "%s", path);
+    if (cell_file_load(path, &home->file, &error) == OK)
+        return home;
+    free(home);
+    return NULL;
+}
+
+/* --- by the control socket --- */
+
+json_t *client_ask_work(struct client *client, json_t *request, const struct cell_work *work)
+{
+    json_t *answer = client_send(client, request) ? client_read(client, work->timeout_ms) : NULL;
+    while (answer && !json_object_get(answer, "ok")) {
+        if (work->line)
+            work->line(work->ctx, answer);
+        json_decref(answer);
+        answer = client_read(client, work->timeout_ms);
+    }
+    return answer;
+}
+
+/* --- by TLS --- */
+
+/* The certificate to show: of an administrator when there is one. */
+static const char *certificate(const struct cell_home *home)
+{
+    char path[HOME_PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/tls/admin.crt", home->path);
+    if (access(path, R_OK) == 0)
+        return "admin";
+    snprintf(path, sizeof path, "%s/tls/client.crt", home->path);
+    return access(path, R_OK) == 0 ? "client" : NULL;
+}
+
+/* Who is not a node hears of the others only so: for the next time. */
+static void remember(const struct cell_home *home, const json_t *answer)
+{
+    struct store_error error = {""};
+    struct cell_file *file = malloc(sizeof *file);
+    if (!file)
+        return;
+    *file = home->file;
+    if (home->file.node == 0 && json_get_true(answer, "current") && discovery_take(answer, file) &&
+        memcmp(file, &home->file, sizeof *file) != 0)
+        cell_file_save(home->path, file, &error); /* a home that others may only read: no harm */
+    free(file);
+}
+
+/* A node that was found elsewhere than where this machine looked. */
+struct far {
+    const struct cell_work *work;
+    char at[RECORD_ADDR_MAX]; /* "": it was where it should be */
+};
+
+static void noted(void *ctx, const struct where_note *note)
+{
+    struct far *far = ctx;
+    if (note->believed && note->way != WHERE_KEPT)
+        snprintf(far->at, sizeof far->at, "%s", note->asked);
+    if (far->work->note)
+        far->work->note(far->work->ctx, note);
+}
+
+/* So that the next command need not search. */
+static void remember_place(const struct cell_home *home, const char *at)
+{
+    struct store_error error;
+    struct cell_file *file = allocated(malloc(sizeof *file));
+    *file = home->file;
+    if (home->file.node == 0 && discover_cell(home->path, at, file, &error) == OK)
+        cell_file_save(home->path, file, &error);
+    free(file);
+}
+
+static json_t *ask_far(const struct cell_home *home, json_t *request, const struct cell_work *work)
+{
+    const char *addresses[CELL_NODES_MAX + 1];
+    char dir[HOME_PATH_MAX + 8], *answer = NULL;
+    struct store_error error = {""};
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < home->file.node_count; i++)
+        if (home->file.nodes[i].number != home->file.node)
+            addresses[count++] = home->file.nodes[i].address;
+    addresses[count] = NULL;
+    char *text = json_dumps(request, JSON_COMPACT);
+    json_decref(request);
+    snprintf(dir, sizeof dir, "%s/tls", home->path);
+    struct transport_call call = {.dir = dir,
+                                  .name = certificate(home),
+                                  .addresses = addresses,
+                                  .text = text,
+                                  .timeout_ms = (uint32_t)work->timeout_ms};
+    struct far far = {work, ""};
+    struct where_search search = {
+        .cell = home->file.name, .uuid = home->file.uuid, .note = noted, .ctx = &far};
+    enum err err = text ? setup_refresh(home->path, &error) : ERR_USAGE;
+    if (err == OK)
+        err = where_call(&search, &call, &answer, &error);
+    free(text);
+    json_t *json = err == OK ? json_loads(answer, 0, NULL) : NULL;
+    free(answer);
+    if (json) {
+        if (far.at[0])
+            remember_place(home, far.at);
+        else
+            remember(home, json);
+        return json;
+    }
+    if (err == OK)
+        return json_refusal(OK, "a node gave an answer that is not understood.");
+    size_t used = strlen(error.text);
+    if (err == ERR_UNREACHABLE)
+        snprintf(error.text + used, sizeof error.text - used,
+                 " If the cell's machines were replaced, name one that runs: pactfs nodes "
+                 "HOST:PORT");
+    return json_refusal(OK, error.text[0] ? error.text : err_text(err));
+}
+
+json_t *cell_not_running(const struct cell_home *home)
+{
+    char sentence[HOME_PATH_MAX + 128];
+    snprintf(sentence, sizeof sentence,
+             "the node of this home is not running. Start it with: pactfs up %s",
+             shell_word(home->path));
+    return json_refusal(OK, sentence);
+}
+
+static json_t *ask_others(const struct cell_home *home, json_t *request,
+                          const struct cell_work *work)
+{
+    if ((home->file.node && home->file.node_count < 2) || !certificate(home)) {
+        json_decref(request);
+        return home->file.node
+                   ? cell_not_running(home)
+                   : json_refusal(OK, "this home has no certificate to ask the cell with; join "
+                                      "the cell anew with: pactfs join");
+    }
+    return ask_far(home, request, work);
+}
+
+json_t *cell_ask_work(const struct cell_home *home, json_t *request, const struct cell_work *work)
+{
+    struct client client;
+    if (!request)
+        return json_refusal(OK, "the request is not valid UTF-8.");
+    if (home->file.node && client_open(&client, home->path)) {
+        json_t *answer = client_ask_work(&client, request, work);
+        client_close(&client);
+        return answer
+                   ? answer
+                   : json_refusal(OK, "the node of this home did not answer in time, ended, or is "
+                                      "not yours to ask; its log is in the home.");
+    }
+    return ask_others(home, request, work);
+}
+
+json_t *cell_ask_others(const struct cell_home *home, json_t *request, int timeout_ms)
+{
+    struct cell_work work = {.timeout_ms = timeout_ms};
+    return ask_others(home, request, &work);
+}
+
+json_t *cell_ask(const struct cell_home *home, json_t *request, int timeout_ms)
+{
+    struct cell_work work = {.timeout_ms = timeout_ms};
+    return cell_ask_work(home, request, &work);
+}
+
+json_t *cell_request(const char *name, const char *key, const char *value)
+{
+    return key ? json_pack("{s:s, s:s}", "request", name, key, value)
+               : json_pack("{s:s}", "request", name);
+}
+
+/* A node of the first release gives all of them, wherever it is asked to begin: "NAME UUID". */
+static void add_volumes(json_t *all, const json_t *part, const char *after)
+{
+    char key[RECORD_NAME_MAX + 34];
+    size_t i;
+    json_t *volume;
+    json_array_foreach(part, i, volume)
+    {
+        snprintf(key, sizeof key, "%s %s", answer_text(volume, "name"),
+                 answer_text(volume, "uuid"));
+        if (strcmp(key, after) > 0)
+            json_array_append(all, volume);
+    }
+}
+
+json_t *cell_volumes(const struct cell_home *home, int timeout_ms)
+{
+    json_t *all = cell_ask(home, cell_request("volume-list", "after", ""), timeout_ms);
+    const char *next; /* nodes of the first release tell everything at once */
+    while (answer_ok(all) && (next = json_get_string(all, "next"))) {
+        json_t *part = cell_ask(home, cell_request("volume-list", "after", next), timeout_ms);
+        if (!answer_ok(part)) {
+            json_decref(all);
+            return part;
+        }
+        add_volumes(json_object_get(all, "volumes"), json_object_get(part, "volumes"), next);
+        json_object_del(all, "next");
+        json_object_update_missing(all, part);
+        json_decref(part);
+    }
+    return all;
+}
+
+/* --- answers --- */
+
+unsigned long long answer_number(const json_t *object, const char *name)
+{
+    json_int_t number = json_get_integer(object, name);
+    return number < 0 ? 0 : (uint64_t)number;
+}
+
+const char *answer_text(const json_t *object, const char *name)
+{
+    const char *text = json_get_string(object, name);
+    return text ? text : "";
+}
+
+uint32_t cell_node_number(const json_t *nodes, const char *word)
+{
+    const char *names[CELL_NODES_MAX + 1];
+    size_t i, count = 0;
+    json_t *node;
+    char *end;
+    unsigned long number = strtoul(word, &end, 10);
+    json_array_foreach(json_object_get(nodes, "nodes"), i, node)
+    {
+        const char *name = answer_text(node, "name");
+        if (strcmp(name, word) == 0 ||
+            (*end == 0 && word[0] != '-' && answer_number(node, "number") == number))
+            return (uint32_t)answer_number(node, "number");
+        if (count < CELL_NODES_MAX)
+            names[count++] = name;
+    }
+    names[count] = NULL;
+    complain_unknown("node '", word, names, "pactfs nodes lists those of the cell");
+    return 0;
+}
+
+int print_answer(json_t *answer)
+{
+    if (answer_ok(answer)) {
+        print_json(answer);
+        return EXIT_DONE;
+    }
+    int code = complain_answer(answer);
+    json_decref(answer);
+    return code;
+}

@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mounts.c: looking after the agents of a home.
+ */
+#include "admin/mounts.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "io/fuse/mount.h"
+#include "io/fuse/mounted.h"
+#include "io/json.h"
+#include "io/whole_file.h"
+#include "node/mount/mounting.h"
+#include "node/mount/time_text.h"
+
+#define MOUNT_MS  20000
+#define STATE_MS  2000 /* a process that runs says within this time what it does */
+#define UMOUNT_MS (MOUNT_CLOSE_MS + MOUNTING_STOP_MS + 10000)
+
+static void folder_of(const char *home, char out[HOME_PATH_MAX + 16])
+{
+    snprintf(out, HOME_PATH_MAX + 16, "%s/mounts", home);
+}
+
+bool mounts_open(const char *home, const struct mount_entry *entry, struct client *client)
+{
+    char folder[HOME_PATH_MAX + 16], name[80];
+    folder_of(home, folder);
+    snprintf(name, sizeof name, "%s.control", entry->id);
+    return client_open_named(client, folder, name);
+}
+
+static bool load(const char *home, const char *id, struct mount_entry *out)
+{
+    char path[HOME_PATH_MAX + 300];
+    struct client client;
+    snprintf(path, sizeof path, "%s/mounts/%s", home, id);
+    char *text = whole_file_read(path, NULL);
+    json_t *json = text ? json_loads(text, 0, NULL) : NULL;
+    const char *dir = answer_text(json, "dir");
+    memset(out, 0, sizeof *out);
+    bool sound = answer_text(json, "volume")[0] && dir[0] && strlen(dir) < sizeof out->dir &&
+                 strlen(id) < sizeof out->id;
+    if (sound) {
+        snprintf(out->id, sizeof out->id, "%s", id);
+        snprintf(out->volume, sizeof out->volume, "%s", answer_text(json, "volume"));
+        snprintf(out->dir, sizeof out->dir, "%s", dir);
+        snprintf(out->at, sizeof out->at, "%s", answer_text(json, "at"));
+        out->committed = json_get_true(json, "committed");
+        out->pid = (long)answer_number(json, "pid");
+        out->runs = mounts_open(home, out, &client);
+        if (out->runs)
+            client_close(&client);
+    }
+    json_decref(json);
+    free(text);
+    return sound;
+}
+
+void mounts_each(const char *home, void (*each)(void *ctx, const struct mount_entry *entry),
+                 void *ctx)
+{
+    char folder[HOME_PATH_MAX + 16];
+    struct mount_entry entry;
+    folder_of(home, folder);
+    DIR *dir = opendir(folder);
+    for (struct dirent *one; dir && (one = readdir(dir));)
+        if (!strchr(one->d_name, '.') && load(home, one->d_name, &entry))
+            each(ctx, &entry);
+    if (dir)
+        closedir(dir);
+}
+
+enum mount_state mounts_state(const char *home, const struct mount_entry *entry)
+{
+    struct client client;
+    if (!entry->runs || !mounts_open(home, entry, &client))
+        return MOUNT_DEAD;
+    json_t *status = client_ask(&client, "status", STATE_MS);
+    const char *word = answer_text(status, "state");
+    enum mount_state state = strcmp(word, "starting") == 0 ? MOUNT_STARTING
+                             : strcmp(word, "ending") == 0 ? MOUNT_ENDING
+                                                           : MOUNT_MOUNTED; /* it may not answer, or
+                                                                               be of before */
+    json_decref(status);
+    client_close(&client);
+    return state;
+}
+
+struct search {
+    const char *home, *dir;
+    struct mount_entry *out;
+    bool found;
+};
+
+/* There is more than one when what is unmounted still writes back, or a process has died. */
+static void match(void *ctx, const struct mount_entry *entry)
+{
+    struct search *search = ctx;
+    if (strcmp(entry->dir, search->dir) != 0)
+        return;
+    if (search->found &&
+        mounts_state(search->home, entry) <= mounts_state(search->home, search->out))
+        return;
+    *search->out = *entry;
+    search->found = true;
+}
+
+bool mounts_find(const char *home, const char *dir, struct mount_entry *out)
+{
+    struct search search = {.home = home, .dir = dir, .out = out};
+    mounts_each(home, match, &search);
+    return search.found;
+}
+
+struct wanted {
+    const char *volume;
+    char *dir;
+};
+
+static void note_dir(void *ctx, const struct mount_entry *entry)
+{
+    const struct wanted *wanted = ctx;
+    if (entry->runs && !entry->at[0] && strcmp(entry->volume, wanted->volume) == 0)
+        snprintf(wanted->dir, HOME_PATH_MAX, "%s", entry->dir);
+}
+
+void mounts_dir_of(const char *home, const char *volume, char dir[HOME_PATH_MAX])
+{
+    struct wanted wanted = {volume, dir};
+    mounts_each(home, note_dir, &wanted);
+}
+
+/* --- by process --- */
+
+/* The words of a process's command line, as mounts_start puts them. */
+static bool agent_of(const char *pid, const char *dir, char home[HOME_PATH_MAX])
+{
+    char path[64];
+    struct mount_entry entry;
+    const char *last = "", *found = "";
+    size_t len = 0;
+    snprintf(path, sizeof path, "/proc/%.20s/cmdline", pid);
+    char *words = whole_file_read(path, &len);
+    bool agent = false, home_next = false;
+    unsigned n = 0;
+    for (const char *word = words; len > 0 && word < words + len; word += strlen(word) + 1, n++) {
+        if (n == 1)
+            agent = strcmp(word, "agent") == 0;
+        if (home_next)
+            found = word;
+        home_next = strcmp(word, "--home") == 0;
+        last = word;
+    }
+    agent = agent && found[0] && strlen(found) < HOME_PATH_MAX && strcmp(last, dir) == 0;
+    if (agent)
+        memcpy(home, found, strlen(found) + 1);
+    free(words);
+    return agent && mounts_find(home, dir, &entry);
+}
+
+/* A node has the lock of its home open. */
+static bool serves(const char *pid, const char *dir, char home[HOME_PATH_MAX])
+{
+    char path[64];
+    struct home_state state = {0};
+    bool found = false;
+    snprintf(path, sizeof path, "/proc/%.20s/fd", pid);
+    DIR *all = opendir(path);
+    for (struct dirent *one; all && !found && (one = readdir(all));) {
+        ssize_t length = readlinkat(dirfd(all), one->d_name, home, HOME_PATH_MAX - 1);
+        if (length <= 5 || strncmp(home + length - 5, "/lock", 5) != 0)
+            continue;
+        home[length - 5] = '\0';
+        home_load_state(home, &state);
+        found = state.pid == strtol(pid, NULL, 10) && strcmp(state.mount, dir) == 0;
+    }
+    if (all)
+        closedir(all);
+    return found;
+}
+
+/* Its file may have been replaced since it started. */
+static bool is_pactfs(const char *pid)
+{
+    char path[64], file[HOME_PATH_MAX];
+    struct stat own, other;
+    snprintf(path, sizeof path, "/proc/%.20s/exe", pid);
+    if (stat("/proc/self/exe", &own) == 0 && stat(path, &other) == 0 &&
+        own.st_dev == other.st_dev && own.st_ino == other.st_ino)
+        return true;
+    ssize_t length = readlink(path, file, sizeof file - 1);
+    file[length > 0 ? length : 0] = 0;
+    const char *slash = strrchr(file, '/');
+    return slash && strstr(slash, "pactfs");
+}
+
+/* The user who started it, and whose rights it has, if they are one. The owner of its folder in
+ * /proc is no help: a process can make that root. */
+static bool has_user(const char *pid, uint32_t user)
+{
+    static const char name[] = "\nUid:";
+    char path[64], *end;
+    snprintf(path, sizeof path, "/proc/%.20s/status", pid);
+    char *text = whole_file_read(path, NULL);
+    const char *line = text ? strstr(text, name) : NULL;
+    bool has =
+        line && strtoul(line + sizeof name - 1, &end, 10) == user && strtoul(end, NULL, 10) == user;
+    free(text);
+    return has;
+}
+
+/* Every user can run something that looks like a mount's process, and answer for its home. What
+ * counts is the process of the user who mounted; when nothing is mounted any more, one's own or
+ * root's. */
+static bool is_to_be_asked(const char *pid, const struct mounted *mounted)
+{
+    bool right =
+        mounted->id ? has_user(pid, mounted->owner) : has_user(pid, geteuid()) || has_user(pid, 0);
+    return right && is_pactfs(pid);
+}
+
+static bool find_process(const char *dir, char home[HOME_PATH_MAX],
+                         bool (*is)(const char *pid, const char *dir, char home[HOME_PATH_MAX]))
+{
+    bool found = false;
+    struct mounted mounted;
+    mounted_look(dir, &mounted);
+    DIR *all = opendir("/proc");
+    for (struct dirent *one; all && !found && (one = readdir(all));)
+        found = one->d_name[0] >= '1' && one->d_name[0] <= '9' &&
+                is_to_be_asked(one->d_name, &mounted) && is(one->d_name, dir, home);
+    if (all)
+        closedir(all);
+    return found;
+}
+
+bool mounts_home_of(const char *dir, char home[HOME_PATH_MAX])
+{
+    return find_process(dir, home, agent_of);
+}
+
+bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
+                  char home[HOME_PATH_MAX], struct mount_entry *entry)
+{
+    struct cell_home *given = cell_home_look(arguments);
+    bool found = false;
+    for (;;) {
+        if (given && mounts_find(given->path, dir, entry) && entry->runs) {
+            snprintf(home, HOME_PATH_MAX, "%s", given->path);
+            found = true;
+        } else if (mounts_home_of(dir, home)) {
+            found = mounts_find(home, dir, entry);
+        }
+        char *slash = strrchr(dir, '/');
+        if (found || !slash || slash == dir)
+            break;
+        *slash = 0;
+    }
+    free(given);
+    return found;
+}
+
+bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX])
+{
+    return find_process(dir, home, serves);
+}
+
+bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX])
+{
+    char home[HOME_PATH_MAX];
+    struct store_error error;
+    struct home_state state = {0};
+    if (!is_volume_home(word) || resolve_home(word, home, &error) != OK)
+        return false;
+    home_load_state(home, &state);
+    snprintf(dir, HOME_PATH_MAX, "%s", state.mount);
+    return true;
+}
+
+bool mounts_local_volume(const char *word, char dir[HOME_PATH_MAX])
+{
+    char home[HOME_PATH_MAX];
+    struct store_error error;
+    dir[0] = 0;
+    return mounts_volume_of(word, dir) ||
+           (strchr(word, '/') && resolve_path(word, dir, &error) == OK &&
+            mounts_volume_at(dir, home));
+}
+
+/* Removes what a mount left whose process has died. */
+static void mounts_forget(const char *home, const struct mount_entry *entry)
+{
+    char path[HOME_PATH_MAX + 100];
+    snprintf(path, sizeof path, "%s/mounts/%s", home, entry->id);
+    unlink(path);
+    snprintf(path, sizeof path, "%s/mounts/%s.control", home, entry->id);
+    unlink(path);
+}
+
+static json_t *start_agent(const struct mount_start *start, const char *const *words, pid_t *pid)
+{
+    struct background process = {.words = words,
+                                 .timeout_ms = MOUNT_MS + (int)start->wait_s * 1000,
+                                 .line = start->waits,
+                                 .ctx = start->ctx,
+                                 .apart = start->apart};
+    json_t *answer = start_process(&process);
+    if (pid)
+        *pid = process.pid;
+    return answer;
+}
+
+json_t *mounts_start(const struct mount_start *start, pid_t *pid)
+{
+    const char *words[24] = {"agent", "--home", start->home};
+    char at[TIME_TEXT_MAX], state[24], wait[16];
+    unsigned count = 3;
+    snprintf(at, sizeof at, "@%llu.%09llu", (unsigned long long)start->at_ns / 1000000000,
+             (unsigned long long)start->at_ns % 1000000000);
+    if (start->at_ns) {
+        words[count++] = "--at";
+        words[count++] = at;
+    }
+    if (start->state) {
+        snprintf(state, sizeof state, "%llu", (unsigned long long)start->state);
+        words[count++] = "--state";
+        words[count++] = state;
+        words[count++] = "--snapshot";
+        words[count++] = start->snapshot;
+    }
+    if (start->committed)
+        words[count++] = "--committed";
+    if (start->allow_other)
+        words[count++] = "--allow-other";
+    if (start->source) {
+        words[count++] = "--source";
+        words[count++] = start->source;
+        words[count++] = "--wait";
+        snprintf(wait, sizeof wait, "%u", start->wait_s);
+        words[count++] = wait;
+    }
+    if (start->flags && start->flags[0]) {
+        words[count++] = "--flags";
+        words[count++] = start->flags;
+    }
+    words[count++] = "--";
+    words[count++] = start->volume;
+    words[count++] = start->dir;
+    return start_agent(start, words, pid);
+}
+
+json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool force)
+{
+    struct client client;
+    json_t *answer = NULL;
+    if (mounts_open(home, entry, &client)) {
+        answer = client_ask_to_end(&client, "umount", force, UMOUNT_MS);
+        client_close(&client);
+        return answer ? answer
+                      : json_refusal(OK, "the mount's process ended, or did not answer in time.");
+    }
+    enum err err = mount_clear_stale(entry->dir);
+    if (err != OK)
+        return json_refusal(OK,
+                            "the mount's process has died, and what it left cannot be unmounted by "
+                            "this user; as root: umount -l DIR");
+    mounts_forget(home, entry);
+    return json_pack("{s:b}", "ok", 1);
+}
+
+bool mounts_local_above(const char *path, char dir[HOME_PATH_MAX])
+{
+    char home[HOME_PATH_MAX];
+    snprintf(dir, HOME_PATH_MAX, "%s", path);
+    for (char *slash; (slash = strrchr(dir, '/')) && slash != dir; *slash = 0)
+        if (mounts_volume_at(dir, home))
+            return true;
+    return false;
+}
+
+/* Not asked of what lies in a mount: the cell may be out of reach. */
+bool is_volume_home(const char *word)
+{
+    char home[HOME_PATH_MAX], from[HOME_PATH_MAX];
+    struct store_error error;
+    enum home_kind kind = HOME_MISSING;
+    return word && resolve_home(word, home, &error) == OK &&
+           !(mount_is_point(home) && mounts_home_of(home, from)) &&
+           home_inspect(home, &kind, &error) == OK && kind == HOME_VOLUME;
+}

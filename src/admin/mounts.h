@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mounts.h: the mounts that were made from a home of a cell: HOME/mounts/ID holds volume, directory
+ * and process, HOME/mounts/ID.control is where that process is asked.
+ */
+#ifndef PACTFS_CLI_MOUNTS_H
+#define PACTFS_CLI_MOUNTS_H
+
+#include "admin/admin.h"
+
+struct mount_entry {
+    char id[64], volume[64], dir[HOME_PATH_MAX];
+    char at[256];   /* a time or a snapshot, to be read only; empty: as it is */
+    bool committed; /* it shows only that */
+    long pid;
+    bool runs; /* its process is asked and answers */
+};
+
+/* Calls each(ctx, entry) for every mount of the home. */
+void mounts_each(const char *home, void (*each)(void *ctx, const struct mount_entry *entry),
+                 void *ctx);
+/* False: there is none at `dir`. Of several it is the one that is mounted, or about to be. */
+bool mounts_find(const char *home, const char *dir, struct mount_entry *out);
+/* The home from which the mount at `dir` was made, by its process, whatever home that is. False: no
+ * process is known that this user may look at. */
+bool mounts_home_of(const char *dir, char home[HOME_PATH_MAX]);
+/* The home of the one volume that is mounted at `dir`, by its process. False: likewise. */
+bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX]);
+/* Is `word` the home of a volume of this machine? Then *dir is where that is mounted, or "". */
+bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX]);
+/* The mount of a volume of this machine alone that `path` is in. *dir may change all the same. */
+bool mounts_local_above(const char *path, char dir[HOME_PATH_MAX]);
+/* As mounts_volume_of, of a directory that is its home, or where it is mounted. */
+bool mounts_local_volume(const char *word, char dir[HOME_PATH_MAX]);
+/* The mount of a cell's volume in which `dir` is, which becomes where that is mounted; and the home
+ * that it was made from. False: it is in none. */
+bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
+                  char home[HOME_PATH_MAX], struct mount_entry *entry);
+/* Where a mount that runs shows this volume of a cell as it is now. When none does, *dir stays. */
+void mounts_dir_of(const char *home, const char *volume, char dir[HOME_PATH_MAX]);
+/* A connection to the process of the mount. False: it does not run. */
+bool mounts_open(const char *home, const struct mount_entry *entry, struct client *client);
+/* What its process says: it runs longer than the volume is mounted. */
+enum mount_state { MOUNT_DEAD, MOUNT_ENDING, MOUNT_STARTING, MOUNT_MOUNTED };
+enum mount_state mounts_state(const char *home, const struct mount_entry *entry);
+
+/* Mounts a volume of the cell: starts its agent in the background. `volume`, `dir`, `home` are
+ * resolved. The agent's answer, or NULL. */
+struct mount_start {
+    const char *home, *volume, *dir;
+    bool allow_other;
+    bool apart;           /* the process leaves this one's control group */
+    uint64_t at_ns;       /* not 0: as it was then */
+    uint64_t state;       /* not 0: it is this snapshot, as of moment_begin_state */
+    const char *snapshot; /* its name */
+    bool committed;       /* only what has its final place: replicate = bayou */
+    /* Of mount(8), for which see mount_helper/helper.c. */
+    const char *source, *flags; /* as in mounting_options, or NULL; with a source `dir` may hold
+                                   something */
+    uint32_t wait_s;            /* for a cell that may be starting */
+    void (*waits)(void *ctx, const json_t *line); /* {"waits": what for}; or NULL */
+    void *ctx;
+};
+json_t *mounts_start(const struct mount_start *start, pid_t *pid);
+/* command_mount.c: the same on `where`, after looking at it, with a sentence for whatever is wrong;
+ * start->dir is set. The directory is made unless there is a source. Exit codes. */
+int mount_volume(struct mount_start *start, const char *where, bool quiet);
+/* The same for umount, of whatever home the mount at words[0] was made from, as its process says.
+ * False: no process is known. */
+bool umount_elsewhere(const struct arguments *arguments, int *code);
+/* A moment as people write it; NULL: now, which is 0. Likewise. */
+int choose_moment(const char *text, uint64_t *at_ns);
+/* Asks the mount's process to unmount, `force`: also while programs use it; the answer is never
+ * NULL. */
+json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool force);
+
+#endif

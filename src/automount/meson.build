@@ -1,0 +1,6 @@
+cli_sources += files(
+  'cells.c',
+  'maps.c',
+  'serve.c',
+  'volumes.c',
+)

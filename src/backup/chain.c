@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * chain.c: see chain.h.
+ *
+ * Law
+ *   CN1  Of each byte the newest backup that has it counts.
+ *   CN2  A backup keeps data in units of 4096 bytes; only the end of a file cuts one short, and
+ *        what was behind it then is zeros.
+ */
+#include "backup/chain.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+
+/* --- opening --- */
+
+/* Up to the first data. */
+static enum err load(struct chain *chain, struct archive *archive)
+{
+    struct backup_record record = {.kind = BACKUP_BEGIN};
+    enum err err = OK;
+    while (err == OK && record.kind < BACKUP_DATA) {
+        err = archive_next(archive, &record);
+        if (err == OK)
+            err = bt_add(&chain->tree, &record);
+    }
+    if (err == OK)
+        archive_back(archive);
+    return err == ERR_DECODE ? ERR_CORRUPT : err;
+}
+
+static void note_torn(struct chain *chain, const struct archive *archive)
+{
+    uint32_t count;
+    const uint64_t *inos = archive_again(archive, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct tree_node *node = bt_find(&chain->tree, inos[i]);
+        if (node && node->age == chain->tree.age)
+            node->torn = true;
+    }
+}
+
+static enum err add(struct chain *chain, const char *path, struct seal_secret *secret)
+{
+    struct archive *archive;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_from_errno(errno);
+    enum err err = archive_open(fd, secret, &archive);
+    if (err != OK)
+        return err;
+    chain->archives[chain->count++] = archive;
+    err = load(chain, archive);
+    if (err == OK)
+        err = archive_index(archive);
+    if (err == OK)
+        note_torn(chain, archive);
+    bt_older(&chain->tree);
+    return err;
+}
+
+enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
+                    struct chain *out, struct store_error *error)
+{
+    uint32_t first;
+    *out = (struct chain){0};
+    bt_init(&out->tree);
+    enum err err = shelf_chain(shelf, i, &first, error);
+    for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
+        const char *path = shelf->list[k].path;
+        if (out->count > SHELF_CHAIN_MAX)
+            err = err_say(error, ERR_LIMIT, "%.300s goes on from too many others.", path);
+        else if ((err = add(out, path, secret)) != OK)
+            err_say(error, err, "%.300s is damaged, or was cut off: %s.", path, err_text(err));
+        if (k == first)
+            break;
+    }
+    if (err != OK)
+        chain_free(out);
+    return err;
+}
+
+enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
+                         struct store_error *error)
+{
+    static const uint8_t zero[BACKUP_ID];
+    *out = (struct chain){0};
+    bt_init(&out->tree);
+    enum err err = archive_open(fd, secret, &out->archives[0]);
+    if (err == ERR_ACCES)
+        return err_say(error, err, "the backup is sealed%s.",
+                       secret ? " with another key or passphrase"
+                              : "; name the key file with --key, or give --seal to be asked for "
+                                "the passphrase");
+    if (err == ERR_PERM)
+        return err_say(error, err,
+                       "the backup is not sealed, so anybody may have written it. To use it all "
+                       "the same, leave out --key and --seal.");
+    if (err != OK)
+        return err_say(error, err, "that is no backup that can be read: %s.", err_text(err));
+    out->count = 1;
+    if (memcmp(archive_begin(out->archives[0])->after, zero, BACKUP_ID) != 0)
+        err =
+            err_say(error, ERR_USAGE,
+                    "this backup goes on from an earlier one. Put both as files into a directory, "
+                    "and restore from there.");
+    if (err == OK && (err = load(out, out->archives[0])) != OK)
+        err_say(error, err, "the backup is damaged, or was cut off: %s.", err_text(err));
+    if (err != OK)
+        chain_free(out);
+    return err;
+}
+
+void chain_free(struct chain *chain)
+{
+    for (uint32_t i = 0; i < chain->count; i++)
+        archive_free(chain->archives[i]);
+    bt_free(&chain->tree);
+    spans_free(&chain->spans);
+    chain->count = 0;
+}
+
+/* --- data --- */
+
+/* CN2 */
+static enum err give(struct chain *chain, const struct backup_record *record,
+                     const struct chain_reader *reader)
+{
+    uint64_t end = record->offset + record->data.len;
+    uint64_t full = (end + BACKUP_UNIT - 1) / BACKUP_UNIT * BACKUP_UNIT;
+    struct span part;
+    enum err err = OK;
+    while (err == OK && spans_take(&chain->spans, record->offset, full, &part)) {
+        uint64_t to = part.to < end ? part.to : end;
+        if (part.from < to)
+            err = reader->each(reader->ctx, part.from,
+                               (struct bytes){record->data.data + (part.from - record->offset),
+                                              (size_t)(to - part.from)});
+    }
+    return err;
+}
+
+/* One damaged frame takes no more with it than is in it. */
+static enum err next(struct archive *archive, struct backup_record *record)
+{
+    enum err err;
+    while ((err = archive_next(archive, record)) == ERR_CORRUPT || err == ERR_IO)
+        if (archive_pass_damage(archive) != OK)
+            return err;
+    return err;
+}
+
+static enum err give_all(struct chain *chain, struct archive *archive, uint64_t ino,
+                         const struct chain_reader *reader)
+{
+    struct backup_record record;
+    for (;;) {
+        enum err err = next(archive, &record);
+        if (err != OK)
+            return err == ERR_NOENT ? OK : err;
+        if (record.kind != BACKUP_DATA || record.ino > ino) {
+            archive_back(archive);
+            return OK;
+        }
+        err = record.ino == ino ? give(chain, &record, reader) : archive_skip_to(archive, ino);
+        if (err != OK)
+            return err;
+    }
+}
+
+enum err chain_data(struct chain *chain, const struct tree_node *node,
+                    const struct chain_reader *reader)
+{
+    enum err err = OK;
+    spans_clear(&chain->spans);
+    bt_spans(node, &chain->spans);
+    for (uint32_t i = node->age; i < chain->count && err == OK; i++)
+        if (chain->spans.first < chain->spans.count)
+            err = give_all(chain, chain->archives[i], node->item.attr.ino, reader); /* CN1 */
+    if (err == OK && (chain->spans.first < chain->spans.count || node->torn))
+        err = ERR_CORRUPT;
+    return err;
+}

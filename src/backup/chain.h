@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * chain.h: a backup together with those that it goes on from: the volume as it was then.
+ */
+#ifndef PACTFS_CLI_BACKUP_CHAIN_H
+#define PACTFS_CLI_BACKUP_CHAIN_H
+
+#include "backup/shelf.h"
+#include "core/backup/tree.h"
+
+struct chain {
+    struct archive *archives[SHELF_CHAIN_MAX + 1]; /* from the newest to the whole one */
+    uint32_t count;
+    struct tree tree;
+    struct spans spans;
+};
+
+/* The i-th of the shelf; with a sentence. What has a name is not looked for yet (bt_reach). */
+enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
+                    struct chain *out, struct store_error *error);
+/* A whole backup that comes through a pipe. Takes over the descriptor. */
+enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
+                         struct store_error *error);
+void chain_free(struct chain *chain);
+
+/* Calls each(ctx, offset, bytes) for all data of a file, each byte once, in no order, until it
+ * answers an error. Files are asked for in the order of their inodes. CORRUPT: something of it is
+ * damaged, or missing: it could not be read when the backup was made. */
+struct chain_reader {
+    enum err (*each)(void *ctx, uint64_t offset, struct bytes bytes);
+    void *ctx;
+};
+enum err chain_data(struct chain *chain, const struct tree_node *node,
+                    const struct chain_reader *reader);
+
+#endif

@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * make.c: `pactfs backup VOLUME TARGET`; see backup.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/backup.h"
+#include "backup/save.h"
+#include "cli/snapshot.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+#include "io/json_name.h"
+#include "node/mount/time_text.h"
+
+#define ATTEMPTS 3u  /* when the primary changes meanwhile */
+#define TOLD     10u /* files that could not be read, by their inodes */
+#define HOUR_NS  UINT64_C(3600000000000)
+
+struct making {
+    const struct arguments *arguments;
+    struct seal_secret *secret;
+    struct place place;
+    struct source source;
+    struct target target;
+    const char *state; /* a file, where the target is standard output; or NULL */
+    bool pipe;
+    /* the backup before */
+    struct backup_begin last;
+    bool goes_on, sealed;
+    uint8_t head[SEAL_HEAD];
+    uint64_t *again;
+    uint32_t again_count;
+    /* this one */
+    struct backup_begin begin;
+    uint64_t size, told_ns;
+    struct save save;
+};
+
+/* --- what is said --- */
+
+static void on_trouble(void *ctx, uint64_t ino, enum err err)
+{
+    const struct making *m = ctx;
+    backup_progress(NULL);
+    if (m->save.troubles <= TOLD)
+        fprintf(stderr, "pactfs: inode %llu cannot be read: %s (find MOUNT -inum %llu names it)\n",
+                (unsigned long long)ino, err_text(err), (unsigned long long)ino);
+}
+
+static void on_progress(void *ctx, const struct save *save)
+{
+    struct making *m = ctx;
+    char line[100], bytes[32];
+    uint64_t now = m->source.env->ops->mono_ns(m->source.env);
+    if (now - m->told_ns < 200000000)
+        return;
+    m->told_ns = now;
+    snprintf(line, sizeof line, "%llu files and directories, %s", (unsigned long long)save->items,
+             print_bytes(save->bytes, bytes, sizeof bytes));
+    backup_progress(line);
+}
+
+static int say_why(const struct making *m, enum err err, const struct store_error *error)
+{
+    const char *where = m->pipe ? "standard output" : m->target.top;
+    backup_progress(NULL);
+    switch (err) {
+    case ERR_SNAPSHOT_GONE:
+        if (m->source.state)
+            return complain("the volume '%s' is not kept as it was then, or not any more",
+                            m->place.volume);
+        if (!m->place.of_cell)
+            return complain("the volume has not heard of the backup for a minute, and goes on; try "
+                            "again");
+        return complain("another copy took over during the backup, and programs had changed the "
+                        "volume meanwhile. Try again; or take a snapshot, which all copies keep, "
+                        "and name that with --at");
+    case ERR_NOTSUP:
+        return complain("the volume is served by an earlier version of PactFS, which cannot say "
+                        "what has changed; upgrade that node first. (Of volumes whose replicas may "
+                        "lie, replicate = byzantine, copy the files: cp -a, rsync.)");
+    case ERR_UNREACHABLE:
+    case ERR_TIMEOUT:
+    case ERR_SESSION:
+        return complain("the volume '%s' went out of reach; the backup was not made",
+                        m->place.volume);
+    case ERR_NOSPC:
+        return complain("%s is full; the backup was not made, and earlier ones are as they were. "
+                        "Make room there, or keep fewer of them with --keep",
+                        where);
+    case ERR_IO:
+        if (m->pipe)
+            return complain("whoever reads the backup from standard output has ended before it "
+                            "was whole");
+        return complain("%s cannot be written: input/output error; earlier backups are as they "
+                        "were",
+                        where);
+    case ERR_FBIG:
+        return complain("the file system of %s takes no file that large (FAT: 4 GiB); use another, "
+                        "like exFAT or ext4",
+                        where);
+    default:
+        return complain("the backup was not made: %s",
+                        error->text[0] ? error->text : err_text(err));
+    }
+}
+
+static void print_made(const struct making *m, const char *note)
+{
+    char bytes[32], size[32], number[32] = "";
+    FILE *out = m->pipe ? stderr : stdout;
+    backup_progress(NULL);
+    if (option_given(m->arguments, "--json") && !m->pipe) {
+        print_json(json_pack("{s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:I}", "ok", 1, "volume",
+                             json_name(m->place.volume), "number", (json_int_t)m->begin.number,
+                             "whole", !m->goes_on, "items", (json_int_t)m->save.items, "bytes",
+                             (json_int_t)m->save.bytes, "size", (json_int_t)m->size, "unreadable",
+                             (json_int_t)m->save.troubles));
+        return;
+    }
+    if (note) {
+        fprintf(out, "volume '%s': %s\n", m->place.volume, note);
+        return;
+    }
+    if (!m->pipe)
+        snprintf(number, sizeof number, "backup %u, ", m->begin.number);
+    fprintf(out, "volume '%s': %s%s: %llu files and directories, %s of data, %s written\n",
+            m->place.volume, number, m->goes_on ? "what has changed" : "everything",
+            (unsigned long long)m->save.items, print_bytes(m->save.bytes, bytes, sizeof bytes),
+            print_bytes(m->size, size, sizeof size));
+}
+
+/* --- the backup before --- */
+
+static enum err take_last(struct making *m, const char *path)
+{
+    struct archive *archive;
+    uint32_t count;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_from_errno(errno);
+    enum err err = archive_open(fd, m->secret, &archive);
+    if (err != OK)
+        return err;
+    err = archive_index(archive);
+    const uint64_t *again = archive_again(archive, &count);
+    m->last = *archive_begin(archive);
+    m->last.name = (struct bytes){NULL, 0};
+    m->goes_on = err == OK;
+    m->sealed = archive_head(archive) != NULL;
+    if (m->sealed)
+        memcpy(m->head, archive_head(archive), SEAL_HEAD);
+    m->again = zarray(count, sizeof *m->again);
+    m->again_count = count;
+    if (count)
+        memcpy(m->again, again, count * sizeof *again);
+    archive_free(archive);
+    return err;
+}
+
+static int look_at_shelf(struct making *m)
+{
+    struct shelf shelf;
+    struct store_error error = {""};
+    uint32_t first = 0;
+    enum err err = shelf_read(m->target.dir, m->secret, &shelf, &error);
+    if (err == ERR_NOT_A_STORE)
+        return EXIT_DONE; /* the first */
+    if (err != OK)
+        return complain("%s", error.text);
+    const struct shelved *last = &shelf.list[shelf.count - 1];
+    m->last.number = last->begin.number;
+    m->sealed = last->sealed;
+    memcpy(m->head, last->head, SEAL_HEAD);
+    if (option_given(m->arguments, "--full"))
+        m->goes_on = false;
+    else if (shelf_chain(&shelf, shelf.count - 1, &first, &error) != OK)
+        complain("%s A whole one is made now", error.text);
+    else if (shelf.count - first < SHELF_CHAIN_MAX && take_last(m, last->path) != OK)
+        complain("%s is damaged; a whole backup is made now", last->path);
+    shelf_free(&shelf);
+    return EXIT_DONE;
+}
+
+/* Where they end up nobody here can see. So those that begin anew have higher numbers than those
+ * before, which may lie beside them; and after SHELF_CHAIN_MAX a whole one is due. */
+static int look_at_state(struct making *m)
+{
+    m->last.number = (uint32_t)(time_now() / HOUR_NS) * SHELF_CHAIN_MAX;
+    if (!m->state || access(m->state, F_OK) != 0)
+        return EXIT_DONE;
+    enum err err = take_last(m, m->state);
+    if (err == ERR_PERM)
+        return complain("%s is of backups that are not sealed; name another file", m->state);
+    if (err != OK)
+        return complain("%s is no state of a backup: %s; to begin anew, remove it", m->state,
+                        err_text(err));
+    if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
+        return complain("%s is of another volume; name another file", m->state);
+    if (option_given(m->arguments, "--full") || m->last.number % SHELF_CHAIN_MAX == 0)
+        m->goes_on = false;
+    return EXIT_DONE;
+}
+
+/* A backup without files: all that the next one has to know of this. */
+static enum err write_state(const struct making *m)
+{
+    char part[HOME_PATH_MAX + 8];
+    struct archive_out *out = NULL;
+    snprintf(part, sizeof part, "%s.new", m->state);
+    int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_from_errno(errno);
+    enum err err = archive_create(&(struct archive_out_options){.fd = fd,
+                                                                .secret = m->secret,
+                                                                .like = m->sealed ? m->head : NULL},
+                                  &out);
+    if (err == OK)
+        err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = m->begin});
+    for (uint32_t i = 0; i < m->save.left_count && err == OK; i++)
+        err = archive_put(out, &(struct backup_record){
+                                   .kind = BACKUP_AGAIN, .numbers = &m->save.left[i], .count = 1});
+    if (err == OK)
+        err = archive_finish(out, 0, 0);
+    archive_out_free(out);
+    if (err == OK && (fsync(fd) != 0 || rename(part, m->state) != 0))
+        err = err_from_errno(errno);
+    close(fd);
+    return err;
+}
+
+/* --- this one --- */
+
+static void fill_begin(struct making *m)
+{
+    m->begin.name = bytes_from(m->place.volume);
+    m->begin.made = (int64_t)time_now();
+    m->begin.number = m->last.number + 1;
+    INVARIANT(getrandom(m->begin.id, sizeof m->begin.id, 0) == sizeof m->begin.id);
+    memset(m->begin.after, 0, sizeof m->begin.after);
+    if (m->goes_on)
+        memcpy(m->begin.after, m->last.id, sizeof m->begin.after);
+}
+
+/* What the last backup has may be newer than what is there: an older copy of the volume went on
+ * (pactfs volume rescue), or what was not synced was lost. Then nobody knows what differs. */
+static void look_at_history(struct making *m)
+{
+    m->begin.view = m->source.view.number;
+    if (!m->goes_on || (m->begin.at >= m->last.at && m->source.view.lapse <= m->last.view))
+        return;
+    m->goes_on = false;
+    backup_progress(NULL);
+    fprintf(stderr, "pactfs: the volume may have lost changes that the last backup has; a whole "
+                    "one is made now\n");
+}
+
+static enum err write_once(struct making *m, struct store_error *error)
+{
+    struct archive_out *out = NULL;
+    enum err err = source_hold(&m->source, &m->begin.at);
+    if (err == OK && !backup_place_settle(&m->place))
+        err = ERR_UNREACHABLE;
+    if (err == OK)
+        look_at_history(m);
+    fill_begin(m);
+    if (err == OK && !m->pipe)
+        err = target_begin(&m->target, error);
+    if (err == OK)
+        err = archive_create(
+            &(struct archive_out_options){.fd = m->pipe ? STDOUT_FILENO : m->target.fd,
+                                          .secret = m->secret,
+                                          .like = m->sealed ? m->head : NULL,
+                                          .write = source_write,
+                                          .ctx = &m->source},
+            &out);
+    if (err == OK)
+        err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = m->begin});
+    save_free(&m->save);
+    m->save = (struct save){.source = &m->source,
+                            .out = out,
+                            .since = m->goes_on ? m->last.at : 0,
+                            .again = m->again,
+                            .again_count = m->goes_on ? m->again_count : 0,
+                            .trouble = on_trouble,
+                            .progress = on_progress,
+                            .ctx = m};
+    if (err == OK)
+        err = save_volume(&m->save);
+    if (err == OK && source_lapsed(&m->source))
+        err = ERR_SNAPSHOT_GONE;
+    m->size = out ? archive_size(out) : 0;
+    archive_out_free(out);
+    source_let_go(&m->source);
+    return err;
+}
+
+/* Has its name, if it has one, when it is whole. *same: nothing had changed, so there is none. */
+static enum err write_whole(struct making *m, bool *same, struct store_error *error)
+{
+    enum err err = ERR_SNAPSHOT_GONE;
+    for (unsigned i = 0; i < ATTEMPTS && err == ERR_SNAPSHOT_GONE && (i == 0 || !m->pipe); i++)
+        err = write_once(m, error);
+    *same = err == OK && m->goes_on && !m->save.items && !m->pipe;
+    if (*same || err != OK)
+        target_abort(&m->target);
+    else if (!m->pipe)
+        err = target_finish(&m->target, &m->begin, NULL, error);
+    return err;
+}
+
+/* False: nothing is to go. */
+static bool remove_old(struct making *m, enum err *err, struct store_error *error)
+{
+    uint64_t keep = 0;
+    const struct option_range range = {"--keep", 1, 100000};
+    option_number(m->arguments, &range, &keep);
+    if (!keep || m->pipe)
+        return false;
+    *err = keep_newest(&m->target, (uint32_t)keep, m->secret, error);
+    return true;
+}
+
+static int write_all(struct making *m)
+{
+    struct store_error error = {""}, ignored = {""};
+    bool same;
+    enum err err = write_whole(m, &same, &error), removed = OK;
+    if (err == ERR_NOSPC && remove_old(m, &removed, &ignored))
+        err = write_whole(m, &same, &error); /* there may be room now */
+    if (err != OK)
+        return say_why(m, err, &error);
+    if (m->state && (err = write_state(m)) != OK)
+        return complain("the backup was sent, but %s cannot be written (%s): the next one has the "
+                        "same once more",
+                        m->state, err_text(err));
+    print_made(m, same ? "nothing has changed since the last backup" : NULL);
+    if (m->save.troubles)
+        return complain("%llu files or directories could not be read whole; the next backup tries "
+                        "them again",
+                        (unsigned long long)m->save.troubles);
+    return remove_old(m, &removed, &error) && removed != OK ? complain("%s", error.text)
+                                                            : EXIT_DONE;
+}
+
+static int open_target(struct making *m)
+{
+    struct store_error error = {""};
+    const char *path = m->arguments->words[1];
+    if (m->pipe)
+        return look_at_state(m);
+    if (target_open(path, m->place.volume, m->begin.volume, &m->target, &error) != OK)
+        return complain("%s", error.text);
+    return look_at_shelf(m);
+}
+
+/* --at: a snapshot, or a time of which versions are kept. */
+static int find_state(const struct making *m, uint64_t *state)
+{
+    const char *text = option_value(m->arguments, "--at");
+    struct mount_start start = {.volume = m->place.volume};
+    *state = 0;
+    if (!text)
+        return EXIT_DONE;
+    if (!m->place.of_cell) {
+        complain("--at is for restoring, and for backups of a cell's volumes, which keep snapshots "
+                 "for it");
+        return EXIT_USAGE;
+    }
+    struct cell_home *home = cell_home_at(m->place.home);
+    int code = home ? snapshot_or_moment(home, text, &start) : EXIT_FAILED;
+    *state = start.state ? start.state : stamp_time(start.at_ns);
+    free(home);
+    return code;
+}
+
+static int make(struct making *m)
+{
+    const struct place *place = &m->place;
+    uint64_t state;
+    int found = find_state(m, &state);
+    if (found != EXIT_DONE)
+        return found;
+    backup_place_sync(place);
+    enum err err = source_open(&m->source, place->home, place->of_cell ? place->volume : NULL);
+    if (err != OK) {
+        source_free(&m->source);
+        return complain_error(&m->source.error, err);
+    }
+    m->source.state = state;
+    memcpy(m->begin.volume, place->of_cell ? m->source.connection.uuid : place->uuid, 16);
+    int code = m->source.connection.guest
+                   ? complain("this machine is a guest, and guests make no backups; copy what you "
+                              "may read from a mount of the volume")
+                   : open_target(m);
+    if (code == EXIT_DONE)
+        code = write_all(m);
+    target_close(&m->target);
+    source_free(&m->source);
+    save_free(&m->save);
+    free(m->again);
+    return code;
+}
+
+/* --- an end before its time --- */
+
+static struct making *under_way;
+
+/* Does what a signal's handler may do: what is half written goes, and so does the process of a
+ * volume that runs for this alone. */
+static void give_up(int number)
+{
+    if (under_way->target.fd >= 0)
+        unlink(under_way->target.part);
+    if (under_way->place.started > 0)
+        kill(under_way->place.started, SIGTERM);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+static void expect_signals(struct making *m)
+{
+    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+    under_way = m;
+    signal(SIGPIPE, SIG_IGN); /* then writing says so */
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+        if (signal(numbers[i], give_up) == SIG_IGN)
+            signal(numbers[i], SIG_IGN); /* nohup */
+}
+
+static int check_words(const struct making *m)
+{
+    uint64_t keep = 0;
+    const struct option_range range = {"--keep", 1, 100000};
+    const char *target = m->arguments->words[1];
+    if (!option_number(m->arguments, &range, &keep))
+        return EXIT_USAGE;
+    if (m->state && !m->pipe) {
+        complain("--state is for backups to standard output; a directory needs none");
+        return EXIT_USAGE;
+    }
+    if (m->pipe && isatty(STDOUT_FILENO))
+        return complain("standard output is a terminal; send the backup to a file or a program");
+    return target[0] ? EXIT_DONE : complain("the target has no name; name a directory, or -");
+}
+
+int backup_make(const struct arguments *arguments, struct seal_secret *secret)
+{
+    struct making *m = zalloc(sizeof *m);
+    m->arguments = arguments;
+    m->secret = secret;
+    m->state = option_value(arguments, "--state");
+    m->pipe = strcmp(arguments->words[1], "-") == 0;
+    m->target.fd = m->target.lock_fd = -1;
+    expect_signals(m);
+    int code = check_words(m);
+    if (code == EXIT_DONE)
+        code = backup_place_find(arguments, &m->place);
+    if (code == EXIT_DONE && !m->pipe && backup_place_holds(&m->place, arguments->words[1]))
+        code = complain("%s lies in the volume itself, and would be lost with it; name a directory "
+                        "on another disk",
+                        arguments->words[1]);
+    else if (code == EXIT_DONE)
+        code = make(m);
+    backup_place_leave(&m->place);
+    free(m);
+    return code;
+}

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * place.c: which volume is meant, and whether it runs; see backup.h.
+ */
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "backup/backup.h"
+#include "cli/cell_status.h"
+#include "io/fuse/mount.h"
+#include "io/json.h"
+
+#define START_MS 60000
+
+/* --- a local volume --- */
+
+static bool read_uuid(const char *text, uint8_t out[16])
+{
+    unsigned count = 0;
+    for (; text && *text && count < 32; text++) {
+        const char *digits = "0123456789abcdef", *digit = strchr(digits, *text);
+        if (*text == '-')
+            continue;
+        if (!digit)
+            return false;
+        out[count / 2] = (uint8_t)(out[count / 2] << 4 | (digit - digits));
+        count++;
+    }
+    return count == 32;
+}
+
+static bool ask_status(struct place *place, json_t **status)
+{
+    struct client client;
+    *status = NULL;
+    if (!client_open(&client, place->home))
+        return false;
+    *status = client_ask(&client, "status", ANSWER_MS);
+    client_close(&client);
+    return true;
+}
+
+/* One that does not run is started without a mount, for as long as it takes. */
+static int start(struct place *place, json_t **status)
+{
+    const char *words[] = {"serve", "--", place->home, NULL};
+    json_t *answer = start_background(words, START_MS, &place->started);
+    int code = EXIT_DONE;
+    if (!answer_ok(answer)) {
+        place->started = 0;
+        code = complain_answer(answer);
+    } else if (!ask_status(place, status)) {
+        code = complain_answer(NULL);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static int find_local(struct place *place)
+{
+    const char *slash = strrchr(place->home, '/');
+    json_t *status;
+    int code = EXIT_DONE;
+    if (!is_volume_home(place->home))
+        return complain("there is no volume at %s: name a volume of the cell, the home of one on "
+                        "this machine, or where it is mounted",
+                        place->home);
+    snprintf(place->volume, sizeof place->volume, "%.200s",
+             slash && slash[1] ? slash + 1 : "volume");
+    if (!ask_status(place, &status))
+        code = start(place, &status);
+    if (code == EXIT_DONE && !read_uuid(json_get_string(status, "uuid"), place->uuid))
+        code = complain_answer(status);
+    json_decref(status);
+    return code;
+}
+
+/* --- a mount --- */
+
+/* Of what is `dir` the mount? False: of no volume that is known. */
+static bool find_mounted(const char *dir, struct place *out)
+{
+    struct mount_entry entry;
+    *out = (struct place){.of_cell = true};
+    if (!mount_is_point(dir))
+        return false;
+    if (mounts_home_of(dir, out->home) && mounts_find(out->home, dir, &entry)) {
+        snprintf(out->volume, sizeof out->volume, "%s", entry.volume);
+        return true;
+    }
+    out->of_cell = false;
+    return mounts_volume_at(dir, out->home);
+}
+
+/* The mount that the path is in. */
+static bool find_around(const char *path, struct place *out)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    if (resolve_path(path, dir, &error) != OK)
+        return false;
+    for (char *slash; !find_mounted(dir, out); *slash = 0) {
+        slash = strrchr(dir, '/');
+        if (!slash || slash == dir)
+            return false;
+    }
+    return true;
+}
+
+/* --- --- */
+
+int backup_place_find(const struct arguments *arguments, struct place *out)
+{
+    const char *word = arguments->words[0];
+    char path[HOME_PATH_MAX];
+    struct store_error error = {""};
+    bool wrong;
+    *out = (struct place){0};
+    if (!option_given(arguments, "--home") && resolve_path(word, path, &error) == OK &&
+        find_mounted(path, out))
+        return out->of_cell ? EXIT_DONE : find_local(out);
+    struct cell_home *cell = cell_meant(arguments, &wrong);
+    *out = (struct place){.of_cell = cell != NULL};
+    if (wrong)
+        return EXIT_FAILED;
+    if (!cell && resolve_home(word, out->home, &error) != OK)
+        return complain("%s", error.text);
+    if (!cell)
+        return find_local(out);
+    snprintf(out->home, sizeof out->home, "%s", cell->path);
+    free(cell);
+    if (strlen(word) >= RECORD_NAME_MAX)
+        return complain("there is no volume of such a long name");
+    snprintf(out->volume, sizeof out->volume, "%s", word);
+    return EXIT_DONE;
+}
+
+void backup_place_leave(const struct place *place)
+{
+    struct client client;
+    if (!place->started)
+        return;
+    if (client_open(&client, place->home)) {
+        json_decref(client_ask_to_end(&client, "stop", false, START_MS));
+        client_close(&client);
+    }
+    waitpid(place->started, NULL, 0);
+}
+
+static void sync_mount(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    syncfs(fd);
+    fsync(fd); /* has the mount's own process write back, too */
+    close(fd);
+}
+
+static void sync_entry(void *ctx, const struct mount_entry *entry)
+{
+    const struct place *place = ctx;
+    if (entry->runs && !entry->at[0] && strcmp(entry->volume, place->volume) == 0)
+        sync_mount(entry->dir);
+}
+
+void backup_place_sync(const struct place *place)
+{
+    struct home_state state;
+    if (place->of_cell) {
+        mounts_each(place->home, sync_entry, (void *)(uintptr_t)place);
+        return;
+    }
+    home_load_state(place->home, &state);
+    if (state.pid && state.mount[0])
+        sync_mount(state.mount);
+}
+
+bool backup_place_settle(const struct place *place)
+{
+    struct client client;
+    if (place->of_cell)
+        return true;
+    if (!client_open(&client, place->home))
+        return false;
+    json_t *answer = client_ask(&client, "sync", START_MS);
+    bool good = answer_ok(answer);
+    json_decref(answer);
+    client_close(&client);
+    return good;
+}
+
+static bool same_cell(const char *one, const char *other)
+{
+    struct cell_home *a = cell_home_at(one), *b = cell_home_at(other);
+    bool same = a && b && memcmp(a->file.uuid, b->file.uuid, sizeof a->file.uuid) == 0;
+    free(a);
+    free(b);
+    return same;
+}
+
+bool backup_place_holds(const struct place *place, const char *path)
+{
+    char dir[HOME_PATH_MAX];
+    struct place around;
+    struct store_error error;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* /pactfs mounts what is used */
+    if (fd >= 0)
+        close(fd);
+    if (resolve_path(path, dir, &error) == OK && path_inside(dir, place->home))
+        return true;
+    if (!find_around(path, &around) || around.of_cell != place->of_cell)
+        return false;
+    if (!place->of_cell)
+        return strcmp(around.home, place->home) == 0;
+    return strcmp(around.volume, place->volume) == 0 && same_cell(around.home, place->home);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * restore.h: files out of a backup, into a directory of any file system.
+ *
+ * Law
+ *   RS1  What was there stays as it was, unless `replace` says otherwise: only then a file of the
+ *        same name makes room, when the one that takes its place is whole. Nobody is led elsewhere
+ *        by a symbolic link that was there.
+ *   RS2  What could not be restored, or not whole, is told.
+ */
+#ifndef PACTFS_CLI_BACKUP_RESTORE_H
+#define PACTFS_CLI_BACKUP_RESTORE_H
+
+#include "backup/chain.h"
+
+struct restore {
+    /* in */
+    struct chain *chain; /* after bt_reach */
+    const char *dir;     /* made if it is missing */
+    bool replace;
+    void (*trouble)(void *ctx, const char *path, const char *what); /* path: within dir */
+    void (*progress)(void *ctx, const struct restore *restore);
+    void *ctx;
+    /* out */
+    uint64_t files, bytes, troubles;
+    uint64_t strangers;  /* files that belong to the caller, who may not give them away */
+    uint64_t attributes; /* extended attributes that the file system, or the caller, cannot set */
+    /* private */
+    char draft[32]; /* the name of what is to take the place of something */
+    int top, fd;    /* fd: of `at`, or -1 */
+    const struct tree_node *at;
+    bool handed_on; /* a directory that was there gives what is made in it an ACL */
+};
+
+/* With a sentence, when nothing could be done; or NOSPC, when the disk is full. */
+enum err restore_run(struct restore *restore, struct store_error *error);
+
+#endif

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * source.h: a volume as it is at one moment, for a backup: of a cell, or of this machine alone
+ * (pactfs up). Whoever reads asks for many things at once and waits for one after another.
+ */
+#ifndef PACTFS_CLI_BACKUP_SOURCE_H
+#define PACTFS_CLI_BACKUP_SOURCE_H
+
+#include <uv.h>
+
+#include "core/client/moment.h"
+#include "node/client/connection.h"
+
+#define SOURCE_WINDOW 64u /* requests under way that are worth while */
+
+struct source;
+
+/* One question. Whoever asked has it until source_done. */
+struct ask {
+    struct request request; /* first: it is cast back. Its result and err */
+    struct source *source;
+    struct ask *next;
+    bool over;
+    uint8_t *data; /* FS_READ: result.length bytes */
+    size_t room;
+    char name[FS_NAME_MAX + 1];
+};
+
+/* source_local.c: the node of a local volume, over its control socket. That takes one question of a
+ * connection at a time, and the disk is faster when it has several to answer. */
+#define NODE_LINES 4u
+
+struct node_line {
+    uv_pipe_t pipe;
+    struct request *first, **last; /* asked, in this order */
+    uint32_t asked;                /* and not answered */
+    char *buf;
+    size_t used, looked, room;
+    bool lost;
+};
+
+struct node_lines {
+    struct executor executor; /* first: it is cast back */
+    struct node_line lines[NODE_LINES];
+    uint32_t open; /* of them */
+    struct arena arena;
+};
+/* UNREACHABLE: nobody listens in this home. node_lines_close and _free may follow. */
+enum err node_lines_open(struct node_lines *node, uv_loop_t *loop, const char *home);
+void node_lines_close(struct node_lines *node); /* the loop has to run once more */
+void node_lines_free(struct node_lines *node);
+
+struct source {
+    uv_loop_t loop;
+    uv_timer_t tick;
+    struct env *env;
+    struct connection connection;
+    struct node_lines node;
+    struct executor *inner;
+    struct moment moment;
+    struct fs_cred cred;
+    gid_t *groups;
+    struct ask *free;
+    enum err err;
+    struct ask *pulse; /* while nothing else is asked, so that the state is not taken for unused */
+    uint64_t asked_ns;
+    uint64_t state;   /* in, after source_open: an earlier one, as of moment_begin_state; 0: now */
+    struct view view; /* of a cell's volume, when it was held */
+    bool of_cell, answered, closed, held, reads;
+    struct store_error error;
+};
+
+/* Reaches the volume: `volume` of the cell to which `home` belongs; NULL: the one of this home,
+ * which runs. Both must outlive it. On an error a sentence is in source->error; source_free may
+ * follow. */
+enum err source_open(struct source *source, const char *home, const char *volume);
+/* From now on the volume is what it is now, or was; *at is the time of the stamp that names that.
+ * NOTSUP: it is served by an earlier version of PactFS; SNAPSHOT_GONE: it is not kept as it was. */
+enum err source_hold(struct source *source, uint64_t *at);
+/* Changes that were answered have been lost since: an older copy of the volume goes on, or all
+ * copies had forgotten what was not synced. Then what was read is not all of that state. */
+bool source_lapsed(const struct source *source);
+/* It may be held again; nothing may be under way. Does nothing when it is not held. */
+void source_let_go(struct source *source);
+void source_free(struct source *source);
+
+/* `op` needs no credentials; op->name is copied. */
+struct ask *source_ask(struct source *source, const struct fs_op *op);
+/* Waits for its end. The result's memory is valid until source_done. */
+enum err source_await(struct ask *ask);
+void source_done(struct ask *ask);
+/* As archive_out_options.write, with a source: however long the disk or the pipe takes, the volume
+ * hears of us meanwhile. */
+enum err source_write(void *ctx, int fd, struct bytes bytes);
+
+#endif

@@ -1,0 +1,384 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_automount.c: pactfs mount --all, the process that it starts, and their end.
+ *
+ * The kernel's table of mounts says who serves a name space: its source is pactfs@PID. Any user may
+ * mount something that says so, too: see serves().
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "admin/mounts.h"
+#include "automount/commands.h"
+#include "automount/space.h"
+#include "cli/cli.h"
+#include "core/base/assert.h"
+#include "io/fuse/mount.h"
+#include "io/whole_file.h"
+#include "node/discovery/homes.h"
+
+#define USUAL_DIR "/pactfs"
+#define START_MS  10000
+#define END_MS    70000
+
+/* --- the cells --- */
+
+/* One name means one authority. */
+static int add_cell(struct space *space, const struct joined_cell *joined)
+{
+    for (uint32_t i = 0; i < space->cell_count; i++) {
+        const struct space_cell *other = &space->cells[i];
+        if (memcmp(other->uuid, joined->uuid, sizeof other->uuid) == 0)
+            return EXIT_DONE;
+        if (strcmp(other->name, joined->name) == 0)
+            return complain("%s and %s are homes in two different cells that are both called '%s', "
+                            "and a name can mean only one; leave one of them out",
+                            other->home, joined->home, joined->name);
+    }
+    if (space->cell_count == SPACE_CELLS_MAX)
+        return complain("a name space has at most %u cells", SPACE_CELLS_MAX);
+    struct space_cell *cell = &space->cells[space->cell_count++];
+    cell->space = space;
+    cell->ino = (uint64_t)space->cell_count << 32;
+    memcpy(cell->uuid, joined->uuid, sizeof cell->uuid);
+    memcpy(cell->home, joined->home, sizeof cell->home);
+    memcpy(cell->name, joined->name, sizeof cell->name);
+    return EXIT_DONE;
+}
+
+static int add_home(const struct arguments *arguments, struct space *space, const char *word)
+{
+    struct joined_cell joined = {.name = ""};
+    struct cell_home *home = cell_home_find(arguments, word);
+    if (!home)
+        return EXIT_FAILED;
+    memcpy(joined.home, home->path, sizeof joined.home);
+    memcpy(joined.uuid, home->file.uuid, sizeof joined.uuid);
+    if (!cell_name_plain(home->file.name, joined.name))
+        memcpy(joined.name, home->file.name, sizeof joined.name);
+    free(home);
+    return add_cell(space, &joined);
+}
+
+/* All that this machine has joined, that of the usual home first. */
+static int add_joined(struct space *space)
+{
+    char usual[HOME_PATH_MAX];
+    struct store_error error;
+    struct joined_cell *cells = NULL;
+    bool has_usual = resolve_home(NULL, usual, &error) == OK;
+    uint32_t count = homes_list(has_usual ? usual : NULL, &cells);
+    int code = EXIT_DONE;
+    for (uint32_t i = 0; i < count && has_usual; i++)
+        if (strcmp(cells[i].home, usual) == 0)
+            code = add_cell(space, &cells[i]);
+    for (uint32_t i = 0; i < count && code == EXIT_DONE; i++)
+        code = add_cell(space, &cells[i]);
+    free(cells);
+    if (count == 0)
+        return complain("this machine has joined no cell that this user may use; let it join one "
+                        "with: pactfs join CODE");
+    return code;
+}
+
+/* Those of each --home, or all. */
+static int find_cells(const struct arguments *arguments, struct space *space)
+{
+    int code = EXIT_DONE;
+    if (!option_given(arguments, "--home"))
+        return add_joined(space);
+    for (unsigned i = 0; i < arguments->given_count && code == EXIT_DONE; i++)
+        if (strcmp(arguments->given[i].option->name, "--home") == 0)
+            code = add_home(arguments, space, arguments->given[i].value);
+    return code;
+}
+
+static struct space *space_new(const struct arguments *arguments)
+{
+    struct space *space = zalloc(sizeof *space);
+    pthread_mutex_init(&space->lock, NULL);
+    space->allow_other = option_given(arguments, "--allow-other");
+    space->tree = -1;
+    return space;
+}
+
+/* --- pactfs mount --all --- */
+
+/* Apart: whoever restarts the service that ran this command must not end all volumes with it. */
+static int start(const struct arguments *arguments, const struct space *space)
+{
+    const char *words[2 * SPACE_CELLS_MAX + 5] = {"names"};
+    struct background process = {.words = words, .timeout_ms = START_MS, .apart = true};
+    unsigned count = 1;
+    for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {
+        words[count++] = "--home";
+        words[count++] = space->cells[i].home;
+    }
+    if (space->allow_other)
+        words[count++] = "--allow-other";
+    words[count++] = "--";
+    words[count++] = space->dir;
+    json_t *answer = start_process(&process);
+    int code = answer_ok(answer) ? EXIT_DONE
+               : answer          ? complain_answer(answer)
+                        : complain("the process of %s ended before it was usable; its log is "
+                                   "%s/mounts/names.log",
+                                   space->dir, space->cells[0].home);
+    json_decref(answer);
+    return code;
+}
+
+static int prepare(const struct arguments *arguments, struct space *space, bool *made)
+{
+    struct store_error error = {""};
+    const char *word = arguments->words[0] ? arguments->words[0] : USUAL_DIR;
+    int code = find_cells(arguments, space);
+    if (code == EXIT_DONE && resolve_path(word, space->dir, &error) != OK)
+        code = complain("%s", error.text);
+    for (uint32_t i = 0; i < space->cell_count && code == EXIT_DONE; i++)
+        if (path_inside(space->cells[i].home, space->dir))
+            code = complain("the home %s lies inside %s and would be hidden by it",
+                            space->cells[i].home, space->dir);
+    if (code == EXIT_DONE)
+        code = make_mount_point(space->dir, made);
+    if (code == EXIT_DONE && mount_is_point(space->dir))
+        code = complain("something is mounted at %s already; pactfs umount %s takes it away",
+                        space->dir, shell_word(space->dir));
+    return code;
+}
+
+/* fusermount3, which mounts for them, acts as root when it goes there. */
+static int check_user(const struct arguments *arguments)
+{
+    return geteuid() == 0 || option_given(arguments, "--allow-other")
+               ? EXIT_DONE
+               : complain("only root has all volumes mounted without more ado; another user needs "
+                          "--allow-other, and the line user_allow_other in /etc/fuse.conf");
+}
+
+static int mount_all(const struct arguments *arguments)
+{
+    bool made = false;
+    if (check_user(arguments) != EXIT_DONE)
+        return EXIT_FAILED;
+    struct space *space = space_new(arguments);
+    int code = prepare(arguments, space, &made);
+    if (code == EXIT_DONE)
+        code = start(arguments, space);
+    if (code != EXIT_DONE && made)
+        rmdir(space->dir);
+    for (uint32_t i = 0; i < space->cell_count && code == EXIT_DONE; i++)
+        printf("the volumes of the cell '%s' are in %s/%s\n", space->cells[i].name, space->dir,
+               space->cells[i].name);
+    free(space);
+    return code;
+}
+
+/* --- the process --- */
+
+/* What it has to say goes to the first home, beside the logs of mounts. */
+static void open_log(const struct space *space)
+{
+    char path[HOME_PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/mounts", space->cells[0].home);
+    mkdir(path, 0700);
+    snprintf(path, sizeof path, "%s/mounts/names.log", space->cells[0].home);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    dup2(fd, STDERR_FILENO);
+    close(fd);
+}
+
+/* A descriptor for each volume. */
+static void raise_files(void)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+        return;
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+}
+
+int command_names(const struct arguments *arguments)
+{
+    struct store_error error = {""};
+    const char *ready = option_value(arguments, "--ready-fd");
+    int ready_fd = ready ? ready_descriptor(ready) : -1;
+    struct space *space = space_new(arguments);
+    bool made;
+    prctl(PR_SET_NAME, "pactfs");
+    int code = find_cells(arguments, space);
+    if (code == EXIT_DONE && resolve_path(arguments->words[0], space->dir, &error) != OK)
+        code = complain("%s", error.text);
+    if (code != EXIT_DONE)
+        return code;
+    if (option_given(arguments, "--autofs") && space_has_autofs())
+        return space_serve_maps(space);
+    if (make_mount_point(space->dir, &made) != EXIT_DONE)
+        return EXIT_FAILED;
+    if (ready)
+        open_log(space);
+    raise_files();
+    return space_serve(space, ready_fd); /* threads may still look at `space` */
+}
+
+/* --- pactfs umount --- */
+
+/* A mount, and the process that serves it, if it is a name space; else 0. */
+struct point {
+    char dir[HOME_PATH_MAX];
+    pid_t pid;
+    uid_t user; /* who mounted it, as the kernel knows */
+};
+
+/* PID of pactfs@PID, or 0. */
+static pid_t pid_of(const struct mntent *mount)
+{
+    const char *at = strchr(mount->mnt_fsname, '@');
+    long pid =
+        at && strcmp(mount->mnt_type, "fuse." SPACE_TYPE) == 0 ? strtol(at + 1, NULL, 10) : 0;
+    return pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
+}
+
+/* Those at `dir` and below. */
+static size_t points_below(const char *dir, struct point **out)
+{
+    size_t count = 0;
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    *out = NULL;
+    for (struct mntent *one; table && (one = getmntent(table));) {
+        const char *user = hasmntopt(one, "user_id");
+        if (!path_inside(one->mnt_dir, dir) || strlen(one->mnt_dir) >= HOME_PATH_MAX)
+            continue;
+        *out = allocated(realloc(*out, (count + 1) * sizeof **out));
+        struct point *point = &(*out)[count++];
+        memcpy(point->dir, one->mnt_dir, strlen(one->mnt_dir) + 1);
+        point->pid = user ? pid_of(one) : 0;
+        point->user = user ? (uid_t)strtoul(user + strlen("user_id="), NULL, 10) : 0;
+    }
+    if (table)
+        endmntent(table);
+    return count;
+}
+
+/* One volume of the name space. */
+static int unmount_volume(const char *dir, bool force)
+{
+    char home[HOME_PATH_MAX];
+    struct mount_entry entry;
+    if (!mounts_home_of(dir, home) || !mounts_find(home, dir, &entry))
+        return EXIT_DONE; /* it has gone meanwhile, or ends with the rest */
+    json_t *answer = mounts_stop(home, &entry, force);
+    int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
+    json_decref(answer);
+    return code;
+}
+
+/* The name of a process's program, which may have been replaced since. */
+static void program_of(const char *process, char name[HOME_PATH_MAX])
+{
+    char link[64], path[HOME_PATH_MAX];
+    snprintf(link, sizeof link, "/proc/%s/exe", process);
+    ssize_t length = readlink(link, path, sizeof path - 1);
+    path[length > 0 ? length : 0] = 0;
+    char *deleted = strstr(path, " (deleted)"), *slash = strrchr(path, '/');
+    if (deleted)
+        *deleted = 0;
+    snprintf(name, HOME_PATH_MAX, "%s", slash ? slash + 1 : "");
+}
+
+/* Is it really a process of ours that serves the mount? It is of the user who mounted: so nobody
+ * has root end the process of another. */
+static bool serves(const struct point *point)
+{
+    char process[24], path[64], ours[HOME_PATH_MAX], its[HOME_PATH_MAX];
+    struct stat owner;
+    size_t length = 0;
+    snprintf(process, sizeof process, "%d", point->pid);
+    snprintf(path, sizeof path, "/proc/%s", process);
+    if (stat(path, &owner) != 0 || owner.st_uid != point->user)
+        return false;
+    program_of("self", ours);
+    program_of(process, its);
+    snprintf(path, sizeof path, "/proc/%s/cmdline", process);
+    char *words = whole_file_read(path, &length);
+    size_t first = words ? strlen(words) + 1 : 0;
+    bool names = first < length && strcmp(words + first, "names") == 0;
+    free(words);
+    return names && its[0] && strcmp(ours, its) == 0;
+}
+
+static int end_process(const struct point *point)
+{
+    const char *dir = point->dir;
+    struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, point->pid, 0), .events = POLLIN};
+    bool ours = process.fd >= 0 && serves(point);
+    bool told = ours && syscall(SYS_pidfd_send_signal, process.fd, SIGTERM, NULL, 0) == 0;
+    if (told)
+        poll(&process, 1, END_MS);
+    if (process.fd >= 0)
+        close(process.fd);
+    if (mount_clear_stale(dir) == OK && !mount_is_point(dir)) {
+        printf("unmounted: %s\n", dir);
+        return EXIT_DONE;
+    }
+    return told ? complain("%s is still mounted; as root: umount -l %s", dir, shell_word(dir))
+                : complain("%s is said to be served by the process %d, which is no process of "
+                           "PactFS that you may end; as root: umount %s",
+                           dir, point->pid, shell_word(dir));
+}
+
+/* False: there is no name space at `dir`. */
+static bool umount_all(const struct arguments *arguments, const char *dir, int *code)
+{
+    struct point *points;
+    size_t count = points_below(dir, &points);
+    pid_t pid = count && strcmp(points[0].dir, dir) == 0 ? points[0].pid : 0;
+    *code = EXIT_DONE;
+    for (size_t i = count; pid && i-- > 1 && *code == EXIT_DONE;)
+        *code = unmount_volume(points[i].dir, option_given(arguments, "--force"));
+    if (pid && *code == EXIT_DONE)
+        *code = end_process(&points[0]);
+    free(points);
+    return pid != 0;
+}
+
+/* --- the commands --- */
+
+int command_mount_any(const struct arguments *arguments)
+{
+    bool all = option_given(arguments, "--all");
+    if (all && (arguments->words[1] || option_given(arguments, "--at"))) {
+        complain("with --all, name nothing but the directory: pactfs mount --all [DIR]");
+        return EXIT_USAGE;
+    }
+    if (!all && !arguments->words[0]) {
+        complain("something is missing: pactfs mount VOLUME DIR, or pactfs mount --all");
+        return EXIT_USAGE;
+    }
+    return all ? mount_all(arguments) : command_mount(arguments);
+}
+
+int command_umount_any(const struct arguments *arguments)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error = {""};
+    int code;
+    const char *word = arguments->words[0];
+    if (word && resolve_path(word, dir, &error) == OK && umount_all(arguments, dir, &code))
+        return code;
+    return command_umount(arguments);
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_backup.c: `pactfs backup`: what the command line says, and restoring; see backup.h.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "backup/backup.h"
+#include "backup/restore.h"
+#include "cli/cli.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+#include "io/whole_file.h"
+#include "node/mount/time_text.h"
+
+#define TOLD 20u /* files that could not be restored, by name */
+
+/* --- a line that changes --- */
+
+void backup_progress(const char *line)
+{
+    static bool drawn;
+    if (!isatty(STDERR_FILENO) || (!line && !drawn))
+        return;
+    fprintf(stderr, "\r\033[K%s", line ? line : "");
+    fflush(stderr);
+    drawn = line != NULL;
+}
+
+/* --- the secret --- */
+
+static bool ask(const char *prompt, char *out, size_t size)
+{
+    struct termios before, silent;
+    FILE *tty = fopen("/dev/tty", "r+e");
+    if (!tty)
+        return false;
+    bool known = tcgetattr(fileno(tty), &before) == 0;
+    silent = before;
+    silent.c_lflag &= ~(tcflag_t)ECHO;
+    if (known)
+        tcsetattr(fileno(tty), TCSAFLUSH, &silent);
+    fprintf(tty, "%s: ", prompt); /* from now on what is typed counts */
+    fflush(tty);
+    bool got = fgets(out, (int)size, tty) != NULL;
+    if (known)
+        tcsetattr(fileno(tty), TCSAFLUSH, &before);
+    fprintf(tty, "\n");
+    fclose(tty);
+    out[strcspn(got ? out : "", "\n")] = 0;
+    return got;
+}
+
+/* For a new backup it is asked for twice: nobody could read one with a slip in it. */
+static int ask_secret(bool twice, struct seal_secret **out)
+{
+    char first[1024], second[1024];
+    if (!ask("passphrase of the backups", first, sizeof first))
+        return complain("there is no terminal to ask for the passphrase; name a key file with "
+                        "--key");
+    if (!first[0])
+        return complain("the passphrase is empty");
+    if (twice && (!ask("again", second, sizeof second) || strcmp(first, second) != 0))
+        return complain("that was not the same passphrase twice");
+    *out = seal_secret_new(bytes_from(first));
+    explicit_bzero(first, sizeof first);
+    explicit_bzero(second, sizeof second);
+    return EXIT_DONE;
+}
+
+static int find_secret(const struct arguments *arguments, struct seal_secret **out)
+{
+    const char *key = option_value(arguments, "--key");
+    bool makes = !option_given(arguments, "--restore") && !option_given(arguments, "--list") &&
+                 !option_given(arguments, "--check");
+    size_t len;
+    *out = NULL;
+    if (!key)
+        return option_given(arguments, "--seal") ? ask_secret(makes, out) : EXIT_DONE;
+    char *text = whole_file_read(key, &len);
+    if (!text)
+        return complain("the key file %s cannot be read: %s", key, strerror(errno));
+    if (len < 16) {
+        free(text);
+        return complain("the key file %s has less than 16 bytes. To make one: openssl rand -out "
+                        "FILE 32",
+                        key);
+    }
+    *out = seal_secret_new((struct bytes){(const uint8_t *)text, len});
+    explicit_bzero(text, len);
+    free(text);
+    return EXIT_DONE;
+}
+
+/* --- restoring --- */
+
+int backup_choose(const struct arguments *arguments, struct shelf *shelf, uint32_t *out)
+{
+    uint64_t at = 0;
+    const char *moment = option_value(arguments, "--at");
+    char when[TIME_TEXT_MAX];
+    struct store_error error = {""};
+    if (shelf_choose(shelf, option_value(arguments, "--volume"), &error) != OK)
+        return complain("%s", error.text);
+    if (moment && !time_parse(moment, time_now(), &at)) {
+        complain("'%s' is no moment; write it like '2026-12-21 09:30' or '2d ago'", moment);
+        return EXIT_USAGE;
+    }
+    uint32_t i = shelf->count;
+    while (i > 0 && moment && (uint64_t)shelf->list[i - 1].begin.made > at)
+        i--;
+    if (i == 0)
+        return complain("there is no backup of that time; the earliest is of %s",
+                        time_print((uint64_t)shelf->list[0].begin.made, when));
+    *out = i - 1;
+    return EXIT_DONE;
+}
+
+static void on_trouble(void *ctx, const char *path, const char *what)
+{
+    uint64_t *count = ctx;
+    backup_progress(NULL);
+    if (++*count <= TOLD)
+        fprintf(stderr, "pactfs: %s: %s\n", shell_word(path), what);
+    else if (*count == TOLD + 1)
+        fprintf(stderr, "pactfs: ... and more\n");
+}
+
+static void on_progress(void *ctx, const struct restore *restore)
+{
+    char line[100], bytes[32];
+    (void)ctx;
+    if (restore->files % 256)
+        return;
+    snprintf(line, sizeof line, "%llu files, %s", (unsigned long long)restore->files,
+             print_bytes(restore->bytes, bytes, sizeof bytes));
+    backup_progress(line);
+}
+
+static void print_restored(const struct arguments *arguments, const struct restore *r)
+{
+    char bytes[32];
+    backup_progress(NULL);
+    if (option_given(arguments, "--json")) {
+        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", r->troubles == 0, "files",
+                             (json_int_t)r->files, "bytes", (json_int_t)r->bytes, "troubles",
+                             (json_int_t)r->troubles, "other_owners", (json_int_t)r->strangers,
+                             "attributes_lost", (json_int_t)r->attributes));
+        return;
+    }
+    printf("restored %llu files with %s of data in %s\n", (unsigned long long)r->files,
+           print_bytes(r->bytes, bytes, sizeof bytes), r->dir);
+    if (r->strangers)
+        printf("%llu files and directories belonged to others and are yours now; root can restore "
+               "owners\n",
+               (unsigned long long)r->strangers);
+    if (r->attributes)
+        printf("%llu extended attributes could not be set: the file system has none, or only root "
+               "may\n",
+               (unsigned long long)r->attributes);
+}
+
+static int restore_from(const struct arguments *arguments, struct chain *chain)
+{
+    uint64_t told = 0;
+    struct store_error error = {""};
+    const char *only = option_value(arguments, "--only");
+    struct restore r = {.chain = chain,
+                        .dir = arguments->words[1],
+                        .replace = option_given(arguments, "--replace"),
+                        .trouble = on_trouble,
+                        .progress = on_progress,
+                        .ctx = &told};
+    enum err err = bt_reach(&chain->tree, only ? only : "");
+    if (err == ERR_NOENT)
+        return complain("there is no '%s' in that backup", only);
+    if (err != OK) {
+        complain("the backup is damaged: some of its files are missing");
+        r.troubles++;
+    }
+    err = restore_run(&r, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    print_restored(arguments, &r);
+    return r.troubles ? complain("%llu files or directories were not restored, or not whole",
+                                 (unsigned long long)r.troubles)
+                      : EXIT_DONE;
+}
+
+static int restore_from_shelf(const struct arguments *arguments, struct seal_secret *secret)
+{
+    struct shelf shelf;
+    struct chain chain;
+    struct store_error error = {""};
+    uint32_t i = 0;
+    if (shelf_read(arguments->words[0], secret, &shelf, &error) != OK)
+        return complain("%s", error.text);
+    int code = backup_choose(arguments, &shelf, &i);
+    if (code == EXIT_DONE && chain_open(&shelf, i, secret, &chain, &error) != OK)
+        code = complain("%s", error.text);
+    else if (code == EXIT_DONE) {
+        code = restore_from(arguments, &chain);
+        chain_free(&chain);
+    }
+    shelf_free(&shelf);
+    return code;
+}
+
+int backup_restore(const struct arguments *arguments, struct seal_secret *secret)
+{
+    struct chain chain;
+    struct store_error error = {""};
+    if (strcmp(arguments->words[0], "-") != 0)
+        return restore_from_shelf(arguments, secret);
+    if (chain_open_pipe(dup(STDIN_FILENO), secret, &chain, &error) != OK)
+        return complain("%s", error.text);
+    int code = restore_from(arguments, &chain);
+    chain_free(&chain);
+    return code;
+}
+
+/* --- --- */
+
+static const struct way {
+    const char *option; /* NULL: a backup is made */
+    unsigned words;
+    const char *needs;
+    int (*run)(const struct arguments *arguments, struct seal_secret *secret);
+} ways[] = {
+    {"--restore", 2, "--restore needs a target, or -, and a directory for the files",
+     backup_restore},
+    {"--list", 1, "--list needs a target", backup_list},
+    {"--check", 1, "--check needs a target", backup_check},
+    {NULL, 2, "name a volume and a target: pactfs backup work /media/usb/backups", backup_make},
+};
+
+/* Each option belongs to one way, or to all. */
+static int check_options(const struct arguments *arguments, const char *way)
+{
+    static const struct {
+        const char *option, *way;
+    } belongs[] = {{"--keep", NULL},        {"--full", NULL},           {"--state", NULL},
+                   {"--only", "--restore"}, {"--replace", "--restore"}, {"--volume", "--restore"}};
+    if (option_given(arguments, "--at") && way && strcmp(way, "--restore") != 0) {
+        complain("--at is for restoring, and for making a backup");
+        return EXIT_USAGE;
+    }
+    for (size_t i = 0; i < sizeof belongs / sizeof *belongs; i++) {
+        if (!option_given(arguments, belongs[i].option) || way == belongs[i].way ||
+            (way && belongs[i].way && strcmp(way, belongs[i].way) == 0))
+            continue;
+        complain("%s is for %s", belongs[i].option,
+                 belongs[i].way ? "restoring" : "making a backup");
+        return EXIT_USAGE;
+    }
+    return EXIT_DONE;
+}
+
+int command_backup(const struct arguments *arguments)
+{
+    const struct way *way = ways;
+    struct seal_secret *secret;
+    while (way->option && !option_given(arguments, way->option))
+        way++;
+    for (const struct way *other = way; other->option; other++)
+        if (other != way && option_given(arguments, other->option)) {
+            complain("%s and %s do not go together; say one of them", way->option, other->option);
+            return EXIT_USAGE;
+        }
+    if (arguments->word_count != way->words) {
+        complain("%s", way->needs);
+        return EXIT_USAGE;
+    }
+    int code = check_options(arguments, way->option);
+    if (code == EXIT_DONE)
+        code = find_secret(arguments, &secret);
+    if (code != EXIT_DONE)
+        return code;
+    code = way->run(arguments, secret);
+    seal_secret_free(secret);
+    return code;
+}

@@ -1,0 +1,7 @@
+cli_sources += files(
+  'command.c',
+  'make.c',
+  'process.c',
+  'sight.c',
+  'state.c',
+)

@@ -1,0 +1,7 @@
+cli_sources += files(
+  'command.c',
+  'look.c',
+  'paths.c',
+  'print.c',
+  'subject.c',
+)

@@ -1,0 +1,5 @@
+core_sources += files(
+  'oral.c',
+  'oral_blame.c',
+  'oral_text.c',
+)

@@ -1,0 +1,584 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cache.c: a table of inodes, each with its objects in order, and a list of them by use.
+ */
+#include "core/client/cache/cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/fs/inode.h"
+
+#define SIZE_FIRST 256u
+
+static int object_order(const struct cached_object *a, const struct cached_object *b)
+{
+    if (a->kind != b->kind)
+        return a->kind < b->kind ? -1 : 1;
+    return a->sub < b->sub ? -1 : a->sub > b->sub;
+}
+
+RB_PROTOTYPE(cached_objects, cached_object, link, object_order)
+RB_GENERATE(cached_objects, cached_object, link, object_order)
+
+/* --- inodes --- */
+
+static struct cached **place_of(const struct cache *cache, uint64_t ino)
+{
+    uint64_t hash = ino * UINT64_C(0x9e3779b97f4a7c15);
+    return &cache->table[(uint32_t)(hash >> 32) & (cache->size - 1)];
+}
+
+static void table_grow(struct cache *cache)
+{
+    struct cache old = *cache;
+    cache->size = old.size ? old.size * 2 : SIZE_FIRST;
+    cache->table = calloc(cache->size, sizeof *cache->table);
+    INVARIANT(cache->table != NULL);
+    for (uint32_t i = 0; i < old.size; i++)
+        while (old.table[i]) {
+            struct cached *inode = old.table[i], **place = place_of(cache, inode->ino);
+            old.table[i] = inode->next;
+            inode->next = *place;
+            *place = inode;
+        }
+    free(old.table);
+}
+
+static void list_add(struct cache *cache, struct cached *inode)
+{
+    inode->newer = NULL;
+    inode->older = cache->newest;
+    if (cache->newest)
+        cache->newest->newer = inode;
+    else
+        cache->oldest = inode;
+    cache->newest = inode;
+}
+
+static void list_remove(struct cache *cache, struct cached *inode)
+{
+    if (inode->older)
+        inode->older->newer = inode->newer;
+    else
+        cache->oldest = inode->newer;
+    if (inode->newer)
+        inode->newer->older = inode->older;
+    else
+        cache->newest = inode->older;
+}
+
+static void use(struct cache *cache, struct cached *inode)
+{
+    if (cache->newest == inode)
+        return;
+    list_remove(cache, inode);
+    list_add(cache, inode);
+}
+
+static struct cached *find(const struct cache *cache, uint64_t ino)
+{
+    if (!cache->size)
+        return NULL;
+    struct cached *inode = *place_of(cache, ino);
+    while (inode && inode->ino != ino)
+        inode = inode->next;
+    return inode;
+}
+
+static struct cached *need(struct cache *cache, uint64_t ino)
+{
+    struct cached *inode = find(cache, ino);
+    if (inode)
+        return inode;
+    if (cache->count == cache->size)
+        table_grow(cache);
+    inode = calloc(1, sizeof *inode);
+    INVARIANT(inode != NULL);
+    struct cached **place = place_of(cache, ino);
+    inode->ino = ino;
+    inode->after = cache->after;
+    inode->next = *place;
+    *place = inode;
+    inode->bytes = sizeof *inode;
+    cache->bytes += inode->bytes;
+    cache->count++;
+    list_add(cache, inode);
+    return inode;
+}
+
+static void empty(struct cache *cache, struct cached *inode)
+{
+    struct cached_object *object;
+    while ((object = RB_ROOT(&inode->others))) {
+        RB_REMOVE(cached_objects, &inode->others, object);
+        free(object);
+    }
+    free(inode->inode);
+    inode->inode = NULL;
+    inode->range_count = 0;
+    inode->ours = false;
+    cache->bytes -= inode->bytes - sizeof *inode;
+    inode->bytes = sizeof *inode;
+}
+
+static void take_out(struct cache *cache, struct cached *inode)
+{
+    struct cached **place = place_of(cache, inode->ino);
+    empty(cache, inode);
+    while (*place != inode)
+        place = &(*place)->next;
+    *place = inode->next;
+    list_remove(cache, inode);
+    cache->bytes -= inode->bytes;
+    cache->count--;
+    free(inode);
+}
+
+void cache_init(struct cache *cache, size_t limit)
+{
+    *cache = (struct cache){.limit = limit};
+}
+
+void cache_free(struct cache *cache)
+{
+    while (cache->oldest)
+        take_out(cache, cache->oldest);
+    free(cache->table);
+    *cache = (struct cache){0};
+}
+
+void cache_shrink(struct cache *cache, uint64_t now)
+{
+    struct cached *inode = cache->oldest;
+    if (cache->bytes <= cache->limit)
+        return;
+    MARK(cache_full);
+    cache->after = now;
+    while (inode && cache->bytes > cache->limit / 8 * 7) {
+        struct cached *next = inode->newer;
+        if (!inode->doubts && !inode->ahead)
+            take_out(cache, inode);
+        inode = next;
+    }
+}
+
+void cache_drop(struct cache *cache, uint64_t ino, uint64_t now)
+{
+    struct cached *inode = need(cache, ino);
+    empty(cache, inode);
+    inode->after = now;
+}
+
+void cache_clear(struct cache *cache, uint64_t now)
+{
+    struct cached *inode = cache->oldest;
+    cache->after = now;
+    while (inode) {
+        struct cached *next = inode->newer;
+        if (inode->doubts || inode->ahead) {
+            empty(cache, inode);
+            inode->after = now;
+        } else {
+            take_out(cache, inode);
+        }
+        inode = next;
+    }
+}
+
+/* --- doubts --- */
+
+void cache_doubt(struct cache *cache, uint64_t ino)
+{
+    need(cache, ino)->doubts++;
+}
+
+void cache_trust(struct cache *cache, uint64_t ino)
+{
+    struct cached *inode = find(cache, ino);
+    INVARIANT(inode != NULL && inode->doubts > 0);
+    inode->doubts--;
+}
+
+bool cache_in_doubt(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode && inode->doubts > 0;
+}
+
+/* --- taking --- */
+
+static struct cached_object *find_object(struct cached *inode, uint8_t kind, uint64_t sub)
+{
+    struct cached_object key = {.kind = kind, .sub = sub};
+    if (kind == OBJECT_INODE)
+        return inode->inode;
+    return RB_FIND(cached_objects, &inode->others, &key);
+}
+
+static struct cached_object *new_object(struct cached *inode, const struct ws_found *from)
+{
+    uint32_t room = (uint32_t)from->version.value.len;
+    struct cached_object *object = malloc(sizeof *object + room);
+    INVARIANT(object != NULL);
+    *object = (struct cached_object){.kind = from->key.kind, .sub = from->key.sub, .room = room};
+    if (object->kind == OBJECT_INODE)
+        inode->inode = object;
+    else
+        RB_INSERT(cached_objects, &inode->others, object);
+    return object;
+}
+
+static void remove_object(struct cached *inode, struct cached_object *object)
+{
+    if (object->kind == OBJECT_INODE)
+        inode->inode = NULL;
+    else
+        RB_REMOVE(cached_objects, &inode->others, object);
+    free(object);
+}
+
+static enum cache_taken put_object(struct cached *inode, const struct ws_found *from)
+{
+    const struct object_version *version = &from->version;
+    struct cached_object *object = find_object(inode, from->key.kind, from->key.sub);
+    if (object && stamp_compare(version->stamp, object->stamp) < 0)
+        return CACHE_OLDER;
+    if (object && object->room < version->value.len) {
+        inode->bytes -= sizeof *object + object->room;
+        remove_object(inode, object);
+        object = NULL;
+    }
+    if (!object) {
+        object = new_object(inode, from);
+        inode->bytes += sizeof *object + object->room;
+    }
+    object->stamp = version->stamp;
+    object->present = version->present;
+    object->chunks = version->chunks;
+    object->length = (uint32_t)version->value.len;
+    if (object->length)
+        memcpy(object->value, version->value.data, object->length);
+    return CACHE_TAKEN;
+}
+
+enum cache_taken cache_take(struct cache *cache, const struct ws_found *found, uint64_t order)
+{
+    struct cached *inode = need(cache, found->key.ino);
+    if (order <= inode->after && !MUTANT(late_supply_taken))
+        return CACHE_REFUSED;
+    cache->bytes -= inode->bytes;
+    enum cache_taken taken = put_object(inode, found);
+    cache->bytes += inode->bytes;
+    use(cache, inode);
+    return taken;
+}
+
+void cache_fill(struct cache *cache, const struct ws_found *found, uint64_t order)
+{
+    struct cached *inode = need(cache, found->key.ino);
+    if (!find_object(inode, found->key.kind, found->key.sub))
+        cache_take(cache, found, order);
+}
+
+static bool adjoin(const struct cached_range *a, const struct cached_range *b)
+{
+    return a->kind == b->kind && (a->from <= b->to || a->from == b->to + 1) &&
+           (b->from <= a->to || b->from == a->to + 1);
+}
+
+void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_t order)
+{
+    struct cached *inode = need(cache, range->ino);
+    struct cached_range all = {range->from, range->to, range->kind};
+    uint32_t kept = 0;
+    if (order <= inode->after)
+        return;
+    for (uint32_t i = 0; i < inode->range_count; i++) {
+        struct cached_range *r = &inode->ranges[i];
+        if (adjoin(r, &all)) {
+            all.from = r->from < all.from ? r->from : all.from;
+            all.to = r->to > all.to ? r->to : all.to;
+        } else {
+            inode->ranges[kept++] = *r;
+        }
+    }
+    if (kept == CACHE_RANGES)
+        kept--; /* it is asked for again */
+    inode->ranges[kept++] = all;
+    inode->range_count = kept;
+}
+
+/* --- changes that are answered here --- */
+
+void cache_own(struct cache *cache, uint64_t ino)
+{
+    need(cache, ino)->ours = true;
+}
+
+bool cache_is_ours(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode && inode->ours && !inode->doubts;
+}
+
+void cache_make(struct cache *cache, uint64_t ino)
+{
+    static const uint8_t kinds[] = {OBJECT_DIRENT, OBJECT_XATTR, OBJECT_BLOCK};
+    struct cached *inode = need(cache, ino);
+    inode->ours = true;
+    inode->range_count = 0;
+    for (uint32_t i = 0; i < sizeof kinds; i++)
+        inode->ranges[inode->range_count++] = (struct cached_range){0, UINT64_MAX, kinds[i]};
+}
+
+void cache_lead(struct cache *cache, uint64_t ino, struct led led)
+{
+    struct cached *inode = need(cache, ino);
+    inode->ahead++;
+    inode->led = led;
+}
+
+void cache_follow(struct cache *cache, uint64_t ino)
+{
+    struct cached *inode = find(cache, ino);
+    INVARIANT(inode != NULL && inode->ahead > 0);
+    inode->ahead--;
+}
+
+bool cache_is_ahead(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode && inode->ahead > 0;
+}
+
+bool cache_is_newer(const struct cache *cache, uint64_t ino, struct led asked)
+{
+    const struct cached *inode = find(cache, ino);
+    if (!inode)
+        return false;
+    return asked.sequence ? inode->led.sequence != asked.sequence : asked.order < inode->led.order;
+}
+
+void cache_write(struct cache *cache, const struct ws_found *object)
+{
+    struct cached *inode = need(cache, object->key.ino);
+    cache->bytes -= inode->bytes;
+    enum cache_taken taken = put_object(inode, object);
+    INVARIANT(taken == CACHE_TAKEN); /* K5 */
+    cache->bytes += inode->bytes;
+    use(cache, inode);
+}
+
+/* Takes [from, to] out of a range, and with it the smaller of the parts beside it: who writes a
+ * file from its beginning to its end goes on in the larger one. False: nothing is left. */
+static bool cut_range(struct cached_range *range, uint64_t from, uint64_t to)
+{
+    if (to < range->from || range->to < from)
+        return true;
+    uint64_t before = from > range->from ? from - range->from : 0;
+    uint64_t behind = range->to > to ? range->to - to : 0;
+    if (behind > before)
+        range->from = to + 1;
+    else if (before)
+        range->to = from - 1;
+    return before || behind;
+}
+
+void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to)
+{
+    struct cached *inode = find(cache, ino);
+    struct cached_object key = {.kind = OBJECT_BLOCK, .sub = from}, *object;
+    uint32_t kept = 0;
+    if (!inode)
+        return;
+    while ((object = RB_NFIND(cached_objects, &inode->others, &key)) &&
+           object->kind == OBJECT_BLOCK && object->sub <= to) {
+        inode->bytes -= sizeof *object + object->room;
+        cache->bytes -= sizeof *object + object->room;
+        remove_object(inode, object);
+    }
+    for (uint32_t i = 0; i < inode->range_count; i++)
+        if (inode->ranges[i].kind != OBJECT_BLOCK || cut_range(&inode->ranges[i], from, to))
+            inode->ranges[kept++] = inode->ranges[i];
+    inode->range_count = kept;
+}
+
+/* --- giving --- */
+
+static const struct cached_range *range_at(const struct cached *inode, uint8_t kind, uint64_t sub)
+{
+    for (uint32_t i = 0; i < inode->range_count; i++)
+        if (inode->ranges[i].kind == kind && inode->ranges[i].from <= sub &&
+            sub <= inode->ranges[i].to)
+            return &inode->ranges[i];
+    return NULL;
+}
+
+static struct ws_found found_of(uint64_t ino, const struct cached_object *object)
+{
+    return (struct ws_found){.key = {object->kind, ino, object->sub},
+                             .version = {.stamp = object->stamp,
+                                         .present = object->present,
+                                         .chunks = object->chunks,
+                                         .value = {object->value, object->length}}};
+}
+
+/* The size of a file without holes says which chunks there are: I3 of fs/inode.h. */
+static bool reckon_block(const struct inode *inode, uint64_t block, struct object_version *out)
+{
+    uint64_t end = (inode->size + CHUNK_SIZE - 1) / CHUNK_SIZE, first = block * BLOCK_CHUNKS;
+    if (inode->chunks != end)
+        return false;
+    if (end > first) {
+        uint64_t count = end - first < BLOCK_CHUNKS ? end - first : BLOCK_CHUNKS;
+        out->present = true;
+        out->chunks = UINT32_MAX >> (BLOCK_CHUNKS - count);
+    }
+    return true;
+}
+
+/* K7 */
+static bool reckon(const struct cached *inode, struct workspace *ws, const struct object_key *key)
+{
+    const struct cached_object *object = inode->inode;
+    struct object_version version = {0};
+    struct inode known;
+    bool may =
+        object && object->present && (key->kind == OBJECT_BLOCK || key->kind == OBJECT_XATTR);
+    if (!may || inode_decode(&ws->arena, key->ino, (struct bytes){object->value, object->length},
+                             &known) != OK)
+        return false;
+    if (key->kind == OBJECT_XATTR ? known.xattr_names > 0
+                                  : !reckon_block(&known, key->sub, &version))
+        return false;
+    version.stamp = object->stamp;
+    ws_supply(ws, *key, &version);
+    return true;
+}
+
+/* K6 */
+static bool give_chunks(struct workspace *ws, const struct ws_need *need)
+{
+    static const uint8_t zeros[CHUNK_SIZE];
+    if (need->key.kind != OBJECT_BLOCK)
+        return false;
+    for (uint32_t i = 0; i < need->count; i++)
+        ws_supply_chunks(ws, need->key, need->first + i, 1, zeros);
+    return true;
+}
+
+static bool give_object(struct cached *inode, struct workspace *ws, const struct object_key *key)
+{
+    const struct cached_object *object = find_object(inode, key->kind, key->sub);
+    struct ws_found found = {.key = *key};
+    if (reckon(inode, ws, key))
+        return true;
+    if (object)
+        found = found_of(key->ino, object);
+    else if (!range_at(inode, key->kind, key->sub))
+        return false;
+    ws_supply(ws, *key, &found.version);
+    return true;
+}
+
+/* From need.from on: as far as the range goes, and at most need.limit. */
+static bool give_scan(struct cached *inode, struct workspace *ws, struct ws_need need)
+{
+    const struct cached_range *range = range_at(inode, need.key.kind, need.from);
+    struct cached_object key = {.kind = need.key.kind, .sub = need.from};
+    uint32_t count = 0, room = 0;
+    struct ws_found *found = NULL;
+    if (!range)
+        return false;
+    if (need.to > range->to)
+        need.to = range->to;
+    struct cached_object *object = RB_NFIND(cached_objects, &inode->others, &key);
+    for (; object && object->kind == key.kind && object->sub <= need.to;
+         object = RB_NEXT(cached_objects, &inode->others, object)) {
+        if (!object->present)
+            continue;
+        if (count == need.limit) {
+            ws_supply_scan(ws, &need, found, count, true);
+            return true;
+        }
+        if (count == room) {
+            struct ws_found *bigger = arena_alloc(&ws->arena, sizeof *found * (2 * room + 32));
+            if (count)
+                memcpy(bigger, found, sizeof *found * count);
+            found = bigger;
+            room = 2 * room + 32;
+        }
+        found[count++] = found_of(inode->ino, object);
+    }
+    ws_supply_scan(ws, &need, found, count, false);
+    return true;
+}
+
+bool cache_give(struct cache *cache, struct workspace *ws)
+{
+    for (uint32_t i = 0; i < ws->need_count; i++) {
+        struct ws_need wanted = ws->needs[i];
+        struct cached *inode = find(cache, wanted.key.ino);
+        if (!inode || inode->doubts)
+            return false;
+        use(cache, inode);
+        if (wanted.type == WS_NEED_CHUNKS) {
+            if (!give_chunks(ws, &wanted))
+                return false;
+            continue;
+        }
+        if (wanted.type == WS_NEED_SCAN ? !give_scan(inode, ws, wanted)
+                                        : !give_object(inode, ws, &wanted.key))
+            return false;
+    }
+    ws_clear_needs(ws);
+    return true;
+}
+
+/* --- looking --- */
+
+bool cache_each(const struct cache *cache, bool (*each)(void *ctx, const struct ws_found *object),
+                void *ctx)
+{
+    for (struct cached *inode = cache->oldest; inode; inode = inode->newer) {
+        struct ws_found found;
+        struct cached_object *object;
+        if (inode->doubts)
+            continue;
+        if (inode->inode) {
+            found = found_of(inode->ino, inode->inode);
+            if (!each(ctx, &found))
+                return false;
+        }
+        RB_FOREACH(object, cached_objects, &inode->others)
+        {
+            found = found_of(inode->ino, object);
+            if (!each(ctx, &found))
+                return false;
+        }
+    }
+    return true;
+}
+
+void cache_check(const struct cache *cache)
+{
+    uint32_t count = 0;
+    size_t bytes = 0;
+    for (struct cached *inode = cache->oldest; inode; inode = inode->newer) {
+        size_t own = sizeof *inode;
+        struct cached_object *object;
+        INVARIANT(find(cache, inode->ino) == inode);
+        INVARIANT(inode->newer ? inode->newer->older == inode : cache->newest == inode);
+        if (inode->inode)
+            own += sizeof *object + inode->inode->room;
+        RB_FOREACH(object, cached_objects, &inode->others)
+        own += sizeof *object + object->room;
+        INVARIANT(own == inode->bytes && inode->range_count <= CACHE_RANGES);
+        bytes += own;
+        count++;
+    }
+    INVARIANT(count == cache->count && bytes == cache->bytes);
+}

@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * leases.c: what the agent answers by itself. The primary's half of the law, and what the words
+ * mean, is in replica/clients/client_leases.c.
+ *
+ * Definitions
+ *   exposed  a change was sent, and its answer is not here: others may see its effect already
+ *   unsure   an exposed change of which it is not known what it may write
+ *   stray    a slot whose last change ended here without an answer: it may happen yet
+ *
+ * Law
+ *   E1  Nothing is answered from the cache once the promise has ended, counted from when the
+ *       request was first sent whose answer brought it.
+ *   E2  Nothing is answered from what an exposed change may write: the inodes that it names, those
+ *       that its names lead to, and, while one is unsure or a slot astray, anything.
+ *   E3  A recall is answered when the cache has dropped what it is about, and whoever keeps answers
+ *       has let go.
+ *   E4  What was supplied in one epoch is void in another.
+ *   E5  The answer to a change names every inode that it wrote: with what it is now, or as not
+ *       leased. One that does not is taken to have written all that it may.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/client/session/remote_private.h"
+#include "core/fs/dir.h"
+#include "core/fs/snapshots.h"
+
+#define CACHE_BYTES    (32u << 20)
+#define HOLES_OR_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE: others write no block */
+#define LATELY         5u  /* times `failover` without a use, and the promise is not renewed */
+
+/* --- answering --- */
+
+static bool may_be_cached(const struct fs_op *op)
+{
+    return !op->txn && op->ino < FS_VERSIONS_INO && op->code != FS_READ && op->code != FS_SEEK &&
+           op->code != FS_LOCK && answer_is_read(op);
+}
+
+/* Tar sets the owner that a file has: setattr.c. What writes back finds out by itself. */
+static bool may_change_nothing(const struct remote *remote, const struct fs_op *op)
+{
+    return op->code == FS_SETATTR && !(op->set & FS_SET_SIZE) && !op->txn &&
+           !remote->write_back.able;
+}
+
+static bool is_promised(const struct leases *leases, uint64_t now)
+{
+    return now < leases->until || (MUTANT(expired_promise_used) && leases->until);
+}
+
+/* NEED: the cache lacks something. */
+enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
+                      struct fs_result *result)
+{
+    enum err err = fs_apply(ws, &leases->volume, op, result);
+    while (err == ERR_NEED && cache_give(&leases->cache, ws))
+        err = fs_apply(ws, &leases->volume, op, result);
+    return err;
+}
+
+/* Has nobody else a lease on what was found, and on where? */
+static bool found_alone(const struct cache *cache, const struct fs_op *op,
+                        const struct fs_result *result)
+{
+    bool lists = op->code == FS_READDIR && (op->flags & FS_READDIR_PLUS);
+    if ((op->code != FS_LOOKUP && !lists) || !cache_is_ours(cache, op->ino))
+        return false;
+    if (!lists)
+        return cache_is_ours(cache, result->attr.ino);
+    for (uint32_t i = 0; i < result->entry_count; i++) {
+        const struct fs_entry *entry = &result->entries[i];
+        bool dots = name_is_dot(entry->name) || name_is_up(entry->name); /* that may be anybody's */
+        if (!dots && !cache_is_ours(cache, entry->attr.ino))
+            return false;
+    }
+    return true;
+}
+
+bool leases_answer(struct remote *remote, struct request *request)
+{
+    struct leases *leases = &remote->leases;
+    struct fs_op op = request->op;
+    bool change = may_change_nothing(remote, &op);
+    if (!leases->until || (!change && !may_be_cached(&op)) || leases->unsure || leases->stray_count)
+        return false;
+    uint64_t now = remote_now(remote);
+    if (!is_promised(leases, now))
+        return false;
+    if (change && op.now == 0)
+        op.now = write_back_time(remote);
+    enum err err = leases_apply(leases, &request->ws, &op, &request->result);
+    if (err == ERR_NEED || err == ERR_CORRUPT || ws_write_set(&request->ws).count > 0) {
+        ws_reset(&request->ws);
+        return false;
+    }
+    request->err = err;
+    request->keep_ns = now < leases->until ? leases->until - now : 0;
+    request->alone = err == OK && found_alone(&leases->cache, &op, &request->result);
+    leases->used_ns = now;
+    leases->answered++;
+    leases_wake(remote);
+    return true;
+}
+
+/* --- changes of our own --- */
+
+static void touch(struct remote *remote, struct slot *slot, uint64_t ino)
+{
+    INVARIANT(slot->touched_count < SLOT_TOUCHED);
+    if (ino == 0)
+        return;
+    slot->touched[slot->touched_count++] = ino;
+    cache_doubt(&remote->leases.cache, ino);
+}
+
+static void doubt_all(struct remote *remote, struct slot *slot)
+{
+    remote->leases.unsure += !slot->unsure;
+    slot->unsure = true;
+}
+
+/* What the name leads to, as far as is known. */
+static void touch_named(struct remote *remote, struct slot *slot, uint64_t dir, struct bytes name)
+{
+    struct leases *leases = &remote->leases;
+    const struct fs_op lookup = {
+        .code = FS_LOOKUP, .cred = {.checked = true}, .ino = dir, .name = name};
+    struct fs_result result;
+    enum err err = ERR_NEED;
+    if (remote_now(remote) < leases->until)
+        err = leases_apply(leases, &leases->ws, &lookup, &result);
+    if (err == OK)
+        touch(remote, slot, result.attr.ino);
+    else if (err != ERR_NOENT)
+        doubt_all(remote, slot);
+    ws_reset(&leases->ws);
+}
+
+static bool goes_by_name(enum fs_code code)
+{
+    return code == FS_UNLINK || code == FS_RMDIR || code == FS_RENAME;
+}
+
+/* Forgets of which blocks the change may make chunks, or holes. */
+static void forget_data(struct cache *cache, const struct fs_op *op)
+{
+    uint64_t from = 0, to = UINT64_MAX;
+    bool changes = op->code == FS_COPY || (op->code == FS_SETATTR && (op->set & FS_SET_SIZE)) ||
+                   (op->code == FS_OPEN && (op->flags & FS_OPEN_TRUNCATE)) ||
+                   (op->code == FS_FALLOCATE && (op->flags & HOLES_OR_ZEROS));
+    if (op->code == FS_WRITE && op->value.len) {
+        changes = true;
+        if (!(op->flags & FS_WRITE_APPEND)) {
+            from = op->offset / BLOCK_SIZE;
+            to = (op->offset + op->value.len - 1) / BLOCK_SIZE;
+        }
+    }
+    if (changes)
+        cache_forget_data(cache, op->code == FS_COPY ? op->ino2 : op->ino, from, to);
+}
+
+void leases_expose(struct remote *remote, struct slot *slot)
+{
+    const struct fs_op *op = &slot->asked.request->op;
+    if (!remote->options.caches || slot->read || slot->asked.sequence ||
+        MUTANT(own_change_not_doubted))
+        return;
+    if (op->txn)
+        return; /* what it writes was recalled from here, too, before it is committed */
+    slot->exposed = true;
+    if (op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES))
+        doubt_all(remote, slot);
+    if (goes_by_name(op->code))
+        touch_named(remote, slot, op->ino, op->name);
+    if (op->code == FS_RENAME)
+        touch_named(remote, slot, op->ino2, op->name2);
+    touch(remote, slot, op->ino);
+    if (op->code == FS_RENAME || op->code == FS_LINK || op->code == FS_COPY)
+        touch(remote, slot, op->ino2);
+    forget_data(&remote->leases.cache, op);
+}
+
+void leases_settle(struct remote *remote, struct slot *slot)
+{
+    if (!slot->exposed)
+        return;
+    for (uint32_t i = 0; i < slot->touched_count; i++)
+        cache_trust(&remote->leases.cache, slot->touched[i]);
+    INVARIANT(remote->leases.unsure >= slot->unsure);
+    remote->leases.unsure -= slot->unsure;
+    slot->exposed = false;
+}
+
+/* Names in this directory may lead elsewhere from now on. */
+static void names_change(struct remote *remote, uint64_t dir)
+{
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        const struct fs_op *op = slot->exposed ? &slot->asked.request->op : NULL;
+        if (op && goes_by_name(op->code) &&
+            (op->ino == dir || (op->code == FS_RENAME && op->ino2 == dir)))
+            doubt_all(remote, slot);
+    }
+}
+
+/* --- what answers bring --- */
+
+/* E4. Answers of the one before are known by it, whenever they come: K2 of cache.h
+ * begins anew. */
+static void take_epoch(struct remote *remote, uint64_t epoch)
+{
+    struct leases *leases = &remote->leases;
+    INVARIANT(epoch > leases->epoch);
+    if (!MUTANT(epoch_ignored))
+        cache_clear(&leases->cache, 0);
+    leases->epoch = epoch;
+    leases->until = 0;
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (remote->slots[i].exposed)
+            doubt_all(remote, &remote->slots[i]);
+    if (remote->write_back.able) /* what has been answered is complete */
+        session_use(remote, remote_now(remote));
+}
+
+void leases_promised(struct remote *remote, const struct message_lease *lease, uint64_t sent_ns)
+{
+    struct leases *leases = &remote->leases;
+    if (!remote->options.caches || lease->epoch < leases->epoch || !lease->epoch)
+        return;
+    if (lease->epoch > leases->epoch)
+        take_epoch(remote, lease->epoch);
+    if (lease->left_ns && sent_ns + lease->left_ns > leases->until)
+        leases->until = sent_ns + lease->left_ns;
+}
+
+/* It may have written anything that it may. */
+static void distrust(struct remote *remote, const struct slot *slot)
+{
+    struct cache *cache = &remote->leases.cache;
+    MARK(change_untold);
+    bool all = slot->unsure;
+    for (uint32_t i = 0; i < slot->touched_count; i++) {
+        cache_drop(cache, slot->touched[i], remote->order);
+        all |= slot->touched[i] >= APART_INO; /* it may be another one there: reconcile/take.c */
+    }
+    if (all)
+        cache_clear(cache, remote->order);
+}
+
+/* False: not all of it may be kept. */
+static bool take_objects(struct remote *remote, const struct slot *slot,
+                         const struct message_lease *lease)
+{
+    struct cache *cache = &remote->leases.cache;
+    uint64_t order = slot->asked.order;
+    struct led asked = {order, slot->asked.sequence};
+    bool all = true;
+    for (uint32_t i = 0; i < lease->object_count; i++) {
+        const struct ws_found *object = &lease->objects[i];
+        if (cache_is_newer(cache, object->key.ino, asked)) {
+            all = false; /* cache.h, K5 */
+            if (slot->read && cache_is_ours(cache, object->key.ino))
+                cache_fill(cache, object, order);
+            continue;
+        }
+        enum cache_taken taken = cache_take(cache, object, order);
+        if (taken == CACHE_REFUSED && !slot->read) /* what is here may be from before the change */
+            cache_drop(cache, object->key.ino, remote->order);
+        all = all && taken == CACHE_TAKEN && !cache_in_doubt(cache, object->key.ino);
+        if (lease->exclusive && taken != CACHE_REFUSED)
+            cache_own(cache, object->key.ino);
+    }
+    for (uint32_t i = 0; i < lease->range_count; i++)
+        if (!cache_is_newer(cache, lease->ranges[i].ino, asked) ||
+            (slot->read && cache_is_ours(cache, lease->ranges[i].ino)))
+            cache_take_range(cache, &lease->ranges[i], order);
+    cache_shrink(cache, remote->order);
+    return all;
+}
+
+void leases_take(struct remote *remote, struct slot *slot, const struct message *message)
+{
+    struct leases *leases = &remote->leases;
+    const struct message_lease *lease = &message->lease;
+    uint64_t now = remote_now(remote);
+    if (!remote->options.caches)
+        return;
+    leases_promised(remote, lease, slot->first_ns);
+    leases_settle(remote, slot);
+    if (lease->epoch && lease->epoch < leases->epoch)
+        return; /* what is here was supplied later */
+    if (!lease->epoch || !lease->known) {
+        if (!slot->read && !slot->asked.sequence) /* else it is known here */
+            distrust(remote, slot);
+        return;
+    }
+    if (lease->object_count)
+        leases->volume.salt = lease->salt;
+    for (uint32_t i = 0; i < message->ino_count && !slot->read; i++)
+        cache_drop(&leases->cache, message->inos[i], remote->order);
+    bool all = take_objects(remote, slot, lease) && message->ino_count == 0;
+    leases->used_ns = now;
+    struct request *request = slot->asked.request;
+    if (all && now < leases->until && (message->err == OK || slot->read)) {
+        request->keep_ns = leases->until - now;
+        request->alone =
+            request->err == OK && found_alone(&leases->cache, &request->op, &request->result);
+    }
+    leases_wake(remote);
+}
+
+/* --- changes that ended without an answer --- */
+
+void leases_astray(struct remote *remote, struct slot *slot)
+{
+    bool owed = slot->asked.sequence && remote->write_back.handed_over;
+    if (!remote->options.caches || slot->read || slot->tries == 0 || slot->astray ||
+        !remote->session || /* with its session it can happen no more, */
+        owed)               /* nor when the primary hears again: J2 of clients/write_back.c */
+        return;
+    slot->astray = true;
+    remote->leases.stray_count++;
+}
+
+/* The primary has taken a later request of the slot: it refuses earlier ones. */
+void leases_found(struct remote *remote, struct slot *slot)
+{
+    if (!slot->astray)
+        return;
+    INVARIANT(remote->leases.stray_count > 0);
+    slot->astray = false;
+    remote->leases.stray_count--;
+    cache_clear(&remote->leases.cache, remote->order);
+}
+
+/* --- recalls --- */
+
+static void answer_recall(struct remote *remote, struct recall *recall)
+{
+    INVARIANT(recall->token && recall->forgotten); /* E3 */
+    struct message message = remote_message(remote, MESSAGE_RECALLED);
+    message.session = remote->session;
+    message.serial = recall->serial;
+    message.lease.epoch = recall->epoch;
+    message.inos = recall->inos;
+    message.ino_count = recall->count;
+    remote_say(remote, recall->from, &message);
+    free(recall->inos);
+    *recall = (struct recall){0};
+}
+
+void leases_followed(struct remote *remote)
+{
+    uint64_t first = slots_first_unmade(remote);
+    for (uint32_t i = 0; i < RECALLS_MAX; i++) {
+        struct recall *recall = &remote->leases.recalls[i];
+        if (recall->token && recall->forgotten &&
+            (first > recall->after || MUTANT(token_passed_early)))
+            answer_recall(remote, recall);
+    }
+}
+
+void remote_forgotten(struct remote *remote, uint64_t token)
+{
+    if (promises_forgotten(remote, token))
+        return;
+    for (uint32_t i = 0; i < RECALLS_MAX; i++) {
+        struct recall *recall = &remote->leases.recalls[i];
+        if (!token || recall->token != token || recall->forgotten)
+            continue;
+        recall->forgotten = true;
+        if (!remote->options.total || MUTANT(read_before_own_change))
+            continue;
+        recall->after = remote->write_back.last; /* it was read until now: TK5 of tokens.c */
+        write_back_hurry(remote);
+    }
+    leases_followed(remote);
+}
+
+/* A place for it; NULL: it is being answered, or there are too many: it comes again. */
+static struct recall *recall_begin(struct remote *remote, uint32_t from,
+                                   const struct message *message)
+{
+    struct leases *leases = &remote->leases;
+    struct recall *free_one = NULL;
+    size_t bytes = sizeof *message->inos * message->ino_count;
+    for (uint32_t i = 0; i < RECALLS_MAX; i++) {
+        struct recall *recall = &leases->recalls[i];
+        if (!recall->token) {
+            free_one = recall;
+        } else if (recall->count == message->ino_count &&
+                   memcmp(recall->inos, message->inos, bytes) == 0) {
+            recall->serial = message->serial;
+            recall->from = from;
+            return NULL;
+        }
+    }
+    uint64_t *inos = free_one ? malloc(bytes) : NULL;
+    if (!inos)
+        return NULL;
+    memcpy(inos, message->inos, bytes);
+    *free_one = (struct recall){.after = remote->write_back.last,
+                                .token = ++leases->tokens,
+                                .serial = message->serial,
+                                .epoch = message->lease.epoch,
+                                .from = from,
+                                .inos = inos,
+                                .count = message->ino_count};
+    return free_one;
+}
+
+void leases_recall(struct remote *remote, uint32_t from, const struct message *message)
+{
+    struct leases *leases = &remote->leases;
+    if (!remote->options.caches || !remote->session || message->session != remote->session ||
+        message->ino_count == 0 || message->lease.epoch < leases->epoch)
+        return;
+    if (message->lease.epoch > leases->epoch)
+        take_epoch(remote, message->lease.epoch);
+    leases->recalled += message->ino_count;
+    for (uint32_t i = 0; i < message->ino_count; i++) {
+        if (cache_in_doubt(&leases->cache, message->inos[i]))
+            names_change(remote, message->inos[i]);
+        cache_drop(&leases->cache, message->inos[i], remote->order);
+    }
+    struct recall *recall = recall_begin(remote, from, message);
+    if (!recall)
+        return;
+    write_back_hurry(remote);
+    if (remote->options.recalled && !MUTANT(kept_answers_not_recalled))
+        remote->options.recalled(remote->options.ctx, recall->inos, recall->count, recall->token);
+    else
+        remote_forgotten(remote, recall->token);
+}
+
+/* --- time --- */
+
+/* When half of what is promised at most is over; not too often. */
+static uint64_t renew_at(const struct remote *remote)
+{
+    uint64_t early = remote->timing.lease / 2, until = remote->leases.until;
+    uint64_t again = remote->leases.asked_ns + remote_quick(remote);
+    return until > again + early ? until - early : again;
+}
+
+static bool is_used(const struct remote *remote, uint64_t now)
+{
+    const struct leases *leases = &remote->leases;
+    if (!remote->session || !remote->route.serves)
+        return false;
+    return remote->write_back.able || /* others would end the session */
+           (leases->until && now - leases->used_ns < LATELY * remote->timing.failover);
+}
+
+void leases_wake(struct remote *remote)
+{
+    uint64_t at = renew_at(remote);
+    if (at < remote->timer_at)
+        remote_wake(remote, at);
+}
+
+void leases_tick(struct remote *remote, uint64_t now)
+{
+    if (!is_used(remote, now))
+        return;
+    if (now >= renew_at(remote)) {
+        remote->leases.asked_ns = now;
+        session_use(remote, now);
+    }
+    remote_wake(remote, renew_at(remote));
+}
+
+/* --- beginning and ending --- */
+
+void leases_new_session(struct remote *remote)
+{
+    struct leases *leases = &remote->leases;
+    for (uint32_t i = 0; i < RECALLS_MAX; i++) {
+        free(leases->recalls[i].inos);
+        leases->recalls[i] = (struct recall){0};
+    }
+    cache_clear(&leases->cache, remote->order);
+    leases->epoch = leases->until = 0;
+    leases->stray_count = 0;
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        remote->slots[i].astray = false;
+}
+
+void leases_init(struct remote *remote)
+{
+    cache_init(&remote->leases.cache, CACHE_BYTES);
+    ws_init(&remote->leases.ws);
+}
+
+void leases_free(struct remote *remote)
+{
+    for (uint32_t i = 0; i < RECALLS_MAX; i++)
+        free(remote->leases.recalls[i].inos);
+    cache_free(&remote->leases.cache);
+    ws_free(&remote->leases.ws);
+}

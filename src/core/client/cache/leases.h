@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * leases.h: what an agent answers without asking: reads (leases.c), and changes (write_back.c),
+ * from what it was supplied with (cache.c).
+ */
+#ifndef PACTFS_AGENT_LEASES_H
+#define PACTFS_AGENT_LEASES_H
+
+#include "core/client/cache/cache.h"
+#include "core/client/session/remote.h"
+#include "core/fs/fs.h"
+#include "core/wire/message.h"
+
+#define RECALLS_MAX 16u /* that whoever keeps answers is at */
+
+struct remote;
+struct request;
+struct slot;
+
+/* What the primary wants back. */
+struct recall {
+    uint64_t token; /* 0: none */
+    uint64_t serial, epoch;
+    uint64_t after; /* write_back.c, D4 */
+    bool forgotten;
+    uint64_t *inos;
+    uint32_t count, from;
+};
+
+struct leases {
+    struct cache cache;
+    struct fs_volume volume;
+    struct workspace ws; /* for questions of our own */
+    uint64_t epoch;
+    uint64_t until;    /* when the promise ends */
+    uint64_t asked_ns; /* for its renewal, last */
+    uint64_t used_ns;
+    uint32_t unsure, stray_count;
+    struct recall recalls[RECALLS_MAX];
+    uint64_t tokens;
+    uint64_t answered, recalled; /* since start: requests, inodes */
+};
+
+struct owed;
+
+struct inode_numbers {
+    uint64_t next, to;
+};
+
+#define WRITE_BACK_HELD 16u
+
+struct write_back {
+    bool able;
+    uint64_t last; /* the number of the last change that was answered here */
+    /* Slots whose changes go out together: write_back.c, D6 */
+    struct slot *held[WRITE_BACK_HELD];
+    uint32_t held_count;
+    struct env_timer timer;
+    uint64_t hurried; /* the primary knows that somebody waits for all up to this one */
+    struct inode_numbers given, own; /* by the session; with an heir */
+    struct remote_heir heir;         /* write_back.c, D8; all NULL: there is none */
+    bool handed_over;                /* the heir makes what is owed */
+    struct owed *failed;             /* could not be made, and is to be handed over, too */
+    int64_t time;
+    uint32_t count; /* answered, and not made */
+    size_t bytes;
+    enum err err; /* write_back.c, D5 */
+    struct owed *free, *all;
+};
+
+/* --- leases.c --- */
+
+void leases_init(struct remote *remote);
+void leases_free(struct remote *remote);
+/* True: the request has been answered from the cache. */
+bool leases_answer(struct remote *remote, struct request *request);
+/* A change is about to be sent / has ended, answered or not. */
+void leases_expose(struct remote *remote, struct slot *slot);
+void leases_settle(struct remote *remote, struct slot *slot);
+/* The answer to what is in the slot. */
+void leases_take(struct remote *remote, struct slot *slot, const struct message *message);
+/* It ended without one / the primary has answered a later one in the same slot. */
+void leases_astray(struct remote *remote, struct slot *slot);
+void leases_found(struct remote *remote, struct slot *slot);
+/* An answer to what was sent at `sent_ns` says how long the promise lasts. */
+void leases_promised(struct remote *remote, const struct message_lease *lease, uint64_t sent_ns);
+void leases_recall(struct remote *remote, uint32_t from, const struct message *message);
+void leases_new_session(struct remote *remote);
+void leases_wake(struct remote *remote);
+void leases_tick(struct remote *remote, uint64_t now);
+
+/* Some that was answered has been made: recalls may be answered. */
+void leases_followed(struct remote *remote);
+/* As fs_apply, over what the cache has; NEED: it lacks something. */
+enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
+                      struct fs_result *result);
+
+/* --- write_back.c --- */
+
+/* True: the change has been answered, and is asked for. */
+bool write_back_answer(struct remote *remote, struct request *request);
+enum err write_back_error(struct remote *remote); /* write_back.c, D5; once */
+/* The time of a change that is made here: it does not go back. */
+int64_t write_back_time(struct remote *remote);
+/* Somebody waits until all that was answered has been made. */
+void write_back_hurry(struct remote *remote);
+/* May what is in the slot go out a moment later, with others? Then it will. */
+bool write_back_holds(struct remote *remote, struct slot *slot);
+void write_back_send(struct remote *remote); /* those that were held */
+void write_back_begin(struct remote *remote, const struct message_behind *numbers);
+void write_back_free(struct remote *remote);
+/* All that is under way is about to end without an answer: an heir takes what was answered. */
+void write_back_lose(struct remote *remote);
+
+#endif

@@ -1,0 +1,10 @@
+core_sources += files(
+  'acquired.c',
+  'cache.c',
+  'leases.c',
+  'memo.c',
+  'postponed.c',
+  'promises.c',
+  'tokens.c',
+  'write_back.c',
+)

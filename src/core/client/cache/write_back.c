@@ -1,0 +1,521 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * write_back.c: changes that are answered before they are made. The primary's half of the law, and
+ * what the words mean, is in replica/clients/write_back.c.
+ *
+ * Law
+ *   D1  A change is answered here only when the cache has all that it reads, and the session alone
+ *       has leases on all that it writes, or has just made it.
+ *       One that changes nothing is complete with that.
+ *   D2  What was answered is asked for at once, in that order, with the time and the inode number
+ *       that the answer had. So the primary comes to the same result.
+ *   D3  What the cache holds of an inode is as it will be when all that was answered has been made;
+ *       nothing that the primary says of it meanwhile replaces it.
+ *   D4  A lease is given back when all has been made that was answered before it was asked back.
+ *   D5  What could not be made, or was under way when the session ended, is told by the next sync.
+ *   D6  What nobody waits for goes out together: HELD_NS behind the first of it at the latest, and
+ *       before anything else.
+ *   D7  Where others see changes at the next lock only (options.sync), it goes out later, and a
+ *       write that begins where the one that is held last ends becomes a part of that: both are
+ *       made as one, at the time of the second.
+ *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
+ *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
+ *       else ever gives; and what is appended waits: nobody could tell how much of it is there
+ *       already.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/client/routing/locate.h"
+#include "core/client/session/remote_private.h"
+#include "core/fs/quota.h"
+#include "core/fs/snapshots.h"
+
+#define BYTES_MAX (16u << 20) /* answered, and not made */
+#define TOUCHED   8u
+#define HELD_NS   UINT64_C(1000000)
+/* D7 */
+#define LOCK_NS    UINT64_C(50000000)
+#define JOINED_MAX (128u << 10)
+#define HEIR_STEP  4u
+
+/* A change that was answered: asked for on our own account. */
+struct owed {
+    struct request request; /* first */
+    struct remote *remote;
+    struct owed *next, *all; /* free ones; all of them */
+    uint64_t sequence;
+    uint64_t touched[TOUCHED];
+    uint32_t touched_count;
+    uint8_t *bytes;
+    size_t room, size;
+};
+
+/* --- what it takes --- */
+
+static bool may_be_answered(const struct write_back *back, const struct fs_op *op)
+{
+    if (op->txn || op->ino == FS_SNAPSHOTS_INO)
+        return false;
+    if (op->code == FS_WRITE && ((op->flags & FS_WRITE_CHANGES) ||
+                                 (back->heir.ready && (op->flags & FS_WRITE_APPEND)))) /* D8 */
+        return false;
+    switch (op->code) {
+    case FS_MKNOD:
+    case FS_MKDIR:
+    case FS_SYMLINK:
+    case FS_LINK:
+    case FS_UNLINK:
+    case FS_RMDIR:
+    case FS_RENAME:
+    case FS_WRITE:
+    case FS_SETATTR:
+    case FS_SETXATTR:
+    case FS_REMOVEXATTR:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static size_t size_of(const struct fs_op *op)
+{
+    return sizeof *op->cred.groups * op->cred.group_count + op->name.len + op->name2.len +
+           op->value.len;
+}
+
+/* Where little is left, a change may be refused, and what follows it must not be answered before: a
+ * file that could not be written would replace another. */
+static bool is_nearly_full(const struct remote *remote)
+{
+    return remote->space.total && remote->space.left < 4 * BYTES_MAX;
+}
+
+static bool heir_is_ready(const struct write_back *back, const struct fs_op *op)
+{
+    return !back->heir.ready || back->heir.ready(back->heir.ctx, op);
+}
+
+static bool has_number(const struct write_back *back)
+{
+    const struct inode_numbers *numbers = back->heir.ready ? &back->own : &back->given;
+    return numbers->next < numbers->to;
+}
+
+static bool has_room(const struct remote *remote, const struct fs_op *op)
+{
+    const struct write_back *back = &remote->write_back;
+    return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
+           slots_has_room(&remote->executor) && back->bytes + size_of(op) <= BYTES_MAX &&
+           (!fs_takes_number(op) || has_number(back));
+}
+
+struct check {
+    struct remote *remote;
+    struct arena *arena; /* for a moment */
+    uint64_t made, touched[TOUCHED];
+    uint32_t count;
+    bool good;
+};
+
+/* D1: what is written. */
+static bool check_written(void *ctx, const struct ws_found *object)
+{
+    struct check *check = ctx;
+    uint64_t ino = object->key.ino;
+    if (object->key.kind == OBJECT_ORPHAN)
+        return true;
+    for (uint32_t i = 0; i < check->count; i++)
+        if (check->touched[i] == ino)
+            return true;
+    check->good = check->count < TOUCHED &&
+                  (ino == check->made || cache_is_ours(&check->remote->leases.cache, ino) ||
+                   MUTANT(change_of_what_others_hold));
+    if (check->good)
+        check->touched[check->count++] = ino;
+    return check->good;
+}
+
+/* Nor what may exceed a limit: somebody who is near one has the primary decide. */
+static bool check_limits(void *ctx, const struct ws_found *object)
+{
+    struct check *check = ctx;
+    struct inode inode;
+    if (object->key.kind != OBJECT_INODE || !object->version.present)
+        return true;
+    check->good =
+        inode_decode(check->arena, object->key.ino, object->version.value, &inode) == OK &&
+        !(quota_bits(&inode) & check->remote->space.limits);
+    return check->good;
+}
+
+/* --- answering --- */
+
+static struct owed *owed_take(struct remote *remote)
+{
+    struct write_back *back = &remote->write_back;
+    struct owed *owed = back->free;
+    if (owed) {
+        back->free = owed->next;
+        return owed;
+    }
+    owed = calloc(1, sizeof *owed);
+    INVARIANT(owed != NULL);
+    owed->remote = remote;
+    owed->all = back->all;
+    back->all = owed;
+    return owed;
+}
+
+/* The caller's memory goes with its answer. */
+static void copy_op(struct owed *owed, const struct fs_op *from)
+{
+    struct fs_op *op = &owed->request.op;
+    struct bytes groups = {(const uint8_t *)from->cred.groups,
+                           sizeof *from->cred.groups * from->cred.group_count};
+    owed->size = size_of(from);
+    if (owed->size > owed->room) {
+        free(owed->bytes);
+        owed->bytes = malloc(owed->size);
+        INVARIANT(owed->bytes != NULL);
+        owed->room = owed->size;
+    }
+    uint8_t *at = owed->bytes;
+    *op = *from;
+    op->owner = NULL;
+    op->cred.groups = (const uint32_t *)(const void *)bytes_copy(&at, groups).data;
+    op->name = bytes_copy(&at, from->name);
+    op->name2 = bytes_copy(&at, from->name2);
+    op->value = bytes_copy(&at, from->value);
+}
+
+static void owed_done(struct request *request);
+
+/* D2. */
+static void ask_for(struct remote *remote, const struct fs_op *op, const struct check *check)
+{
+    struct write_back *back = &remote->write_back;
+    struct owed *owed = owed_take(remote);
+    request_begin(&owed->request);
+    copy_op(owed, op);
+    owed->request.done = owed_done;
+    owed->touched_count = check->count;
+    memcpy(owed->touched, check->touched, sizeof owed->touched);
+    back->count++;
+    back->bytes += owed->size;
+    owed->sequence = ++back->last;
+    slots_ask(remote, &owed->request, owed->sequence);
+}
+
+static bool take_written(void *ctx, const struct ws_found *object)
+{
+    struct check *check = ctx;
+    if (object->key.kind != OBJECT_ORPHAN)
+        cache_write(&check->remote->leases.cache, object);
+    return true;
+}
+
+/* D7: the write that this one goes on, or NULL. */
+static struct owed *last_held(const struct remote *remote, const struct fs_op *op)
+{
+    const struct write_back *back = &remote->write_back;
+    if (remote->options.sync == SYNC_ALWAYS || back->held_count == 0 || op->code != FS_WRITE)
+        return NULL;
+    const struct slot *slot = back->held[back->held_count - 1];
+    if (!slot->asked.request || slot->asked.sequence != back->last || slot->head.data)
+        return NULL;
+    const struct fs_op *last = &slot->asked.request->op;
+    bool same = last->code == FS_WRITE && last->ino == op->ino && !last->flags && !op->flags &&
+                last->cred.uid == op->cred.uid && last->cred.checked && op->cred.checked &&
+                last->cred.cap_fsetid == op->cred.cap_fsetid && !last->cred.walks;
+    bool goes_on = last->offset + last->value.len == op->offset &&
+                   last->value.len + op->value.len <= JOINED_MAX;
+    return same && goes_on ? (struct owed *)(void *)slot->asked.request : NULL;
+}
+
+static void join(struct remote *remote, struct owed *owed, const struct fs_op *op)
+{
+    struct fs_op *into = &owed->request.op;
+    size_t before = owed->size - into->value.len, size = owed->size + op->value.len;
+    if (size > owed->room) {
+        owed->room = 2 * size;
+        owed->bytes = realloc(owed->bytes, owed->room);
+        INVARIANT(owed->bytes != NULL);
+        into->cred.groups = (const uint32_t *)(const void *)owed->bytes;
+    }
+    memcpy(owed->bytes + owed->size, op->value.data, op->value.len);
+    into->value = (struct bytes){owed->bytes + before, into->value.len + op->value.len};
+    into->now = op->now;
+    owed->size = size;
+    remote->write_back.bytes += op->value.len;
+}
+
+static void take_effect(struct remote *remote, struct request *request, struct check *check,
+                        bool joins)
+{
+    struct cache *cache = &remote->leases.cache;
+    struct led led = {remote->order + 1, remote->write_back.last + 1};
+    if (check->made)
+        cache_make(cache, check->made);
+    for (uint32_t i = 0; i < check->count && !joins; i++)
+        cache_lead(cache, check->touched[i], led);
+    ws_each_object(&request->ws, true, take_written, check);
+    cache_shrink(cache, remote->order);
+}
+
+int64_t write_back_time(struct remote *remote)
+{
+    int64_t now = (int64_t)remote->env->ops->wall_ns(remote->env);
+    if (now > remote->write_back.time)
+        remote->write_back.time = now;
+    return remote->write_back.time;
+}
+
+bool write_back_answer(struct remote *remote, struct request *request)
+{
+    struct leases *leases = &remote->leases;
+    struct write_back *back = &remote->write_back;
+    struct inode_numbers *numbers = back->heir.ready ? &back->own : &back->given;
+    struct fs_op op = request->op;
+    struct check check = {.remote = remote, .arena = &request->ws.arena, .good = true};
+    uint64_t now = remote_now(remote);
+    if (!back->able || now >= leases->until || leases->unsure || leases->stray_count ||
+        !may_be_answered(back, &op) || !has_room(remote, &op) || !heir_is_ready(back, &op) ||
+        !promises_end_now(remote))
+        return false;
+    if (op.now == 0)
+        op.now = write_back_time(remote);
+    op.new_ino = check.made = fs_takes_number(&op) ? numbers->next : 0;
+    enum err err = leases_apply(leases, &request->ws, &op, &request->result);
+    if (err == OK)
+        ws_each_object(&request->ws, true, check_written, &check);
+    if (err == OK && check.good && remote->space.limits)
+        ws_each_object(&request->ws, true, check_limits, &check);
+    if (err == ERR_NEED || err == ERR_CORRUPT || !check.good || request->result.again) {
+        ws_reset(&request->ws);
+        return false;
+    }
+    request->err = err;
+    leases->used_ns = now;
+    leases->answered++;
+    if (err == OK && check.count > 0) {
+        numbers->next += !check.made ? 0 : back->heir.ready ? HEIR_STEP : 1;
+        request->op.now = op.now;
+        struct owed *last = last_held(remote, &op);
+        take_effect(remote, request, &check, last != NULL);
+        if (last)
+            join(remote, last, &op);
+        else
+            ask_for(remote, &op, &check);
+        request->keep_ns = leases->until - now;
+    }
+    leases_wake(remote);
+    return true;
+}
+
+/* --- D6 --- */
+
+void write_back_send(struct remote *remote)
+{
+    struct write_back *back = &remote->write_back;
+    uint32_t count = back->held_count;
+    back->held_count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        slots_try(remote, back->held[i]);
+}
+
+static void held_long_enough(struct env_timer *timer)
+{
+    write_back_send(OWNER(timer, struct remote, write_back.timer));
+}
+
+bool write_back_holds(struct remote *remote, struct slot *slot)
+{
+    struct write_back *back = &remote->write_back;
+    const struct asked *asked = &slot->asked;
+    if (!asked->sequence || asked->durable || remote->sync_count ||
+        asked->request->op.value.len > CHUNK_SIZE * 4 || back->held_count == WRITE_BACK_HELD)
+        return false;
+    if (back->held_count == 0) {
+        back->timer.fire = held_long_enough;
+        remote->env->ops->timer_start(remote->env, &back->timer,
+                                      remote->options.sync == SYNC_ALWAYS ? HELD_NS : LOCK_NS);
+    }
+    back->held[back->held_count++] = slot;
+    return true;
+}
+
+/* Somebody waits for it now. */
+void write_back_hurry(struct remote *remote)
+{
+    struct write_back *back = &remote->write_back;
+    write_back_send(remote);
+    if (!back->count || back->hurried == back->last)
+        return;
+    back->hurried = back->last;
+    struct message sync = remote_message(remote, MESSAGE_SYNC);
+    sync.session = remote->session;
+    remote_say(remote, locate_primary(remote), &sync);
+}
+
+/* --- when it has been made --- */
+
+void write_back_lose(struct remote *remote)
+{
+    const struct write_back *back = &remote->write_back;
+    if (back->heir.loses && back->able && !back->handed_over && remote->busy)
+        back->heir.loses(back->heir.ctx);
+}
+
+static void owed_failed(struct remote *remote, struct owed *owed)
+{
+    struct write_back *back = &remote->write_back;
+    enum err err = owed->request.err;
+    if (err == ERR_TIMEOUT) /* it would seem that another fsync could help */
+        err = ERR_IO;
+    MARK(answered_change_failed);
+    back->failed = owed;
+    if (back->heir.loses) /* D8 */
+        back->heir.loses(back->heir.ctx);
+    bool lost = back->failed != NULL;
+    back->failed = NULL;
+    if (!lost)
+        return;
+    back->err = back->err ? back->err : err;
+    if (remote->options.failed)
+        remote->options.failed(remote->options.ctx, err);
+}
+
+static void owed_done(struct request *request)
+{
+    struct owed *owed = (struct owed *)(void *)request;
+    struct remote *remote = owed->remote;
+    struct write_back *back = &remote->write_back;
+    INVARIANT(back->count > 0 && back->bytes >= owed->size);
+    back->count--;
+    back->bytes -= owed->size;
+    for (uint32_t i = 0; i < owed->touched_count; i++)
+        cache_follow(&remote->leases.cache, owed->touched[i]);
+    if (request->err != OK) {
+        cache_clear(&remote->leases.cache, remote->order);
+        if (!back->handed_over)
+            owed_failed(remote, owed);
+    }
+    request_end(request);
+    if (owed->room > CHUNK_SIZE * 16) { /* large ones are not hoarded */
+        free(owed->bytes);
+        owed->bytes = NULL;
+        owed->room = 0;
+    }
+    owed->next = back->free;
+    back->free = owed;
+    leases_followed(remote);
+}
+
+enum err write_back_error(struct remote *remote)
+{
+    enum err err = remote->write_back.err;
+    remote->write_back.err = OK;
+    return err;
+}
+
+/* --- D8 --- */
+
+bool remote_owes(const struct remote *remote)
+{
+    return remote->write_back.count > 0;
+}
+
+bool remote_owes_inode(const struct remote *remote, uint64_t ino)
+{
+    return cache_is_ahead(&remote->leases.cache, ino);
+}
+
+bool remote_is_promised(const struct remote *remote)
+{
+    return remote_now(remote) < remote->leases.until;
+}
+
+/* The one with this number, and as what it was sent; NULL: it has been made. */
+static const struct request *find_owed(const struct remote *remote, uint64_t sequence,
+                                       struct remote_identity *sent)
+{
+    *sent = (struct remote_identity){0};
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        const struct slot *slot = &remote->slots[i];
+        if (!slot->asked.request || slot->asked.sequence != sequence)
+            continue;
+        if (slot->tries > 0)
+            *sent = (struct remote_identity){slot->asked.request, remote->session, slot->serial, i};
+        return slot->asked.request;
+    }
+    for (uint32_t i = 0; i < remote->waiting_count; i++) {
+        const struct asked *asked =
+            &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
+        if (asked->sequence == sequence)
+            return asked->request;
+    }
+    return NULL;
+}
+
+void remote_hand_over(struct remote *remote,
+                      void (*each)(void *ctx, const struct fs_op *op,
+                                   const struct remote_identity *sent),
+                      void *ctx)
+{
+    struct write_back *back = &remote->write_back;
+    const struct owed *failed = back->failed;
+    uint64_t first = slots_first_unmade(remote);
+    if (failed && failed->sequence < first)
+        first = failed->sequence;
+    for (uint64_t i = first; i <= back->last; i++) {
+        struct remote_identity sent;
+        const struct request *request = find_owed(remote, i, &sent);
+        if (failed && failed->sequence == i)
+            request = &failed->request; /* it was certainly not made */
+        if (request)
+            each(ctx, &request->op, &sent);
+    }
+    back->failed = NULL;
+    back->handed_over = true;
+}
+
+void remote_set_heir(struct remote *remote, const struct remote_heir *heir)
+{
+    remote->write_back.heir = heir ? *heir : (struct remote_heir){0};
+    remote->write_back.own = (struct inode_numbers){0};
+}
+
+void remote_set_numbers(struct remote *remote, uint64_t from, uint64_t to)
+{
+    remote->write_back.own = (struct inode_numbers){from, to};
+}
+
+uint64_t remote_numbers_left(const struct remote *remote)
+{
+    const struct inode_numbers *own = &remote->write_back.own;
+    return own->next < own->to ? (own->to - own->next) / HEIR_STEP : 0;
+}
+
+/* --- its session --- */
+
+void write_back_begin(struct remote *remote, const struct message_behind *numbers)
+{
+    struct write_back *back = &remote->write_back;
+    back->able = remote->options.behind && numbers->to > numbers->from;
+    back->given = (struct inode_numbers){numbers->from, numbers->to};
+}
+
+void write_back_free(struct remote *remote)
+{
+    remote->env->ops->timer_stop(remote->env, &remote->write_back.timer);
+    while (remote->write_back.all) {
+        struct owed *owed = remote->write_back.all;
+        remote->write_back.all = owed->all;
+        request_abandon(&owed->request);
+        free(owed->bytes);
+        free(owed);
+    }
+}

@@ -1,0 +1,14 @@
+core_sources += files(
+  'agent.c',
+  'committed.c',
+  'executor.c',
+  'local.c',
+  'moment.c',
+  'refs.c',
+  'snapshots.c',
+)
+subdir('cache')
+subdir('offline')
+subdir('routing')
+subdir('session')
+subdir('transaction')

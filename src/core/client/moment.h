@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * moment.h: the client's side of reading a volume as it was (replica/clients/snapshot_read.c): an
+ * executor that hands every operation on to another (client/session/remote.h) to be answered from
+ * one earlier state.
+ *
+ * Law
+ *   M1  All answers are of one state, from moment_begin to the end, whoever is the primary.
+ *   M2  When that state is not kept any more by those who could answer, everything gets
+ *       SNAPSHOT_GONE from then on, and `gone` is called.
+ *   M3  Whoever wants to change something gets READ_ONLY, and nobody is asked.
+ */
+#ifndef PACTFS_AGENT_MOMENT_H
+#define PACTFS_AGENT_MOMENT_H
+
+#include "core/client/executor.h"
+
+struct moment {
+    struct executor executor; /* comes first */
+    struct request request;   /* that begins it, or ends it */
+    uint64_t txn;
+    uint64_t time; /* names the state: see FS_BEGIN_AT */
+    bool named;    /* it is known which */
+    bool begun, asking;
+    enum err lost; /* not OK: M2 */
+    struct request *waiting, **waiting_end;
+    void (*gone)(void *ctx, enum err err); /* may be NULL */
+    void *gone_ctx;
+    void (*done)(void *ctx, enum err err);
+    void *ctx;
+};
+
+/* `inner` stays the caller's and must outlive it. `txn`: not zero, never used before in its
+ * session. */
+void moment_init(struct moment *moment, struct executor *inner, uint64_t txn);
+/* Nothing may be under way. */
+void moment_free(struct moment *moment);
+
+/* The state at `wall_ns`, nanoseconds since 1970 by the primary's clock; 0: the earliest that is
+ * kept. done(ctx, err) once, maybe before it returns. SNAPSHOT_GONE: that is not kept (any more);
+ * LIMIT: too many are read; NOTSUP: the primary is of an earlier version. */
+void moment_begin(struct moment *moment, uint64_t wall_ns, void (*done)(void *ctx, enum err err),
+                  void *ctx);
+/* The same of the state that `time` names: a snapshot, by its inode number in their list. */
+void moment_begin_state(struct moment *moment, uint64_t time, void (*done)(void *ctx, enum err err),
+                        void *ctx);
+/* The moment that was asked for; or that of the last change, or of the earliest state, if that is
+ * what is read. */
+uint64_t moment_wall_ns(const struct moment *moment);
+/* Always OK: what the primary does not hear of is forgotten with the session. */
+void moment_end(struct moment *moment, void (*done)(void *ctx, enum err err), void *ctx);
+
+#endif

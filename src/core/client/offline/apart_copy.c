@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * apart_copy.c: what the copy is asked while the primary is out of reach.
+ */
+#include "core/base/mark.h"
+#include "core/client/offline/apart_private.h"
+#include "core/fs/inode.h"
+#include "core/fs/snapshots.h"
+#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/reconcile/trace.h"
+
+#define MAYBE 1u /* op.life: the primary may have carried it out */
+
+/* P4: the primary keeps its answer with the change, and the copy may have both. */
+static bool find_answer(struct apart_agent *a, struct request *request,
+                        const struct remote_identity *id)
+{
+    struct object_key key = {OBJECT_SESSION, id->session, id->slot};
+    struct object_version kept;
+    uint64_t serial = 0;
+    if (store_get(a->options.store, key, STAMP_MAX, &kept) == OK && kept.present &&
+        wire_kept_reply(kept.value, &request->ws.arena, &serial, &request->err, &request->result) ==
+            OK &&
+        serial == id->serial && !MUTANT(answer_in_copy_ignored)) {
+        MARK(apart_answer_found);
+        return true;
+    }
+    MARK(apart_answer_unknown);
+    request->err = OK;
+    request->result = (struct fs_result){0};
+    request->op.life = MUTANT(maybe_not_told) ? 0 : MAYBE;
+    return false;
+}
+
+static bool was_answered(struct apart_agent *a, struct request *request)
+{
+    request->op.life = 0;
+    for (uint32_t i = 0; i < a->unanswered_count; i++) {
+        struct remote_identity *id = &a->unanswered[i];
+        if (id->request != request)
+            continue;
+        id->request = NULL;
+        return find_answer(a, request, id);
+    }
+    return false;
+}
+
+/* It got one when it was asked for. */
+static bool has_number(const struct request *request)
+{
+    return request->record && request->op.new_ino && !request->answered;
+}
+
+static void copy_ended(struct apart_agent *a, struct request *request)
+{
+    if (has_number(request))
+        log_settle(a, number_of_change(request->op.new_ino));
+    request->record = NULL;
+    a->in_copy--;
+    names_learn(a, request);
+    bool unused = request->err != OK && request->op.new_ino && !request->answered;
+    if (unused && number_of_change(request->op.new_ino) == log_last(a))
+        a->next--;
+    if (a->state == APART_JOINING && !a->in_copy)
+        apart_hurry(a);
+}
+
+static void copy_done(struct request *request)
+{
+    struct apart_agent *a = request_pop(request);
+    copy_ended(a, request);
+    request->done(request);
+}
+
+static bool execute(struct apart_agent *a, struct request *request)
+{
+    request_push(request, a, copy_done);
+    a->in_copy++;
+    if (!replica_execute(a->replica, request))
+        return false;
+    request_pop(request);
+    copy_ended(a, request);
+    return true;
+}
+
+/* What only the primary can do, and in what it can be brought home. */
+static enum err may_ask(const struct apart_agent *a, const struct fs_op *op)
+{
+    if (op->code == FS_BEGIN)
+        return ERR_NOTSUP;
+    if (op->txn)
+        return ERR_ABORTED;
+    if (fs_only_reads(op))
+        return OK;
+    if (op->ino >= FS_VERSIONS_INO)
+        return ERR_NOTSUP;
+    return number_lasts(a) ? OK : ERR_NOSPC;
+}
+
+/* Programs may know a file by the number that it had when it took another one's place on this
+ * machine: now it has that one's. So that it is one file also in what is written down and folded,
+ * nobody here goes by the other number. */
+uint64_t copy_number(const struct apart_agent *a, uint64_t ino)
+{
+    struct store *store = a->options.store;
+    struct object_version version;
+    struct trace alias;
+    for (uint32_t i = 0; i < 16 && ino && !MUTANT(two_numbers_of_a_file); i++) {
+        if (store_get(store, key_inode(ino), STAMP_MAX, &version) != OK || version.present ||
+            store_get(store, trace_key(ino, TRACE_ALIAS), STAMP_MAX, &version) != OK ||
+            !version.present || trace_decode(version.value, &alias) != OK ||
+            alias.left == LEFT_REMOVED)
+            return ino;
+        ino = alias.ino;
+    }
+    return ino;
+}
+
+static void find_numbers(const struct apart_agent *a, struct fs_op *op)
+{
+    op->ino = copy_number(a, op->ino);
+    op->ino2 = copy_number(a, op->ino2);
+}
+
+/* What a file holds is sent whole where others have changed it, too: so where some of it is not
+ * here, it can only be replaced. */
+bool copy_lacks(const struct apart_agent *a, const struct fs_op *op)
+{
+    bool some = op->code == FS_WRITE || op->code == FS_FALLOCATE || op->code == FS_COPY ||
+                (op->code == FS_SETATTR && (op->set & FS_SET_SIZE) && op->attr.size > 0);
+    uint64_t ino = op->code == FS_COPY ? op->ino2 : op->ino;
+    return some && follower_has_part(a->options.follower) && !MUTANT(part_without_rest) &&
+           follower_lacks(a->options.follower, copy_number(a, ino));
+}
+
+bool copy_ask(struct apart_agent *a, struct request *request)
+{
+    struct fs_op *op = &request->op;
+    if (op->code == FS_LOCK)
+        return locks_ask(a, request);
+    if (op->txn & FS_TXN_SNAPSHOT) {
+        request->err = replica_look_back(a->replica, request);
+        return request->err != OK || execute(a, request);
+    }
+    request->err = may_ask(a, op);
+    if (request->err != OK || was_answered(a, request))
+        return true;
+    find_numbers(a, op);
+    if (copy_lacks(a, op)) {
+        request->err = ERR_ELSEWHERE;
+        return true;
+    }
+    if (!fs_only_reads(op) && !follower_has_own(store_last_stamp(a->options.store)))
+        rejoin_mark(a->replica);
+    fs_forget_atime(op); /* so that a copy that was only read needs not be compared */
+    op->new_ino = fs_takes_number(op) ? number_of_inode(a, log_promise(a)) : 0;
+    request->record = log_write_down;
+    return execute(a, request);
+}
+
+/* P7. Its number is the one that programs know. */
+bool copy_make(struct apart_agent *a, struct request *request, const struct remote_identity *sent)
+{
+    request->err = number_lasts(a) ? OK : ERR_NOSPC;
+    request->op.life = 0;
+    if (request->err != OK || (sent->serial && find_answer(a, request, sent)))
+        return true;
+    if (!follower_has_own(store_last_stamp(a->options.store)))
+        rejoin_mark(a->replica);
+    find_numbers(a, &request->op);
+    request->answered = true;
+    request->record = log_write_down;
+    return execute(a, request);
+}

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * apart_sets.c: files that belong together (AP10 of replica/reconcile/replay.h): a directory
+ * `.git`, or one with the attribute user.pactfs.together, and all below it; a database of SQLite
+ * with its journal. A change says which set it is about. When others have changed anything in that,
+ * the primary wants all of it, as it is on the copy.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/grow.h"
+#include "core/client/offline/apart_private.h"
+#include "core/fs/dir.h"
+
+#define DEPTH_MOST 2048u
+#define PLACES     1024u /* directories whose set is remembered */
+
+static const char *const ends[] = {"-journal", "-wal", "-shm"};
+
+struct set {
+    uint64_t ino, dir; /* 0: there is none */
+    struct bytes name;
+    bool file;
+};
+
+struct looking {
+    const struct apart_agent *a;
+    struct fs_volume volume;
+    struct arena arena;
+    struct {
+        uint64_t dir;
+        struct set set;
+    } known[PLACES];
+};
+
+/* --- the copy, as it is sent --- */
+
+static bool get(struct looking *l, struct object_key key, struct object_version *out)
+{
+    return store_get(l->a->options.store, key, l->a->round.pin.at, out) == OK && out->present;
+}
+
+static bool get_inode(struct looking *l, uint64_t ino, struct inode *out)
+{
+    struct object_version version;
+    return get(l, key_inode(ino), &version) &&
+           inode_decode(&l->arena, ino, version.value, out) == OK;
+}
+
+/* 0: there is no such name. */
+static uint64_t find(struct looking *l, uint64_t dir, struct bytes name)
+{
+    struct object_version version;
+    struct dir_bucket bucket = {.key = {OBJECT_DIRENT, dir, name_hash(&l->volume, name)}};
+    if (!get(l, bucket.key, &version) || bucket_decode(&l->arena, version.value, &bucket) != OK)
+        return 0;
+    for (uint32_t i = 0; i < bucket.count; i++)
+        if (bucket.entries[i].name.len == name.len &&
+            !memcmp(bucket.entries[i].name.data, name.data, name.len))
+            return bucket.entries[i].ino;
+    return 0;
+}
+
+struct listing {
+    struct looking *l;
+    struct dir_entry *entries;
+    uint32_t count, room;
+};
+
+static bool list_one(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct listing *list = ctx;
+    struct dir_bucket bucket = {.key = *key};
+    if (bucket_decode(&list->l->arena, version->value, &bucket) != OK)
+        return true;
+    for (uint32_t i = 0; i < bucket.count; i++) {
+        list->entries = grow(list->entries, list->count, &list->room, sizeof *list->entries);
+        list->entries[list->count++] = bucket.entries[i];
+    }
+    return true;
+}
+
+static void list_dir(struct listing *list, uint64_t dir)
+{
+    (void)store_scan(list->l->a->options.store, OBJECT_DIRENT, dir, 0, UINT64_MAX,
+                     list->l->a->round.pin.at, list_one, list);
+}
+
+/* --- which set --- */
+
+static bool is_marked(struct looking *l, uint64_t dir)
+{
+    struct object_version version;
+    const struct bytes name = bytes_from("user.pactfs.together");
+    return get(l, (struct object_key){OBJECT_XATTR, dir, name_hash(&l->volume, name)}, &version);
+}
+
+static struct bytes name_of_dir(struct looking *l, uint64_t parent, uint64_t dir)
+{
+    struct listing list = {.l = l};
+    struct bytes name = {0};
+    list_dir(&list, parent);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (list.entries[i].ino == dir)
+            name = list.entries[i].name;
+    free(list.entries);
+    return name;
+}
+
+/* The uppermost directory above (or this one) that is a set. */
+static struct set set_above(struct looking *l, uint64_t dir)
+{
+    struct set set = {0};
+    struct inode inode;
+    const struct bytes git = bytes_from(".git");
+    for (uint32_t i = 0; i < DEPTH_MOST && dir && dir != FS_ROOT_INO; i++, dir = inode.parent) {
+        if (!get_inode(l, dir, &inode) || !inode_is_dir(&inode))
+            return set;
+        if (find(l, inode.parent, git) == dir)
+            set = (struct set){.ino = dir, .dir = inode.parent, .name = git};
+        else if (is_marked(l, dir))
+            set = (struct set){
+                .ino = dir, .dir = inode.parent, .name = name_of_dir(l, inode.parent, dir)};
+    }
+    return set;
+}
+
+static struct bytes with_end(struct looking *l, struct bytes name, const char *end)
+{
+    size_t len = strlen(end);
+    uint8_t *out = arena_alloc(&l->arena, name.len + len + 1);
+    memcpy(out, name.data, name.len);
+    memcpy(out + name.len, end, len);
+    return (struct bytes){out, name.len + len};
+}
+
+/* A file with a journal beside it, or such a journal. */
+static struct set database(struct looking *l, uint64_t dir, struct bytes name)
+{
+    bool journal = false;
+    for (uint32_t i = 0; i < sizeof ends / sizeof *ends && !journal; i++) {
+        size_t len = strlen(ends[i]);
+        journal = name.len > len && !memcmp(name.data + name.len - len, ends[i], len);
+        name.len -= journal ? len : 0;
+    }
+    for (uint32_t i = 0; i < 2 && !journal; i++)
+        journal = find(l, dir, with_end(l, name, ends[i])) != 0;
+    uint64_t ino = journal ? find(l, dir, name) : 0;
+    return ino ? (struct set){.ino = ino, .dir = dir, .name = name, .file = true} : (struct set){0};
+}
+
+static struct set set_of(struct looking *l, uint64_t dir, struct bytes name)
+{
+    uint64_t place = checksum64(&dir, sizeof dir, 0) % PLACES;
+    if (l->known[place].dir != dir) {
+        l->known[place].dir = dir;
+        l->known[place].set = set_above(l, dir);
+    }
+    struct set set = l->known[place].set;
+    return set.ino || !name.len ? set : database(l, dir, name);
+}
+
+static void put_set(struct apart_agent *a, struct apart_change *change, const struct set *set)
+{
+    change->set = set->ino;
+    change->set_dir = set->dir;
+    change->set_name =
+        (struct bytes){arena_copy(&a->round.arena, set->name.data, set->name.len), set->name.len};
+    change->set_file = set->file;
+}
+
+static struct set set_of_change(struct looking *l, const struct apart_change *change)
+{
+    const struct fs_op *op = &change->op;
+    struct set set = {0};
+    bool by_second = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
+                     op->code == FS_REMOVEXATTR || op->code == FS_LINK;
+    const struct bytes git = bytes_from(".git");
+    if (op->code == FS_TMPFILE || change->nameless)
+        return set;
+    if (op->code == FS_RMDIR && op->name.len == git.len && !memcmp(op->name.data, git.data, 4))
+        return (struct set){.ino = change->subject, .dir = op->ino, .name = git};
+    if (!by_second)
+        set = set_of(l, op->ino, op->name);
+    if (!set.ino && (by_second || op->code == FS_RENAME))
+        set = set_of(l, op->ino2, op->name2);
+    return set;
+}
+
+static struct looking *look(const struct apart_agent *a)
+{
+    struct looking *l = zalloc(sizeof *l);
+    l->a = a;
+    l->volume.salt = store_identity(a->options.store)->salt;
+    arena_init(&l->arena);
+    return l;
+}
+
+static void look_no_more(struct looking *l)
+{
+    arena_free(&l->arena);
+    free(l);
+}
+
+void sets_find(struct apart_agent *a)
+{
+    struct looking *l = look(a);
+    for (uint32_t i = 0; i < a->round.count; i++) {
+        struct entry *entry = &a->round.entries[i];
+        struct set set = entry->dropped ? (struct set){0} : set_of_change(l, &entry->change);
+        if (set.ino)
+            put_set(a, &entry->change, &set);
+    }
+    look_no_more(l);
+}
+
+/* --- all of it --- */
+
+struct whole {
+    struct looking *l;
+    struct entry like;  /* for which it was asked */
+    struct arena *kept; /* of the entries */
+    struct entry *entries;
+    uint32_t count, room;
+};
+
+/* A file comes with its contents, all else as it is made. */
+static void add_one(struct whole *w, uint64_t dir, struct bytes name, uint64_t ino)
+{
+    struct arena *arena = w->kept;
+    struct inode inode;
+    if (!get_inode(w->l, ino, &inode))
+        return;
+    bool file = inode_is_file(&inode);
+    if (file && follower_lacks(w->l->a->options.follower, ino))
+        return; /* it was not changed here */
+    struct entry entry = w->like;
+    struct fs_op *op = &entry.change.op;
+    struct bytes kept = {arena_copy(arena, name.data, name.len), name.len};
+    entry.source = file ? ino : 0;
+    entry.dropped = false;
+    entry.follows = entry.change.aside = true;
+    entry.change.subject = 0;
+    entry.change.after = (struct apart_rights){inode.mode, inode.uid, inode.gid};
+    *op = (struct fs_op){.cred = w->like.change.op.cred, .now = inode.mtime};
+    if (file) {
+        op->code = FS_WRITE;
+        op->ino = ino;
+        op->ino2 = dir;
+        op->name2 = kept;
+        op->length = UINT64_MAX;
+    } else {
+        op->code = inode_is_dir(&inode)               ? FS_MKDIR
+                   : (inode.mode & FS_TYPE) == FS_LNK ? FS_SYMLINK
+                                                      : FS_MKNOD;
+        op->ino = dir;
+        op->name = kept;
+        op->new_ino = ino;
+        op->mode = inode.mode;
+        op->rdev = inode.rdev;
+        op->value = (struct bytes){arena_copy(arena, inode.target.data, inode.target.len),
+                                   inode.target.len};
+    }
+    w->entries = grow(w->entries, w->count, &w->room, sizeof *w->entries);
+    w->entries[w->count++] = entry;
+}
+
+static void add_below(struct whole *w, uint64_t dir, uint32_t depth)
+{
+    struct listing list = {.l = w->l};
+    list_dir(&list, dir);
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct dir_entry *entry = &list.entries[i];
+        add_one(w, dir, entry->name, entry->ino);
+        if (entry->type == FS_DIR && depth < DEPTH_MOST)
+            add_below(w, entry->ino, depth + 1);
+    }
+    free(list.entries);
+}
+
+static void add_database(struct whole *w, const struct apart_change *set)
+{
+    add_one(w, set->set_dir, set->set_name, set->set);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct bytes name = with_end(w->l, set->set_name, ends[i]);
+        uint64_t ino = find(w->l, set->set_dir, name);
+        if (ino)
+            add_one(w, set->set_dir, name, ino);
+    }
+}
+
+/* In the place of all that the round has of the set. */
+static void insert(struct apart_round *round, uint32_t at, const struct whole *w)
+{
+    uint64_t set = w->like.change.set;
+    for (uint32_t i = at; i < round->count; i++)
+        round->entries[i].dropped |= i == at || round->entries[i].change.set == set;
+    uint32_t rest = round->count - at;
+    for (uint32_t i = 0; i < w->count; i++) {
+        round->entries =
+            grow(round->entries, round->count, &round->entry_room, sizeof *round->entries);
+        round->numbers =
+            grow(round->numbers, round->count, &round->number_room, sizeof *round->numbers);
+        round->count++;
+    }
+    memmove(round->entries + at + w->count, round->entries + at, rest * sizeof *round->entries);
+    memmove(round->numbers + at + w->count, round->numbers + at, rest * sizeof *round->numbers);
+    for (uint32_t i = 0; i < w->count; i++) {
+        round->entries[at + i] = w->entries[i];
+        round->numbers[at + i] = round->numbers[at + w->count];
+    }
+}
+
+void sets_bring(struct apart_agent *a, uint32_t at)
+{
+    struct whole w = {.l = look(a), .kept = &a->round.arena, .like = a->round.entries[at]};
+    struct apart_change *change = &w.like.change;
+    if (!change->set) /* the primary has found that it is a database */
+        put_set(a, change, &(struct set){change->op.ino, change->op.ino2, change->op.name2, true});
+    if (change->set_file)
+        add_database(&w, change);
+    else
+        add_below(&w, change->set, 0);
+    if (w.count) {
+        w.entries[w.count - 1].follows = false;
+        w.entries[w.count - 1].change.last = true;
+    }
+    insert(&a->round, at, &w);
+    free(w.entries);
+    look_no_more(w.l);
+}

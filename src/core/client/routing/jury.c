@@ -1,0 +1,568 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * jury.c: see jury.h.
+ *
+ * Each slot of the agent has one question under way, as the agent has one request in it; the last
+ * slots are the jury's own: one to see whether the replicas answer, for OPEN and RENEW, one to tell
+ * them that a removed file is still open here, and one to keep locks.
+ */
+#include "core/client/routing/jury.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+
+#define OWN_PING  JURY_SLOTS
+#define OWN_TOUCH (JURY_SLOTS + 1)
+#define OWN_RENEW (JURY_SLOTS + 2)
+#define QUESTIONS (JURY_SLOTS + 3)
+#define RENEW_NS  UINT64_C(5000000000) /* between two renewals of locks, */
+#define KEPT_NS   (2 * RENEW_NS)       /* and so long after one they are said to be renewed */
+#define CLOCK_US  (LETTER_AHEAD / 2)   /* by so much a clock may be wrong */
+#define GRANTS    16u                  /* waits of which somebody says that they are over */
+#define TOUCH_NS  UINT64_C(20000000000)
+#define REMOVED   256u /* files that are removed and still open here */
+#define DOUBLINGS 4u
+STATIC_ASSERT(QUESTIONS <= LETTER_SLOTS,
+              "each question has a slot of the client's at the replicas");
+STATIC_ASSERT(KEPT_NS + JURY_VISIT <= LOCKS_TRUSTED, "J4");
+
+struct question {
+    bool busy;
+    struct message asked; /* the agent's request; its memory is in `bytes` and `arena` */
+    uint8_t *bytes;
+    struct arena arena;
+    uint64_t serial; /* of the slot's last letter: they grow for ever */
+    uint64_t number; /* by which its answers are known */
+    enum ask_how how;
+    struct bytes letter;
+    struct arena paper; /* of the letter */
+    struct belief belief;
+    bool whole; /* all were asked for the contents */
+    bool split; /* what was answered does not count: to be asked anew */
+    uint32_t tries;
+    uint64_t due_ns;
+    uint64_t taken_ns, begun_ns; /* when the agent asked; when the letter was written */
+};
+
+/* J5 */
+struct grant {
+    uint64_t number;
+    uint32_t members; /* bits: who says so */
+};
+
+struct jury {
+    struct net net; /* first: what the agent sees */
+    struct jury_options options;
+    struct env *env;
+    struct pass pass;
+    struct charter charter;
+    struct env_timer timer;
+    uint64_t timer_at;
+    struct arena scratch;
+    struct question questions[QUESTIONS];
+    uint64_t numbers; /* of questions */
+    int64_t clock_us; /* the replicas' clock is so far ahead of the own: 0 when it is about right */
+    uint64_t era;     /* of the agent's locks */
+    uint64_t kept_ns; /* when they were last asked for, or renewed, with success */
+    bool locks_lost;
+    bool holds; /* the agent has locks, or had some when it was last heard of */
+    struct grant grants[GRANTS];
+    uint32_t next_grant;
+    struct view view;
+    /* asked by the agent, and to be answered when the replicas have answered something */
+    bool where, open, renew;
+    struct message opened, renewed;
+    uint64_t removed[REMOVED];
+    uint32_t removed_count;
+    uint64_t touch_ns;
+    struct jury_status status;
+};
+
+static uint64_t now_ns(const struct jury *jury)
+{
+    return jury->env->ops->mono_ns(jury->env);
+}
+
+static void wake(struct jury *jury, uint64_t at_ns)
+{
+    uint64_t now = now_ns(jury);
+    if (jury->timer_at <= at_ns)
+        return;
+    jury->timer_at = at_ns;
+    jury->env->ops->timer_start(jury->env, &jury->timer, at_ns > now ? at_ns - now : 0);
+}
+
+static uint32_t slot_of(const struct jury *jury, const struct question *q)
+{
+    return (uint32_t)(q - jury->questions);
+}
+
+/* --- asking --- */
+
+static void send_to(struct jury *jury, const struct question *q, uint32_t member, bool whole)
+{
+    struct message ask = {.kind = (enum message_kind)BYZANTINE_ASK,
+                          .serial = q->number,
+                          .count = q->how,
+                          .whole = whole};
+    struct env_iov letter = {(void *)(uintptr_t)q->letter.data, q->letter.len};
+    memcpy(ask.volume, jury->options.volume, sizeof ask.volume);
+    enum err err = wire_send(jury->options.net, jury->charter.members[member].node, &ask, &letter,
+                             1, &jury->scratch);
+    (void)err; /* as good as lost: it is asked again */
+    arena_reset(&jury->scratch);
+}
+
+/* Of a read, one replica is asked for the contents first, each time another. */
+static void send_all(struct jury *jury, struct question *q)
+{
+    uint32_t count = jury->charter.count, chosen = (uint32_t)(q->number % count);
+    bool all = q->whole || q->asked.op.code != FS_READ;
+    uint32_t doublings = q->tries < DOUBLINGS ? q->tries : DOUBLINGS;
+    for (uint32_t i = 0; i < count; i++)
+        send_to(jury, q, i, all || i == chosen);
+    q->due_ns = now_ns(jury) + (jury->options.timing.retry << doublings);
+    q->tries++;
+    wake(jury, q->due_ns);
+}
+
+static uint64_t clock_us(const struct jury *jury)
+{
+    return jury->env->ops->wall_ns(jury->env) / 1000;
+}
+
+/* J2: what was asked before is not asked any more. */
+static void write_letter(struct jury *jury, struct question *q, enum ask_how how)
+{
+    uint64_t clock = clock_us(jury) + (uint64_t)jury->clock_us;
+    struct message request = {.kind = MESSAGE_REQUEST, .slot = slot_of(jury, q), .op = q->asked.op};
+    if (request.op.code == FS_LOCK)
+        request.visit = (struct message_visit){.noted = jury->holds, .fence = q->asked.visit.fence};
+    q->serial = clock > q->serial ? clock : q->serial + 1;
+    q->begun_ns = now_ns(jury);
+    q->how = how;
+    request.serial = q->serial;
+    request.session = letter_session(jury->pass.key);
+    request.op.now = 0;
+    request.op.new_ino = 0;
+    request.op.owner = NULL;
+    memcpy(request.volume, jury->options.volume, sizeof request.volume);
+    arena_reset(&q->paper);
+    q->letter = letter_write(jury->options.signer, &jury->pass, &request, &q->paper);
+}
+
+static void begin(struct jury *jury, struct question *q, enum ask_how how)
+{
+    write_letter(jury, q, how);
+    belief_forget(&q->belief);
+    q->number = ++jury->numbers;
+    q->whole = q->split = false;
+    q->tries = 0;
+    q->busy = true;
+    jury->status.questions++;
+    jury->status.ordered += how == ASK_ORDERED;
+    send_all(jury, q);
+}
+
+/* The same letter; what was answered so far does not count any more. */
+static void ask_anew(struct jury *jury, struct question *q)
+{
+    belief_forget(&q->belief);
+    q->number = ++jury->numbers;
+    q->whole = true;
+    q->split = false;
+    send_all(jury, q);
+}
+
+static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op)
+{
+    struct question *q = &jury->questions[slot];
+    if (q->busy)
+        return;
+    q->asked = (struct message){.kind = MESSAGE_REQUEST, .op = *op};
+    q->asked.visit.fence = jury->era;
+    q->taken_ns = now_ns(jury);
+    begin(jury, q, letter_only_reads(op) ? ASK_NOW : ASK_ORDERED);
+}
+
+/* --- locks: J4 --- */
+
+static void renew_locks(struct jury *jury)
+{
+    struct fs_op op = {.code = FS_LOCK, .lock = {.last = LOCK_END}};
+    op.cred.checked = true;
+    if (now_ns(jury) - jury->kept_ns >= RENEW_NS)
+        ask_own(jury, OWN_RENEW, &op);
+}
+
+static void note_lock(struct jury *jury, const struct question *q, enum err err)
+{
+    if (q->asked.op.code != FS_LOCK || letter_only_reads(&q->asked.op) ||
+        q->asked.visit.fence != jury->era)
+        return;
+    if (err == ERR_LOCK_LOST)
+        jury->locks_lost = true;
+    else if (err == OK && jury->kept_ns < q->begun_ns)
+        jury->kept_ns = q->begun_ns;
+    jury->holds |= err == OK && q->asked.op.lock.type != LOCK_NONE;
+}
+
+/* An era begins when the one before was lost. */
+static void note_era(struct jury *jury, uint64_t era)
+{
+    if (era <= jury->era)
+        return;
+    jury->era = era;
+    jury->kept_ns = 0;
+    jury->locks_lost = jury->holds = false;
+}
+
+/* --- what the agent is told --- */
+
+static void tell(struct jury *jury, struct message *message)
+{
+    message->number = jury->view.number;
+    memcpy(message->volume, jury->options.volume, sizeof message->volume);
+    jury->options.heard(jury->options.ctx, jury->view.primary, message);
+}
+
+static void tell_waiting(struct jury *jury)
+{
+    if (jury->open) {
+        struct message opened = jury->opened;
+        jury->open = false;
+        opened.kind = MESSAGE_OPENED;
+        opened.session = letter_session(jury->pass.key);
+        opened.view = jury->view;
+        tell(jury, &opened);
+    }
+    if (jury->renew) {
+        struct message renewed = jury->renewed;
+        jury->renew = false;
+        renewed.kind = MESSAGE_RENEWED;
+        renewed.view = jury->view;
+        if (renewed.visit.fence) {
+            renew_locks(jury);
+            renewed.err = jury->locks_lost ? ERR_LOCK_LOST : OK;
+            if (now_ns(jury) - jury->kept_ns > KEPT_NS)
+                renewed.visit.fence = 0;
+        }
+        tell(jury, &renewed);
+    }
+}
+
+/* --- removed files that are open here --- */
+
+static void note_removed(struct jury *jury, const struct fs_attr *attr)
+{
+    if (!attr->ino || attr->nlink || jury->removed_count == REMOVED)
+        return;
+    jury->removed[jury->removed_count++] = attr->ino;
+    if (!jury->touch_ns)
+        jury->touch_ns = now_ns(jury) + TOUCH_NS;
+    wake(jury, jury->touch_ns);
+}
+
+static void note_result(struct jury *jury, const struct fs_op *op, const struct message *reply)
+{
+    if (reply->err != OK)
+        return;
+    if (op->code == FS_UNLINK || op->code == FS_RMDIR || op->code == FS_TMPFILE)
+        note_removed(jury, &reply->result.attr);
+    if (op->code == FS_RENAME)
+        note_removed(jury, &reply->result.attr2);
+}
+
+/* One after another; the replicas keep each for three times as long. */
+static void touch(struct jury *jury)
+{
+    if (jury->options.holds)
+        jury->removed_count =
+            jury->options.holds(jury->options.ctx, jury->removed, jury->removed_count);
+    if (jury->removed_count) {
+        uint64_t first = jury->removed[0];
+        struct fs_op op = {.code = FS_SETATTR, .ino = first, .set = FS_SET_ATIME_NOW};
+        op.cred.checked = true;
+        memmove(jury->removed, jury->removed + 1, --jury->removed_count * sizeof first);
+        jury->removed[jury->removed_count++] = first;
+        ask_own(jury, OWN_TOUCH, &op);
+    }
+    jury->touch_ns = jury->removed_count ? now_ns(jury) + TOUCH_NS / jury->removed_count : 0;
+    if (jury->touch_ns)
+        wake(jury, jury->touch_ns);
+}
+
+/* --- answers --- */
+
+static void count_differing(struct jury *jury, const struct question *q)
+{
+    for (uint32_t i = 0; i < jury->charter.count; i++)
+        jury->status.differed[i] += q->how == ASK_ORDERED && (q->belief.differs >> i & 1);
+}
+
+/* The question is over before the agent hears of it: it may ask the next one from there. */
+static void finish(struct jury *jury, struct question *q)
+{
+    struct message reply, asked = q->asked;
+    struct bytes contents = q->belief.contents;
+    struct arena memory = q->arena;
+    uint8_t *bytes = q->bytes;
+    enum err err = wire_decode(contents, &memory, &reply);
+    note_lock(jury, q, err ? err : reply.err);
+    count_differing(jury, q);
+    q->belief.contents = (struct bytes){NULL, 0};
+    belief_forget(&q->belief);
+    arena_init(&q->arena);
+    q->bytes = NULL;
+    q->busy = false;
+    if (err != OK || reply.kind != MESSAGE_REPLY)
+        reply = (struct message){.err = ERR_IO};
+    if (reply.err == ERR_UNSURE) /* and it is void: J2 */
+        reply.err = asked.visit.fence && asked.visit.fence < jury->era ? ERR_LOCK_LOST : ERR_IO;
+    reply.kind = MESSAGE_REPLY;
+    reply.session = asked.session;
+    reply.slot = asked.slot;
+    reply.serial = asked.serial;
+    note_result(jury, &asked.op, &reply);
+    if (slot_of(jury, q) < JURY_SLOTS)
+        tell(jury, &reply);
+    tell_waiting(jury);
+    free((void *)(uintptr_t)contents.data);
+    free(bytes);
+    arena_free(&memory);
+}
+
+/* J2. Nobody waits for it any more, or it rests on a lock that is lost. */
+static bool is_void(const struct jury *jury, const struct question *q)
+{
+    bool late = jury->options.patience_ns && now_ns(jury) - q->taken_ns > jury->options.patience_ns;
+    return late || (q->asked.visit.fence && q->asked.visit.fence < jury->era);
+}
+
+/* Nothing has happened, and nothing will: the letter came too late, or a clock is wrong, or was set
+ * back. */
+static bool was_passed_over(struct jury *jury, struct question *q)
+{
+    struct message reply;
+    enum err err = wire_decode(q->belief.contents, &jury->scratch, &reply);
+    uint64_t at = err == OK && reply.err == ERR_UNSURE ? reply.result.offset : 0;
+    arena_reset(&jury->scratch);
+    if (!at || is_void(jury, q))
+        return false;
+    int64_t apart = (int64_t)(at - clock_us(jury));
+    jury->clock_us = apart > (int64_t)CLOCK_US || apart < -(int64_t)CLOCK_US ? apart : 0;
+    q->serial = at;
+    return true;
+}
+
+/* J5 */
+static void hear_granted(struct jury *jury, uint32_t from, uint64_t number)
+{
+    struct message granted = {.kind = MESSAGE_GRANTED, .serial = number};
+    uint32_t member = charter_find(&jury->charter, from), i = 0;
+    if (member == CHARTER_NOBODY || !number)
+        return;
+    while (i < GRANTS && jury->grants[i].number != number)
+        i++;
+    if (i == GRANTS)
+        jury->grants[i = jury->next_grant++ % GRANTS] = (struct grant){.number = number};
+    jury->grants[i].members |= 1u << member;
+    if ((uint32_t)__builtin_popcount(jury->grants[i].members) <= charter_faults(&jury->charter))
+        return;
+    jury->grants[i] = (struct grant){0};
+    granted.session = letter_session(jury->pass.key);
+    tell(jury, &granted);
+}
+
+void jury_deliver(struct jury *jury, uint32_t from, const struct message *message)
+{
+    struct question *q = jury->questions;
+    if ((uint32_t)message->kind != BYZANTINE_ANSWER)
+        return;
+    if (!message->serial) {
+        hear_granted(jury, from, message->session);
+        return;
+    }
+    while (q < jury->questions + QUESTIONS && (!q->busy || q->number != message->serial))
+        q++;
+    if (q == jury->questions + QUESTIONS)
+        return; /* it is over */
+    struct letter_name letter = {letter_session(jury->pass.key), q->serial, slot_of(jury, q)};
+    enum belief_state state =
+        belief_take(&q->belief, jury->options.signer, &jury->charter, &letter, message);
+    if (state == BELIEF_HELD && was_passed_over(jury, q)) {
+        begin(jury, q, q->how);
+    } else if (state == BELIEF_HELD) {
+        finish(jury, q);
+    } else if (state == BELIEF_LACKS && !q->whole) {
+        q->whole = true;
+        send_all(jury, q);
+    } else if (state == BELIEF_SPLIT && q->how == ASK_NOW) {
+        begin(jury, q, ASK_ORDERED); /* J3 */
+    } else if (state == BELIEF_SPLIT) {
+        q->split = true;
+        q->due_ns = now_ns(jury) + jury->options.timing.retry / 4;
+        wake(jury, q->due_ns);
+    }
+}
+
+/* --- time --- */
+
+static void late(struct jury *jury, struct question *q)
+{
+    q->whole = true;
+    if (q->how == ASK_NOW && q->tries > 1)
+        begin(jury, q, ASK_ORDERED); /* J3 */
+    else if (q->split)
+        ask_anew(jury, q);
+    else
+        send_all(jury, q);
+}
+
+static void fire(struct env_timer *timer)
+{
+    struct jury *jury = OWNER(timer, struct jury, timer);
+    uint64_t now = now_ns(jury);
+    jury->timer_at = UINT64_MAX;
+    if (jury->where) {
+        struct message moved = {.kind = MESSAGE_MOVED, .view = jury->view};
+        jury->where = false;
+        tell(jury, &moved);
+    }
+    if (jury->open || jury->renew)
+        ask_own(jury, OWN_PING, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
+    for (uint32_t i = 0; i < QUESTIONS; i++)
+        if (jury->questions[i].busy && jury->questions[i].due_ns <= now)
+            late(jury, &jury->questions[i]);
+    if (jury->touch_ns && jury->touch_ns <= now)
+        touch(jury);
+    for (uint32_t i = 0; i < QUESTIONS; i++)
+        if (jury->questions[i].busy)
+            wake(jury, jury->questions[i].due_ns);
+}
+
+/* --- what the agent says --- */
+
+/* The same request again is the same question: it is asked again in its own time. */
+static void take_request(struct jury *jury, const struct message *message, uint8_t *bytes,
+                         struct arena *memory)
+{
+    struct question *q = &jury->questions[message->slot];
+    INVARIANT(message->slot < JURY_SLOTS);
+    if (q->busy && q->asked.serial == message->serial && q->asked.session == message->session) {
+        free(bytes);
+        arena_free(memory);
+        return;
+    }
+    free(q->bytes); /* nobody waits for that any more */
+    arena_free(&q->arena);
+    q->asked = *message;
+    q->bytes = bytes;
+    q->arena = *memory;
+    q->taken_ns = now_ns(jury);
+    note_era(jury, message->visit.fence);
+    fs_forget_atime(&q->asked.op); /* a note of each read would be a change */
+    begin(jury, q, letter_only_reads(&q->asked.op) ? ASK_NOW : ASK_ORDERED);
+}
+
+static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+{
+    struct jury *jury = (struct jury *)(void *)net;
+    struct message message;
+    struct arena memory;
+    size_t len = 0;
+    (void)to;
+    for (int i = 0; i < count; i++)
+        len += pieces[i].len;
+    uint8_t *bytes = allocated(malloc(len)), *at = bytes;
+    for (int i = 0; i < count; i++)
+        bytes_copy(&at, (struct bytes){pieces[i].data, pieces[i].len});
+    arena_init(&memory);
+    enum err err = wire_decode((struct bytes){bytes, len}, &memory, &message);
+    INVARIANT(err == OK); /* the agent made it */
+    if (message.kind == MESSAGE_REQUEST) {
+        take_request(jury, &message, bytes, &memory);
+        return OK;
+    }
+    jury->where = jury->where || message.kind == MESSAGE_WHERE;
+    if (message.kind == MESSAGE_OPEN) {
+        jury->open = true;
+        jury->opened = (struct message){.serial = message.serial};
+    } else if (message.kind == MESSAGE_RENEW) {
+        jury->renew = true;
+        jury->renewed = (struct message){.serial = message.serial, .session = message.session};
+        jury->renewed.visit.fence = message.visit.fence;
+        note_era(jury, message.visit.fence);
+        if (!message.visit.fence) /* it has no locks */
+            jury->locks_lost = jury->holds = false;
+    }
+    if (jury->where || jury->open || jury->renew)
+        wake(jury, 0);
+    free(bytes);
+    arena_free(&memory);
+    return OK;
+}
+
+/* What arrives comes by jury_deliver. */
+static void listen(struct net *net, void (*deliver)(void *ctx, uint32_t from, struct bytes message),
+                   void *ctx)
+{
+    (void)net;
+    (void)deliver;
+    (void)ctx;
+}
+
+static const struct net_ops net_ops = {.send = take, .listen = listen};
+
+/* --- making and ending --- */
+
+struct jury *jury_new(const struct jury_options *options)
+{
+    struct jury *jury = zalloc(sizeof *jury);
+    jury->net = (struct net){.ops = &net_ops, .self = options->net->self};
+    jury->options = *options;
+    jury->env = options->env;
+    jury->pass = *options->pass;
+    jury->charter = *options->charter;
+    jury->options.pass = NULL;
+    jury->options.charter = NULL;
+    jury->timer.fire = fire;
+    jury->timer_at = UINT64_MAX;
+    jury->numbers = options->env->ops->random(options->env) >> 1;
+    jury->view = (struct view){.number = 1, .primary = jury->charter.members[0].node};
+    for (uint32_t i = 0; i < jury->charter.count; i++)
+        view_add(&jury->view, jury->charter.members[i].node);
+    arena_init(&jury->scratch);
+    for (uint32_t i = 0; i < QUESTIONS; i++) {
+        arena_init(&jury->questions[i].arena);
+        arena_init(&jury->questions[i].paper);
+    }
+    return jury;
+}
+
+void jury_free(struct jury *jury)
+{
+    if (!jury)
+        return;
+    jury->env->ops->timer_stop(jury->env, &jury->timer);
+    for (uint32_t i = 0; i < QUESTIONS; i++) {
+        belief_forget(&jury->questions[i].belief);
+        arena_free(&jury->questions[i].arena);
+        arena_free(&jury->questions[i].paper);
+        free(jury->questions[i].bytes);
+    }
+    arena_free(&jury->scratch);
+    free(jury);
+}
+
+struct net *jury_net(struct jury *jury)
+{
+    return &jury->net;
+}
+
+void jury_status(const struct jury *jury, struct jury_status *out)
+{
+    *out = jury->status;
+}

@@ -1,0 +1,10 @@
+core_sources += files(
+  'hosts.c',
+  'jury.c',
+  'locate.c',
+  'route_any.c',
+  'route_near.c',
+  'route_primary.c',
+  'route_relay.c',
+  'seen.c',
+)

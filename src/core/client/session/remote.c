@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * remote.c: an agent of a volume whose replica managers are elsewhere.
+ *
+ * Definitions
+ *   sent       of a slot: its request is with a node that has neither refused it nor, as far as is
+ *              known, lost it
+ *   exposed    it was sent once: what it asks for may have happened, or may yet
+ *   serves     the primary of the newest view known answers us; else nothing is sent to it but a
+ *              question (OPEN, RENEW) from time to time, so that the bulk of what waits does not
+ *              travel to be refused
+ *   quick      a quarter of timing.retry, the time between two looks at what is due
+ *   cautious   the primary refused a change last, maybe while it serves reads: it is tried with one
+ *              at a time
+ *
+ * The law is in remote.h; how it is kept:
+ *   R1  A slot is given back before its request's `done` runs, and a reply is taken for the slot
+ *       only if session, slot and serial are the ones it was sent with.
+ *   R2  A request gets the next serial of its slot when it is first sent. Only a new session makes
+ *       it a new request, and only when the old one cannot have had an effect. It names a view, so
+ *       that what was sent to the primary of an older one, and comes late, does nothing.
+ *   R3  locate_learn takes a view only if its number is greater.
+ *   R5  Questions are bounded: to the primary one in `quick`, around one in two; a request without
+ *       an answer waits twice as long each time, and the longer the more is on its way.
+ *   R6  A question what the kernel knows (HOLDS) is answered when everything that was under way
+ *       then has ended: an answer still on its way may make the kernel know an inode.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/client/routing/locate.h"
+#include "core/client/session/remote_private.h"
+
+#define SLOTS_DEFAULT 64u
+
+/* --- messages --- */
+
+struct message remote_message(const struct remote *remote, enum message_kind kind)
+{
+    struct message message = {.kind = kind, .number = remote->route.view.number};
+    memcpy(message.volume, remote->options.volume, sizeof message.volume);
+    memcpy(message.visit.seal, remote->seal, sizeof message.visit.seal);
+    return message;
+}
+
+/* What does not go out is as good as lost, and asked again in time. */
+void remote_say(struct remote *remote, uint32_t to, const struct message *message)
+{
+    enum err err = wire_send(remote->net, to, message, NULL, 0, &remote->scratch);
+    (void)err;
+    arena_reset(&remote->scratch);
+}
+
+static void reply(struct remote *remote, uint32_t from, const struct message *message)
+{
+    struct slot *slot = slots_find(remote, message);
+    if (!slot)
+        return;
+    if (message->err == ERR_SESSION) {
+        if (remote->route.ops->speaks(remote, from))
+            session_lost(remote);
+        return;
+    }
+    if (!postpone(remote, slot, from, message))
+        slots_answered(remote, slot, from, message);
+}
+
+/* Where each replica answers alone, it numbers its changes alone. */
+uint64_t *remote_noted(struct remote *remote, uint32_t node)
+{
+    struct candidate *one = remote->sight ? candidate_find(&remote->route, node) : NULL;
+    return one ? &one->noted : &remote->noted;
+}
+
+void remote_deliver(struct remote *remote, uint32_t from, const struct message *message)
+{
+    if (remote->postponed)
+        postponed_go_on(remote);
+    if (remote->route.ops->speaks(remote, from))
+        remote->route.heard_ns = remote_now(remote);
+    uint64_t *noted = remote_noted(remote, from);
+    if (*noted < message->visit.noted)
+        *noted = message->visit.noted;
+    switch (message->kind) {
+    case MESSAGE_MOVED:
+        locate_moved(remote, from, message);
+        break;
+    case MESSAGE_OPENED:
+        session_opened(remote, from, message);
+        break;
+    case MESSAGE_RENEWED:
+        session_renewed(remote, from, message);
+        break;
+    case MESSAGE_REPLY:
+        remote->space.limits |= message->space.limits; /* all of them come with RENEWED */
+        reply(remote, from, message);
+        break;
+    case MESSAGE_HOLDS:
+        session_holds(remote, from, message);
+        break;
+    case MESSAGE_RECALL:
+        leases_recall(remote, from, message);
+        break;
+    case MESSAGE_CLAIM:
+        agent_locks_claim(remote, from, message);
+        break;
+    case MESSAGE_GRANTED:
+        agent_locks_granted(remote, message);
+        break;
+    default:
+        break;
+    }
+}
+
+void remote_lost(struct remote *remote, uint32_t node)
+{
+    slots_unsend(remote, node);
+    remote->route.ops->lost(remote, node);
+    slots_send(remote);
+}
+
+void remote_nodes(struct remote *remote, const uint32_t *nodes, uint32_t count)
+{
+    remote->route.node_count = count < GROUP_MAX ? count : GROUP_MAX;
+    memcpy(remote->route.nodes, nodes, sizeof *nodes * remote->route.node_count);
+}
+
+/* --- time --- */
+
+void remote_wake(struct remote *remote, uint64_t at_ns)
+{
+    if (remote->timer_at <= at_ns)
+        return;
+    uint64_t now = remote_now(remote);
+    remote->timer_at = at_ns;
+    remote->env->ops->timer_start(remote->env, &remote->timer, at_ns > now ? at_ns - now : 0);
+}
+
+static void fire(struct env_timer *timer)
+{
+    struct remote *remote = OWNER(timer, struct remote, timer);
+    uint64_t now = remote_now(remote);
+    remote->timer_at = UINT64_MAX;
+    remote->full = false;
+    if (remote->postponed)
+        postponed_go_on(remote);
+    remote->route.ops->tick(remote);
+    session_tick(remote, now);
+    slots_tick(remote, now);
+    leases_tick(remote, now);
+    agent_locks_tick(remote, now);
+    promises_tick(remote, now);
+    bool waits = remote->busy || !remote->session || !remote->route.serves;
+    remote_wake(remote, now + (waits ? remote_quick(remote) : session_pause(remote)));
+}
+
+/* --- making and ending --- */
+
+static const struct executor_ops remote_ops = {
+    .execute = agent_locks_execute,
+    .sync = syncs_begin,
+    .has_room = slots_has_room,
+    .on_room = slots_on_room,
+    .new_ino = session_new_ino,
+    .cancel = agent_locks_cancel,
+    .lock_lost = agent_locks_lost,
+};
+
+enum err remote_new(const struct remote_options *options, struct remote **out)
+{
+    uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
+    INVARIANT(slot_count <= REMOTE_SLOTS_MAX && options->node_count > 0);
+    INVARIANT(!options->caches || !options->stateless);
+    INVARIANT(!options->tokens || (options->behind && options->read_one));
+    INVARIANT((!options->any && !options->lazy) || options->stateless);
+    struct remote *remote = calloc(1, sizeof *remote);
+    struct slot *slots = calloc(slot_count, sizeof *slots);
+    if (!remote || !slots) {
+        free(remote);
+        free(slots);
+        return ERR_NOMEM;
+    }
+    remote->executor = (struct executor){.ops = &remote_ops, .reclaims = true};
+    remote->options = *options;
+    remote->options.nodes = NULL;
+    remote->env = options->env;
+    remote->net = options->net;
+    remote->timing = options->timing;
+    remote->route.ops = options->lazy        ? &route_near
+                        : options->any       ? &route_any
+                        : options->stateless ? &route_relay
+                                             : &route_primary;
+    if (options->lazy) {
+        remote->sight = zalloc(sizeof *remote->sight);
+        seen_init(remote->sight);
+        seen_add(remote->sight, options->seen);
+    }
+    remote->options.seen = (struct bytes){NULL, 0};
+    remote->timer.fire = fire;
+    remote->timer_at = UINT64_MAX;
+    arena_init(&remote->scratch);
+    leases_init(remote);
+    agent_locks_init(remote);
+    remote_nodes(remote, options->nodes, options->node_count);
+    remote->slots = slots;
+    remote->slot_count = slot_count;
+    for (uint32_t i = 0; i < slot_count; i++) {
+        arena_init(&slots[i].arena);
+        remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
+    }
+    *out = remote;
+    return OK;
+}
+
+void remote_abandon(struct remote *remote)
+{
+    remote->env->ops->timer_stop(remote->env, &remote->timer);
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        arena_free(&remote->slots[i].arena);
+    arena_free(&remote->scratch);
+    leases_free(remote);
+    memo_free(&remote->memo);
+    acquired_free(&remote->acquired);
+    free(remote->sight);
+    free(remote->hosts.all);
+    agent_locks_free(remote);
+    write_back_free(remote);
+    postponed_free(remote);
+    free(remote->holds.inos);
+    free(remote->slots);
+    free(remote->waiting);
+    free(remote->syncs);
+    free(remote);
+}
+
+void remote_free(struct remote *remote)
+{
+    if (!remote)
+        return;
+    promises_end(remote);
+    INVARIANT(remote->busy == 0 && remote->waiting_count == 0 && remote->sync_count == 0);
+    session_close(remote);
+    remote_abandon(remote);
+}
+
+struct executor *remote_executor(struct remote *remote)
+{
+    return &remote->executor;
+}
+
+void remote_give_up(struct remote *remote)
+{
+    remote_refuse(remote, ERR_TIMEOUT);
+}
+
+void remote_refuse(struct remote *remote, enum err err)
+{
+    write_back_lose(remote);
+    remote->given_up = err;
+    agent_locks_give_up(remote);
+    slots_give_up(remote);
+}
+
+void remote_hope(struct remote *remote)
+{
+    remote->given_up = OK;
+    remote->write_back.handed_over = false;
+}
+
+/* --- looking --- */
+
+uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *out, uint32_t most)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < remote->slot_count && count < most; i++) {
+        const struct slot *slot = &remote->slots[i];
+        if (slot->asked.request && slot->tries > 0 && !slot->read)
+            out[count++] =
+                (struct remote_identity){slot->asked.request, remote->session, slot->serial, i};
+    }
+    return count;
+}
+
+struct bytes remote_sent(const struct remote *remote, uint64_t session, uint32_t slot,
+                         uint64_t serial)
+{
+    const struct slot *one = slot < remote->slot_count ? &remote->slots[slot] : NULL;
+    bool is_it = one && session == remote->session && one->asked.request && one->head.data &&
+                 one->serial == serial;
+    return is_it ? one->payload : (struct bytes){NULL, 0};
+}
+
+bool remote_strays(const struct remote *remote)
+{
+    return remote->leases.stray_count > 0;
+}
+
+uint64_t remote_unheard(const struct remote *remote)
+{
+    return remote_now(remote) - remote->route.heard_ns;
+}
+
+void remote_give_locks(struct remote *remote, void (*each)(void *ctx, const struct lock *lock),
+                       void *ctx)
+{
+    lock_each(remote->locks.table, 0, each, ctx);
+    lock_drop_session(remote->locks.table, 0);
+}
+
+void remote_lose_lock(struct remote *remote, const struct lock *lock)
+{
+    agent_locks_lose(remote, lock);
+}
+
+struct bytes remote_seen(const struct remote *remote)
+{
+    return remote->sight ? seen_bytes(remote->sight) : (struct bytes){NULL, 0};
+}
+
+uint64_t remote_silent(const struct remote *remote)
+{
+    return remote_silence(remote, remote_now(remote));
+}
+
+void remote_status(struct remote *remote, struct remote_status *out)
+{
+    *out = remote->status;
+    out->view = remote->route.view;
+    out->serves = remote->route.serves;
+    out->session = remote->session;
+    out->in_flight = remote->busy + remote->waiting_count;
+    out->silent_ns = remote_silence(remote, remote_now(remote));
+    out->answered = remote->leases.answered + remote->memo.answered;
+    out->recalled = remote->leases.recalled;
+    out->cached = remote->leases.cache.count;
+    out->cached_bytes = remote->leases.cache.bytes;
+    remote->status.longest_ns = 0;
+}
+
+static void check_slot(const struct remote *remote, const struct slot *slot, uint32_t i)
+{
+    bool is_free = (remote->free_slots[i / 64] >> i % 64) & 1;
+    INVARIANT(is_free == (slot->asked.request == NULL));
+    if (is_free || !slot->head.data) {
+        INVARIANT(!slot->sent);
+        return;
+    }
+    INVARIANT(slot->serial > 0 && remote->session != 0);
+    INVARIANT(slot->sum == slots_sum(slot));
+}
+
+void remote_check(const struct remote *remote)
+{
+    uint32_t busy = 0;
+    uint64_t on_way = 0;
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        const struct slot *slot = &remote->slots[i];
+        check_slot(remote, slot, i);
+        busy += slot->asked.request != NULL;
+        on_way += slot->sent ? slot->payload.len : 0;
+    }
+    INVARIANT(busy == remote->busy && on_way == remote->on_way);
+    INVARIANT(remote->waiting_count == 0 || busy + slots_reserve(remote) >= remote->slot_count);
+    INVARIANT(busy == 0 || remote->timer_at != UINT64_MAX);
+    INVARIANT(remote->route.view.number == 0 || view_sound(&remote->route.view));
+    cache_check(&remote->leases.cache);
+}
+
+bool remote_each_cached(const struct remote *remote,
+                        bool (*each)(void *ctx, const struct ws_found *object), void *ctx)
+{
+    const struct leases *leases = &remote->leases;
+    if (remote_now(remote) >= leases->until || leases->unsure || leases->stray_count)
+        return true;
+    return cache_each(&leases->cache, each, ctx);
+}

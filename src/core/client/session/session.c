@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * session.c: the agent's session at the primary, and the inodes that it holds.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/client/routing/locate.h"
+#include "core/client/session/remote_private.h"
+
+#define SPACE_NS UINT64_C(1000000000) /* so old may be what is said of space */
+
+/* Whoever executes takes a number. */
+uint64_t session_new_ino(struct executor *executor)
+{
+    (void)executor;
+    return 0;
+}
+
+/* --- beginning --- */
+
+static void tell_begun(struct remote *remote, enum err err)
+{
+    void (*begun)(void *ctx, enum err err) = remote->begun;
+    remote->begun = NULL;
+    if (begun)
+        begun(remote->begun_ctx, err);
+}
+
+void remote_begin(struct remote *remote, uint64_t within_ns, void (*done)(void *ctx, enum err err),
+                  void *ctx)
+{
+    INVARIANT(!remote->begun);
+    uint64_t now = remote_now(remote);
+    remote->begun = done;
+    remote->begun_ctx = ctx;
+    remote->begin_until = now + within_ns;
+    if (remote->session)
+        tell_begun(remote, OK);
+    else
+        remote_wake(remote, now);
+}
+
+static void ask_session(struct remote *remote, uint64_t now)
+{
+    struct message open = remote_message(remote, MESSAGE_OPEN);
+    while (!remote->opening)
+        remote->opening = remote->env->ops->random(remote->env);
+    open.serial = remote->opening;
+    open.behind.able = remote->options.behind;
+    /* Making one is work for all replicas: not as often as a mere question. */
+    remote->route.probe_ns = now + remote->timing.retry;
+    remote->route.ops->ask(remote, &open);
+}
+
+void session_use(struct remote *remote, uint64_t now)
+{
+    struct message renew = remote_message(remote, MESSAGE_RENEW);
+    renew.session = remote->session;
+    renew.serial = now;
+    renew.caches = remote->options.caches;
+    renew.lease.epoch = remote->leases.epoch;
+    renew.behind = (struct message_behind){.able = remote->write_back.able,
+                                           .sequence = remote->write_back.last,
+                                           .first = slots_first_unmade(remote)};
+    renew.visit.fence = agent_locks_fence(remote);
+    remote->renewed_ns = now;
+    remote->route.ops->ask(remote, &renew);
+    host_renew(remote, now);
+}
+
+uint64_t remote_session(const struct remote *remote)
+{
+    return remote->session;
+}
+
+void session_probe(struct remote *remote, uint64_t now)
+{
+    if (route_is_unknown(&remote->route) || now < remote->route.probe_ns)
+        return;
+    if (!remote->session) {
+        ask_session(remote, now);
+        return;
+    }
+    remote->route.probe_ns = now + remote_quick(remote);
+    session_use(remote, now);
+}
+
+/* Errors that pass; the others are final. */
+static bool passes(enum err err)
+{
+    return err == ERR_AGAIN || err == ERR_MOVED || err == ERR_NO_VIEW || err == ERR_BUSY ||
+           err == ERR_REGISTRY || err == ERR_SESSION || err == ERR_TIMEOUT;
+}
+
+void session_opened(struct remote *remote, uint32_t from, const struct message *message)
+{
+    uint64_t now = remote_now(remote);
+    if (!remote->opening || message->serial != remote->opening)
+        return;
+    locate_learn(remote, &message->view);
+    if (message->err != OK || message->session == 0) {
+        if (!remote->session && message->err != OK && !passes(message->err))
+            tell_begun(remote, message->err);
+        return;
+    }
+    if (remote->session)
+        return;
+    remote->session = message->session;
+    remote->space = message->space;
+    memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
+    write_back_begin(remote, &message->behind);
+    remote->renewed_ns = now;
+    remote->route.probe_ns = 0;
+    remote->status.sessions_begun++;
+    if (remote->status.sessions_begun > 1 && remote->options.renewed)
+        remote->options.renewed(remote->options.ctx);
+    remote->route.ops->opened(remote, from);
+    tell_begun(remote, OK);
+}
+
+/* --- going on --- */
+
+void session_renewed(struct remote *remote, uint32_t from, const struct message *message)
+{
+    uint64_t now = remote_now(remote);
+    if (!remote->session || message->session != remote->session)
+        return;
+    locate_learn(remote, &message->view);
+    if (!remote->route.ops->renewed(remote, from, message->serial))
+        return;
+    if (message->space.total)
+        remote->space = message->space;
+    agent_locks_renewed(remote, message);
+    if (message->err == OK && message->serial <= now)
+        leases_promised(remote, &message->lease, message->serial);
+    if (message->err == ERR_SESSION)
+        session_lost(remote);
+    else if (!remote->route.serves)
+        locate_serves(remote);
+}
+
+bool remote_space(struct remote *remote, struct env_space *out)
+{
+    uint64_t now = remote_now(remote);
+    if (remote->session && now - remote->renewed_ns > SPACE_NS)
+        session_probe(remote, now); /* for the next time */
+    *out = (struct env_space){remote->space.total, remote->space.left};
+    return remote->space.total > 0;
+}
+
+void session_lost(struct remote *remote)
+{
+    write_back_lose(remote);
+    remote->session = remote->opening = 0;
+    remote->write_back.able = false;
+    remote->route.probe_ns = 0;
+    remote->route.cautious = false;
+    free(remote->holds.inos);
+    remote->holds = (struct holds){0};
+    leases_new_session(remote);
+    locate_doubt(remote);
+    session_probe(remote, remote_now(remote));
+    agent_locks_session_lost(remote);
+    slots_new_session(remote);
+}
+
+void session_close(struct remote *remote)
+{
+    struct message close = remote_message(remote, MESSAGE_CLOSE);
+    close.session = remote->session;
+    if (remote->session)
+        remote_say(remote, locate_primary(remote), &close);
+}
+
+/* Whoever holds locks, or is in the middle of a commit, and is silent is soon taken for dead. */
+uint64_t session_pause(const struct remote *remote)
+{
+    uint64_t since = remote_now(remote) - remote->transaction_ns;
+    bool commits = remote->transaction_ns && since < 4 * remote->timing.failover;
+    return agent_locks_in_use(remote) || commits ? remote->timing.failover / 4
+                                                 : remote->timing.failover;
+}
+
+void session_tick(struct remote *remote, uint64_t now)
+{
+    if (!remote->session && remote->begun && now >= remote->begin_until)
+        tell_begun(remote, ERR_TIMEOUT);
+    if (remote->session && now >= remote->renewed_ns + session_pause(remote))
+        session_probe(remote, now);
+}
+
+/* --- what the kernel knows --- */
+
+static void answer_holds(struct remote *remote)
+{
+    struct holds holds = remote->holds;
+    struct message held = remote_message(remote, MESSAGE_HELD);
+    uint32_t kept = 0;
+    remote->holds = (struct holds){0};
+    if (remote->options.holds)
+        kept = remote->options.holds(remote->options.ctx, holds.inos, holds.count);
+    INVARIANT(kept <= holds.count);
+    held.session = remote->session;
+    held.serial = holds.serial;
+    held.inos = holds.inos;
+    held.ino_count = kept;
+    remote_say(remote, holds.from, &held);
+    free(holds.inos);
+}
+
+void session_settle(struct remote *remote)
+{
+    if (remote->holds.inos && remote->holds.waiting > 0 && --remote->holds.waiting == 0)
+        answer_holds(remote);
+}
+
+void session_holds(struct remote *remote, uint32_t from, const struct message *message)
+{
+    struct holds *holds = &remote->holds;
+    if (!remote->session || message->session != remote->session || message->ino_count == 0 ||
+        message->ino_count > WIRE_ENTRIES_MAX)
+        return;
+    if (holds->inos && holds->serial == message->serial && holds->from == from)
+        return; /* the same again; the answer is due */
+    uint64_t *inos = malloc(sizeof *inos * message->ino_count);
+    if (!inos)
+        return;
+    memcpy(inos, message->inos, sizeof *inos * message->ino_count);
+    free(holds->inos);
+    *holds = (struct holds){.inos = inos,
+                            .count = message->ino_count,
+                            .from = from,
+                            .serial = message->serial,
+                            .waiting = slots_mark_asked(remote)};
+    if (holds->waiting == 0)
+        answer_holds(remote);
+}

@@ -1,0 +1,611 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * slots.c: requests: waiting for a slot, in one, sent, sent again, finished.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/client/session/remote_private.h"
+
+static struct remote *remote_of(struct executor *executor)
+{
+    return (struct remote *)(void *)executor;
+}
+
+static uint32_t index_of(const struct remote *remote, const struct slot *slot)
+{
+    return (uint32_t)(slot - remote->slots);
+}
+
+/* --- sending --- */
+
+uint64_t slots_sum(const struct slot *slot)
+{
+    return checksum64(slot->head.data, slot->head.len, slot->payload.len);
+}
+
+static void encode(struct remote *remote, struct slot *slot, uint32_t to)
+{
+    struct message message = remote_message(remote, MESSAGE_REQUEST);
+    const struct fs_op *op = &slot->asked.request->op;
+    if (!slot->head.data || MUTANT(request_gets_new_serial)) {
+        slot->serial++;
+        slot->seen = remote->seen;
+        slot->noted = *remote_noted(remote, to);
+        slot->asked.durable |= slot->asked.sequence && remote->sync_count;
+        if (slot->asked.durable && remote->write_back.hurried < slot->asked.sequence)
+            remote->write_back.hurried = slot->asked.sequence;
+        slot->fence = agent_locks_rest(remote, op);
+        slot->first_ns = remote_now(remote);
+        waited_end(&slot->asked.request->waited, slot->first_ns);
+        waited_begin(&slot->asked.request->waited, WAIT_ANSWER, slot->first_ns);
+    }
+    if (remote->sight && to != slot->to)
+        slot->noted = *remote_noted(remote, to);
+    message.body = remote_seen(remote);
+    message.session = remote->session;
+    message.slot = index_of(remote, slot);
+    message.serial = slot->serial;
+    message.last = slot->seen;
+    message.caches = remote->options.caches && tokens_orders(remote, slot);
+    message.durable = slot->asked.durable;
+    message.visit.noted = slot->noted;
+    message.visit.fence = slot->fence;
+    message.life = host_life(remote, op);
+    if (remote->write_back.able)
+        message.behind = (struct message_behind){.able = true,
+                                                 .sequence = slot->asked.sequence,
+                                                 .after = slot->asked.after,
+                                                 .first = slots_first_unmade(remote)};
+    message.op = *op;
+    if (!slot->asked.sequence)
+        message.op.new_ino = 0;
+    slot->payload = op->code == FS_WRITE ? op->value : (struct bytes){NULL, 0};
+    slot->number = message.number;
+    arena_reset(&slot->arena);
+    slot->head = wire_encode(&message, &slot->arena);
+    slot->sum = slots_sum(slot);
+}
+
+/* False: the transport took no more. */
+static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint64_t now)
+{
+    INVARIANT(remote->session != 0 && !slot->sent);
+    INVARIANT(!slot->head.data || slot->sum == slots_sum(slot)); /* R2 of remote.h */
+    if (!slot->head.data || slot->number != remote->route.view.number || remote->sight)
+        encode(remote, slot, to); /* what was seen may be forgotten by now: NR4 of route_near.c */
+    struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},
+                                {(void *)(uintptr_t)slot->payload.data, slot->payload.len}};
+    if (remote->net->ops->send(remote->net, to, pieces, slot->payload.len ? 2 : 1) == ERR_LIMIT) {
+        remote->full = true;
+        return false;
+    }
+    remote->status.repeated += slot->tries > 0;
+    slot->tries++;
+    slot->to = to;
+    slot->sent = true;
+    remote->on_way += slot->payload.len;
+    slot->due_ns = now + remote->route.ops->sent(remote, slot);
+    return true;
+}
+
+static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
+{
+    if (remote->full || now < slot->due_ns || remote->memo.promises.token)
+        return;
+    tokens_choose(remote, slot);
+    uint32_t to = remote->route.ops->whom(remote, slot);
+    if (to != 0)
+        send_to(remote, slot, to, now);
+}
+
+void slots_try(struct remote *remote, struct slot *slot)
+{
+    if (slot->asked.request && !slot->sent)
+        try_send(remote, slot, remote_now(remote));
+}
+
+void slots_send(struct remote *remote)
+{
+    uint64_t now = remote_now(remote);
+    for (uint32_t i = 0; i < remote->slot_count && remote->busy; i++)
+        if (remote->slots[i].asked.request && !remote->slots[i].sent)
+            try_send(remote, &remote->slots[i], now);
+}
+
+void slots_take_back(struct remote *remote, struct slot *slot)
+{
+    if (!slot->sent)
+        return;
+    INVARIANT(remote->on_way >= slot->payload.len);
+    slot->sent = false;
+    slot->due_ns = 0;
+    remote->on_way -= slot->payload.len;
+}
+
+void slots_unsend(struct remote *remote, uint32_t node)
+{
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (node == 0 || remote->slots[i].to == node)
+            slots_take_back(remote, &remote->slots[i]);
+}
+
+void slots_hasten(struct remote *remote, uint64_t at_ns)
+{
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (remote->slots[i].sent && remote->slots[i].due_ns > at_ns)
+            remote->slots[i].due_ns = at_ns;
+    if (remote->busy)
+        remote_wake(remote, at_ns);
+}
+
+/* --- a request comes --- */
+
+uint32_t slots_reserve(const struct remote *remote)
+{
+    return remote->write_back.able && remote->slot_count > 1 ? remote->slot_count / 16 + 1 : 0;
+}
+
+/* The lowest free one: the primary remembers an answer for each that was ever used. One that is
+ * astray comes first, so that it is not for long. */
+static struct slot *free_slot(struct remote *remote, const struct asked *asked)
+{
+    if (!asked->sequence && remote->slot_count - remote->busy <= slots_reserve(remote))
+        return NULL;
+    for (uint32_t i = 0; i < remote->slot_count && remote->leases.stray_count; i++)
+        if (remote->slots[i].astray && !remote->slots[i].asked.request)
+            return &remote->slots[i];
+    for (uint32_t i = 0; i < REMOTE_SLOTS_MAX / 64; i++)
+        if (remote->free_slots[i])
+            return &remote->slots[i * 64 + (uint32_t)__builtin_ctzll(remote->free_slots[i])];
+    return NULL;
+}
+
+static void occupy(struct remote *remote, struct slot *slot, const struct asked *asked)
+{
+    uint32_t i = index_of(remote, slot);
+    uint64_t now = remote_now(remote);
+    INVARIANT(!slot->asked.request && !slot->sent);
+    remote->free_slots[i / 64] &= ~(UINT64_C(1) << i % 64);
+    slot->asked = *asked;
+    slot->read = answer_is_read(&asked->request->op);
+    slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable;
+    if (remote->busy++ == 0)
+        remote->asked_ns = now;
+    leases_expose(remote, slot);
+    if (!write_back_holds(remote, slot)) {
+        write_back_send(remote);
+        try_send(remote, slot, now);
+    }
+    if (!slot->sent && !remote->route.serves)
+        session_probe(remote, now);
+    remote_wake(remote, now + (route_is_unknown(&remote->route) ? 0 : remote_quick(remote)));
+}
+
+static void enqueue(struct remote *remote, const struct asked *asked)
+{
+    if (remote->waiting_count == remote->waiting_room) {
+        uint32_t room = remote->waiting_room ? remote->waiting_room * 2 : 64;
+        struct asked *ring = malloc(sizeof *ring * room);
+        INVARIANT(ring != NULL);
+        for (uint32_t i = 0; i < remote->waiting_count; i++)
+            ring[i] = remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
+        free(remote->waiting);
+        remote->waiting = ring;
+        remote->waiting_room = room;
+        remote->waiting_first = 0;
+    }
+    remote->waiting[(remote->waiting_first + remote->waiting_count++) % remote->waiting_room] =
+        *asked;
+}
+
+static struct asked *waiting_at(const struct remote *remote, uint32_t i)
+{
+    return &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
+}
+
+static struct asked dequeue(struct remote *remote)
+{
+    struct asked asked = *waiting_at(remote, 0);
+    remote->waiting_first = (remote->waiting_first + 1) % remote->waiting_room;
+    remote->waiting_count--;
+    return asked;
+}
+
+/* The others stay in their order. */
+static struct asked take_out(struct remote *remote, uint32_t i)
+{
+    struct asked asked = *waiting_at(remote, i);
+    for (; i > 0; i--)
+        *waiting_at(remote, i) = *waiting_at(remote, i - 1);
+    dequeue(remote);
+    return asked;
+}
+
+/* Whoever has waited longest of those for whom there is a slot gets it. */
+static void serve_waiting(struct remote *remote)
+{
+    for (uint32_t i = 0; i < remote->waiting_count; i++) {
+        struct slot *slot = free_slot(remote, waiting_at(remote, i));
+        if (!slot)
+            continue;
+        struct asked asked = take_out(remote, i);
+        occupy(remote, slot, &asked);
+        return;
+    }
+}
+
+static bool given_up(struct remote *remote, struct request *request)
+{
+    if (remote->given_up != OK)
+        request->err = remote->given_up;
+    return remote->given_up != OK;
+}
+
+/* Of what has been answered here, this is done behind so much. */
+static uint64_t after_of(const struct remote *remote, const struct request *request,
+                         uint64_t sequence)
+{
+    if (request->op.code == FS_LOCK && MUTANT(release_before_writes))
+        return 0;
+    return remote->write_back.last - (sequence ? 1 : 0);
+}
+
+void slots_ask(struct remote *remote, struct request *request, uint64_t sequence)
+{
+    struct asked asked = {.request = request,
+                          .order = ++remote->order,
+                          .at_ns = remote_now(remote),
+                          .sequence = sequence,
+                          .after = after_of(remote, request, sequence),
+                          .covers = remote->changes,
+                          .durable = syncs_wait(remote, request)};
+    struct slot *slot = remote->waiting_count ? NULL : free_slot(remote, &asked);
+    INVARIANT(!sequence || sequence == remote->write_back.last); /* D2 of write_back.c */
+    if (!answer_is_read(&request->op))
+        promises_recall(remote);
+    request->err = OK;
+    waited_begin(&request->waited, WAIT_PRIMARY, asked.at_ns);
+    if (request->op.txn)
+        remote->transaction_ns = asked.at_ns;
+    remote->status.requests++;
+    if (slot) {
+        occupy(remote, slot, &asked);
+        return;
+    }
+    enqueue(remote, &asked);
+    if (sequence)
+        serve_waiting(remote);
+}
+
+/* With the newest that there is: AQ4 of acquired.c. */
+static bool answered_under_leases(struct remote *remote, struct request *request)
+{
+    if (!leases_answer(remote, request) && !write_back_answer(remote, request))
+        return false;
+    acquired_shown(remote, &request->op, &request->result, remote->seen);
+    return true;
+}
+
+/* The same question was answered a moment ago. */
+static bool answered_lately(struct remote *remote, struct request *request)
+{
+    if (!tokens_may_repeat(remote, &request->op) || !memo_answer(remote, request))
+        return false;
+    if (tokens_amend(remote, request))
+        return true;
+    request_again(request);
+    return false;
+}
+
+bool slots_execute(struct executor *executor, struct request *request)
+{
+    struct remote *remote = remote_of(executor);
+    if (given_up(remote, request))
+        return true;
+    if (!(request->durable && remote->options.synced) &&
+        (answered_under_leases(remote, request) || answered_lately(remote, request)))
+        return true;
+    slots_ask(remote, request, 0);
+    return false;
+}
+
+uint64_t slots_first_unmade(const struct remote *remote)
+{
+    uint64_t first = remote->write_back.last + 1;
+    for (uint32_t i = 0; i < remote->slot_count && remote->write_back.count; i++) {
+        const struct asked *asked = &remote->slots[i].asked;
+        if (asked->request && asked->sequence && asked->sequence < first)
+            first = asked->sequence;
+    }
+    for (uint32_t i = 0; i < remote->waiting_count && remote->write_back.count; i++) {
+        const struct asked *asked =
+            &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
+        if (asked->sequence && asked->sequence < first)
+            first = asked->sequence;
+    }
+    return first;
+}
+
+/* --- back-pressure --- */
+
+bool slots_has_room(const struct executor *executor)
+{
+    const struct remote *remote = (const struct remote *)(const void *)executor;
+    return remote->waiting_count < remote->slot_count;
+}
+
+void slots_on_room(struct executor *executor, void (*room)(void *ctx), void *ctx)
+{
+    struct remote *remote = remote_of(executor);
+    if (slots_has_room(executor)) {
+        room(ctx);
+        return;
+    }
+    remote->room = room;
+    remote->room_ctx = ctx;
+}
+
+static void tell_room(struct remote *remote)
+{
+    void (*room)(void *ctx) = remote->room;
+    if (!room || !slots_has_room(&remote->executor))
+        return;
+    remote->room = NULL;
+    room(remote->room_ctx);
+}
+
+/* --- a request ends --- */
+
+struct slot *slots_find(struct remote *remote, const struct message *message)
+{
+    if (!remote->session || message->session != remote->session ||
+        message->slot >= remote->slot_count)
+        return NULL;
+    struct slot *slot = &remote->slots[message->slot];
+    return slot->asked.request && slot->head.data && slot->serial == message->serial ? slot : NULL;
+}
+
+/* The slot is free before `done` runs, which may ask for more. */
+static void finish(struct remote *remote, struct slot *slot)
+{
+    struct request *request = slot->asked.request;
+    uint32_t i = index_of(remote, slot);
+    uint64_t now = remote_now(remote), took = now - slot->asked.at_ns;
+    bool changes = !slot->read, settles = slot->held_asked;
+    INVARIANT(request != NULL && remote->busy > 0); /* R1 of remote.h */
+    if (took > remote->status.longest_ns)
+        remote->status.longest_ns = took;
+    waited_end(&request->waited, now);
+    slots_take_back(remote, slot);
+    leases_settle(remote, slot);
+    arena_reset(&slot->arena);
+    *slot = (struct slot){.serial = slot->serial, .arena = slot->arena, .astray = slot->astray};
+    remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
+    remote->busy--;
+    serve_waiting(remote);
+    request->done(request);
+    if (settles)
+        session_settle(remote);
+    if (changes)
+        syncs_end(remote);
+    tell_room(remote);
+}
+
+/* Errors of a node that cannot do it now; another, or the same later, may. */
+static bool not_now(enum err err)
+{
+    return err == ERR_AGAIN || err == ERR_MOVED || err == ERR_NO_VIEW || err == ERR_CONFLICT;
+}
+
+static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
+{
+    if (!slot->sent || slot->to != from)
+        return;
+    slots_take_back(remote, slot);
+    remote->route.ops->put_off(remote, slot, from);
+    try_send(remote, slot, remote_now(remote));
+}
+
+/* What the replica nearby has told is not all that has to be seen here. */
+static void ask_primary(struct remote *remote, struct slot *slot)
+{
+    MARK(token_asks_primary);
+    request_again(slot->asked.request);
+    slots_take_back(remote, slot);
+    slot->hidden = true;
+    try_send(remote, slot, remote_now(remote));
+}
+
+/* Where both sides of a cut go on, who does not know of a transaction cannot say that it was not
+ * committed: it may have been on the other side, which was asked before. */
+static bool is_in_doubt(const struct remote *remote, const struct slot *slot,
+                        const struct message *answer)
+{
+    return remote->options.lazy && remote->options.hosted && slot->tries > 1 &&
+           slot->asked.request->op.code == FS_COMMIT && answer->err == ERR_SNAPSHOT_GONE;
+}
+
+void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
+                    const struct message *message)
+{
+    if (!remote->route.ops->counts(remote, slot, message))
+        return;
+    if (not_now(message->err)) {
+        put_off(remote, slot, from);
+        return;
+    }
+    if (promises_delay(remote, slot, message))
+        return;
+    bool others_may = remote->route.ops->answered(remote, slot, from);
+    remote->replied_ns = remote_now(remote);
+    struct request *request = slot->asked.request;
+    answer_take(request, message);
+    if (is_in_doubt(remote, slot, message))
+        request->err = ERR_UNSURE;
+    if (!tokens_orders(remote, slot) && !tokens_amend(remote, request)) {
+        ask_primary(remote, slot);
+        return;
+    }
+    if (tokens_orders(remote, slot)) /* a replica nearby notes nothing of slots */
+        leases_found(remote, slot);
+    leases_take(remote, slot, message);
+    memo_keep(remote, slot, message);
+    host_answered(remote, slot, from, message);
+    if (remote->sight)
+        seen_add(remote->sight, message->body);
+    else if (stamp_compare(request->seen, remote->seen) > 0)
+        remote->seen = request->seen;
+    syncs_note(remote, slot, message->number);
+    if (slot->read && slot->asked.durable)
+        acquired_sync(remote);
+    if (tokens_orders(remote, slot) && request->op.code != FS_LOCK)
+        acquired_shown(remote, &request->op, &request->result, remote->seen);
+    finish(remote, slot);
+    if (others_may)
+        slots_send(remote);
+}
+
+/* Nobody will answer this any more. */
+static void fail(struct remote *remote, struct slot *slot)
+{
+    enum err none = remote->given_up != OK ? remote->given_up : ERR_TIMEOUT;
+    slot->asked.request->err = slot->tries > 0 && !slot->read ? ERR_IO : none;
+    host_ended(remote, &slot->asked.request->op);
+    leases_astray(remote, slot);
+    finish(remote, slot);
+}
+
+/* What rests on a lock that others may have now, though it was never sent. */
+static bool is_fenced(const struct remote *remote, const struct fs_op *op)
+{
+    return !answer_is_read(op) && (agent_locks_fenced(remote, op->ino) ||
+                                   (op->code == FS_COPY && agent_locks_fenced(remote, op->ino2)));
+}
+
+void slots_refuse_fenced(struct remote *remote)
+{
+    uint64_t last = remote->order;
+    for (uint32_t i = remote->waiting_count; i > 0; i--) {
+        struct asked asked = dequeue(remote);
+        if (!is_fenced(remote, &asked.request->op)) {
+            enqueue(remote, &asked);
+            continue;
+        }
+        asked.request->err = ERR_LOCK_LOST;
+        asked.request->done(asked.request);
+    }
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        if (!slot->asked.request || slot->tries > 0 || slot->asked.order > last ||
+            !is_fenced(remote, &slot->asked.request->op))
+            continue;
+        slot->asked.request->err = ERR_LOCK_LOST;
+        finish(remote, slot);
+    }
+}
+
+/* What was answered belongs to the session that has ended; the rest waits on. */
+static void give_up_answered(struct remote *remote)
+{
+    for (uint32_t i = remote->waiting_count; i > 0; i--) {
+        struct asked asked = dequeue(remote);
+        if (!asked.sequence) {
+            enqueue(remote, &asked);
+            continue;
+        }
+        asked.request->err = ERR_IO;
+        asked.request->done(asked.request);
+    }
+}
+
+void slots_new_session(struct remote *remote)
+{
+    uint64_t last = remote->order;
+    slots_unsend(remote, 0);
+    slots_refuse_fenced(remote);
+    give_up_answered(remote);
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        slot->serial = 0;
+        slot->held_asked = false;
+        if (slot->asked.request && (slot->read || slot->tries == 0)) {
+            arena_reset(&slot->arena);
+            slot->head = slot->payload = (struct bytes){NULL, 0};
+            slot->tries = 0;
+        }
+    }
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        if (slot->asked.request && (slot->tries > 0 || slot->asked.sequence) &&
+            slot->asked.order <= last)
+            fail(remote, slot);
+    }
+}
+
+void slots_give_up(struct remote *remote)
+{
+    while (remote->waiting_count) {
+        struct asked asked = dequeue(remote);
+        asked.request->err = remote->given_up;
+        asked.request->done(asked.request);
+    }
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (remote->slots[i].asked.request)
+            fail(remote, &remote->slots[i]);
+    syncs_end(remote);
+    tell_room(remote);
+}
+
+/* --- time --- */
+
+static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t now)
+{
+    return !asked->sequence && remote->options.patience_ns &&
+           now - asked->at_ns >= remote->options.patience_ns;
+}
+
+/* Some may be behind changes that were answered, and wait for ever. `done` may ask for more. */
+static void give_up_waiting(struct remote *remote, uint64_t now)
+{
+    for (uint32_t i = 0; i < remote->waiting_count;) {
+        if (!too_long(remote, waiting_at(remote, i), now)) {
+            i++;
+            continue;
+        }
+        struct asked asked = take_out(remote, i);
+        asked.request->err = ERR_TIMEOUT;
+        asked.request->done(asked.request);
+        syncs_end(remote);
+        tell_room(remote);
+        i = 0;
+    }
+}
+
+void slots_tick(struct remote *remote, uint64_t now)
+{
+    give_up_waiting(remote, now);
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        if (!slot->asked.request)
+            continue;
+        if (too_long(remote, &slot->asked, now))
+            fail(remote, slot);
+        else if (slot->sent && now >= slot->due_ns && remote->route.ops->late(remote, slot))
+            slots_take_back(remote, slot);
+    }
+    syncs_tick(remote, now);
+    slots_send(remote);
+}
+
+uint32_t slots_mark_asked(struct remote *remote)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        remote->slots[i].held_asked = remote->slots[i].asked.request != NULL;
+        count += remote->slots[i].held_asked;
+    }
+    return count;
+}

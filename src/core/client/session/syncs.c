@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * syncs.c: who wants what was changed to be on the disks.
+ *
+ * Law
+ *   W1  A sync ends when all changes that were asked for before it have been answered and, with
+ *       options.synced, all that had been answered when it was asked for is on the disks.
+ *   W2  When what was answered, and not synced, may be lost, the next sync says so, once.
+ *   W3  A sync that has waited for options.patience_ns ends with IO. The changes are still under
+ *       way, and later syncs wait for them, too.
+ */
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/grow.h"
+#include "core/client/session/remote_private.h"
+
+/* A program that writes and syncs, or replaces files safely, does so after the same number of
+ * changes each time. The last of them may as well wait for the disks: the sync that follows has
+ * nothing to ask for then. */
+static bool is_last_before_sync(struct remote *remote, const struct request *request)
+{
+    return !answer_is_read(&request->op) && ++remote->since_sync == remote->usual;
+}
+
+bool syncs_wait(struct remote *remote, const struct request *request)
+{
+    bool waits = remote->options.synced || remote->write_back.able ||
+                 remote->options.sync != SYNC_ALWAYS; /* AQ1 of acquired.c, between sessions too */
+    return waits && (request->durable || is_last_before_sync(remote, request));
+}
+
+/* The order of the oldest change that is not answered; UINT64_MAX: there is none. */
+static uint64_t oldest_change(const struct remote *remote)
+{
+    uint64_t oldest = UINT64_MAX;
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        const struct slot *slot = &remote->slots[i];
+        if (slot->asked.request && !slot->read && slot->asked.order < oldest)
+            oldest = slot->asked.order;
+    }
+    for (uint32_t i = 0; i < remote->waiting_count; i++) {
+        const struct asked *asked =
+            &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
+        if (asked->order < oldest && !answer_is_read(&asked->request->op))
+            oldest = asked->order;
+    }
+    return oldest;
+}
+
+/* All changes before it have been answered. True: that is all; false: the disks are waited for, by
+ * a question whose answer rests on everything. */
+static bool end_sync(struct remote *remote, struct request *request)
+{
+    bool acquires = remote->options.sync != SYNC_ALWAYS; /* AQ1 of acquired.c */
+    request->err = remote->given_up ? remote->given_up : write_back_error(remote);
+    if (request->err != OK ||
+        (!acquires && (!remote->options.synced || remote->changes == remote->synced)))
+        return true;
+    request->op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
+    request->durable = true;
+    slots_ask(remote, request, 0);
+    return false;
+}
+
+void syncs_note(struct remote *remote, const struct slot *slot, uint64_t number)
+{
+    bool durable = slot->asked.durable;
+    if (!remote->options.synced || slot->asked.request->err != OK)
+        return;
+    if (remote->changes == remote->synced)
+        remote->unsynced_since = number;
+    if (!slot->read && !durable)
+        remote->changes++;
+    if (slot->read && durable) /* a sync */
+        slot->asked.request->err = write_back_error(remote);
+    if (!durable || slot->asked.covers <= remote->synced)
+        return;
+    INVARIANT(slot->asked.covers <= remote->changes);
+    remote->synced = slot->asked.covers;
+    remote->unsynced_since = number;
+}
+
+void syncs_lapse(struct remote *remote, const struct view *view)
+{
+    if (remote->changes == remote->synced || view->lapse <= remote->unsynced_since)
+        return;
+    remote->synced = remote->changes;
+    remote->write_back.err = ERR_IO;
+    if (remote->options.failed)
+        remote->options.failed(remote->options.ctx, ERR_IO);
+}
+
+bool syncs_begin(struct executor *executor, struct request *request)
+{
+    struct remote *remote = (struct remote *)(void *)executor;
+    if (remote->given_up)
+        return end_sync(remote, request);
+    if (remote->since_sync > 0)
+        remote->usual = remote->since_sync;
+    remote->since_sync = 0;
+    request->err = OK;
+    if (!remote->busy || oldest_change(remote) == UINT64_MAX)
+        return end_sync(remote, request);
+    remote->syncs =
+        grow(remote->syncs, remote->sync_count, &remote->sync_room, sizeof *remote->syncs);
+    remote->syncs[remote->sync_count++] =
+        (struct asked){.request = request, .order = ++remote->order, .at_ns = remote_now(remote)};
+    write_back_hurry(remote);
+    return false;
+}
+
+static struct request *take_first(struct remote *remote)
+{
+    struct request *request = remote->syncs[0].request;
+    remote->sync_count--;
+    memmove(remote->syncs, remote->syncs + 1, sizeof *remote->syncs * remote->sync_count);
+    return request;
+}
+
+/* `done` may ask for more, and end others. */
+void syncs_end(struct remote *remote)
+{
+    while (remote->sync_count && remote->syncs[0].order < oldest_change(remote)) {
+        struct request *request = take_first(remote);
+        if (end_sync(remote, request))
+            request->done(request);
+    }
+}
+
+/* W3 */
+void syncs_tick(struct remote *remote, uint64_t now)
+{
+    uint64_t patience = remote->options.patience_ns;
+    while (patience && remote->sync_count && now - remote->syncs[0].at_ns >= patience) {
+        struct request *request = take_first(remote);
+        request->err = ERR_IO;
+        request->done(request);
+    }
+}

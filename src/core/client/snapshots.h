@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * snapshots.h: the volume's snapshots as programs find them: an executor that shows, below every
+ * directory, a directory `.snapshots`, and in it the directory as it was in each snapshot.
+ *
+ * Listings leave `.snapshots` out, so that nobody walks into it by accident; who names it finds it.
+ * To make a directory in it takes a snapshot of the volume, to remove one deletes it.
+ *
+ * What is found there has an inode number of its own: that in the volume, and above it a number for
+ * the snapshot.
+ *
+ * Law
+ *   V1  Whoever names no `.snapshots` gets what the executor below answers, unchanged.
+ *   V2  A number above an inode's stands for one snapshot, until programs have looked at as many
+ *       others as there are numbers: then another gets that of the one nobody has looked at for the
+ *       longest time. A volume has far fewer at a time.
+ *   V3  Nothing in a snapshot is changed, or linked to from outside (READ_ONLY).
+ */
+#ifndef PACTFS_AGENT_SNAPSHOTS_H
+#define PACTFS_AGENT_SNAPSHOTS_H
+
+#include "core/client/executor.h"
+#include "core/fs/snapshots.h"
+
+#define SNAPSHOTS_NAME  ".snapshots"
+#define SNAPSHOTS_SHIFT 44u /* numbers of inodes are below */
+#define SNAPSHOTS_SLOTS 4095u
+
+struct snapshots_view {
+    struct executor executor;        /* comes first */
+    int64_t since;                   /* when it was made: the time of `.snapshots` */
+    uint64_t times[SNAPSHOTS_SLOTS]; /* which snapshot a number stands for: V2; 0: none yet */
+    uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
+};
+
+/* `inner` stays the caller's and must outlive it. `now`: nanoseconds since 1970. Nothing to
+ * free. */
+struct executor *snapshots_view_init(struct snapshots_view *view, struct executor *inner,
+                                     uint64_t now);
+
+#endif

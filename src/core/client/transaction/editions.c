@@ -1,0 +1,712 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * editions.c: files as they were opened.
+ *
+ * Definitions
+ *   live     an edition that is what the volume has: the agent has a lease on the inode, so whoever
+ *            wants to change it asks first (editions_recalled)
+ *   held     one in a transaction (isolated.h): its snapshot is the version that was opened, and
+ *            what is changed here is written into it
+ *   version  of a file's contents: its time of modification and its size
+ *
+ * Law
+ *   E1  What is read through an edition is of one version, from opening to closing, but for what
+ *       this machine writes into it; else there is an error (SNAPSHOT_GONE).
+ *   E2  That version is one that the volume had between the beginning and the end of the opening,
+ *       or what this machine has changed and not published yet.
+ *   E3  What is written into an edition nobody else sees before it is published (publish.c).
+ *   E4  A transaction is begun for an edition when it is first written, or when another machine is
+ *       about to change a file that is open here: that one waits until it is held.
+ *   E5  Live editions are looked at from time to time: so the agent's leases are used often enough
+ *       to last, and after a failover there are new ones.
+ *   E6  The result of every read of a live edition says which version it is from. E1 rests on that,
+ *       not on E4 or E5: when a machine was out of reach, there is an error, and no mixture.
+ *
+ *   E7  When a transaction is gone with its primary, what was changed in it is done again in
+ *       another, if the file is as it was then. Else the edition is lost, and programs are told.
+ *
+ * A snapshot for each file that is opened would need no leases, but a transaction at the primary
+ * for each; most files are closed before anybody changes them.
+ */
+#include "core/client/transaction/editions.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/client/transaction/editions_private.h"
+
+#define REDO_BYTES ((size_t)64 << 20) /* of all editions */
+
+static int edition_order(const struct edition *a, const struct edition *b)
+{
+    if (a->ino != b->ino)
+        return a->ino < b->ino ? -1 : 1;
+    return a->number < b->number ? -1 : a->number > b->number;
+}
+
+RB_PROTOTYPE(edition_tree, edition, link, edition_order)
+RB_GENERATE(edition_tree, edition, link, edition_order)
+
+struct edition *edition_first_of(struct editions *all, uint64_t ino)
+{
+    struct edition key = {.ino = ino};
+    struct edition *e = RB_NFIND(edition_tree, &all->tree, &key);
+    return e && e->ino == ino ? e : NULL;
+}
+
+struct edition *edition_next_of(struct edition *e)
+{
+    struct edition *next = RB_NEXT(edition_tree, &e->all->tree, e);
+    return next && next->ino == e->ino ? next : NULL;
+}
+
+static struct edition *newest_of(struct editions *all, uint64_t ino)
+{
+    struct edition *e = edition_first_of(all, ino), *next = e;
+    while (next) {
+        e = next;
+        next = edition_next_of(e);
+    }
+    return e;
+}
+
+bool edition_same(const struct fs_attr *a, const struct fs_attr *b)
+{
+    return a->mtime == b->mtime && a->size == b->size;
+}
+
+uint64_t editions_txn(struct editions *all)
+{
+    all->txns += 2;
+    return all->txns | 1;
+}
+
+static bool in_transaction(const struct edition *e)
+{
+    return e->state == EDITION_HOLDING || e->state == EDITION_HELD || e->state == EDITION_ENDING ||
+           e->state == EDITION_GONE;
+}
+
+/* --- from state to state --- */
+
+static void refuse(struct edition *e, enum err err);
+static void passed(struct request *request);
+
+static void forget_redo(struct edition *e)
+{
+    e->all->redo_bytes -= e->redo.bytes;
+    redo_clear(&e->redo);
+}
+
+static void forget(struct edition *e)
+{
+    struct editions *all = e->all;
+    forget_redo(e);
+    RB_REMOVE(edition_tree, &all->tree, e);
+    request_free(&e->own);
+    free(e);
+    recalls_answer(all);
+    if (all->drained && RB_EMPTY(&all->tree)) {
+        void (*drained)(void *ctx) = all->drained;
+        all->drained = NULL;
+        drained(all->drained_ctx);
+    }
+}
+
+void edition_ask(struct edition *e, struct executor *executor, enum fs_code code,
+                 void (*done)(struct request *request))
+{
+    request_begin(&e->own);
+    e->own.op.code = code;
+    e->own.op.ino = e->ino;
+    e->own.op.cred.checked = true;
+    e->own.done = done;
+    e->own.ctx = e;
+    if (executor->ops->execute(executor, &e->own))
+        done(&e->own);
+}
+
+void edition_lose(struct edition *e, enum err err)
+{
+    if (in_transaction(e))
+        isolated_free(&e->isolated);
+    forget_redo(e);
+    e->state = EDITION_LOST;
+    e->err = err;
+    e->dropped |= e->writes;
+}
+
+void edition_released(struct edition *e)
+{
+    forget_redo(e);
+    e->state = EDITION_NEW;
+    e->writes = e->read = e->anew = false;
+}
+
+/* E2, E6: is it the version that was opened? */
+static bool take_version(struct edition *e, const struct fs_attr *attr)
+{
+    bool same = !e->shown || edition_same(&e->attr, attr);
+    if (same)
+        e->attr = *attr;
+    return same;
+}
+
+static void asked(struct request *request)
+{
+    struct edition *e = request->ctx;
+    enum err err = request->err;
+    bool same = err == OK && take_version(e, &request->result.attr);
+    bool promised = request->keep_ns > 0;
+    request_end(request);
+    if (!same) {
+        edition_lose(e, err == OK ? ERR_SNAPSHOT_GONE : err);
+        edition_go_on(e);
+    } else if (promised) {
+        e->state = EDITION_LIVE;
+        edition_go_on(e);
+    } else {
+        edition_hold(e);
+    }
+}
+
+void edition_settle(struct edition *e)
+{
+    e->state = EDITION_ASKING;
+    edition_ask(e, e->all->options.inner, FS_GETATTR, asked);
+}
+
+static void looked(struct request *request)
+{
+    struct edition *e = request->ctx;
+    enum err err = request->err;
+    bool same = err == OK && take_version(e, &request->result.attr);
+    request_end(request);
+    e->base = e->attr;
+    if (same) {
+        revive_redo(e);
+        return;
+    }
+    if (err == OK || !edition_revives(e, err))
+        edition_lose(e, err == OK ? ERR_SNAPSHOT_GONE : err);
+    edition_go_on(e);
+}
+
+static void begun(void *ctx, enum err err)
+{
+    struct edition *e = ctx;
+    if (err == OK) {
+        edition_ask(e, &e->isolated.executor, FS_GETATTR, looked);
+        return;
+    }
+    if (edition_revives(e, err)) {
+        edition_go_on(e);
+        return;
+    }
+    /* There are too many, or no answer: whoever waits is told, and the next one tries again. */
+    isolated_free(&e->isolated);
+    e->state = EDITION_NEW;
+    if (e->writes)
+        edition_lose(e, err);
+    refuse(e, err);
+}
+
+static void refuse(struct edition *e, enum err err)
+{
+    struct request *request = e->first;
+    e->first = NULL;
+    bool going = e->going;
+    e->going = true; /* it stays */
+    while (request) {
+        struct request *next = request->next;
+        request->err = err;
+        e->busy++;
+        e->live++;
+        passed(request);
+        request = next;
+    }
+    e->going = going;
+    edition_go_on(e);
+}
+
+/* E4 */
+void edition_hold(struct edition *e)
+{
+    INVARIANT(!in_transaction(e) || e->state == EDITION_GONE);
+    e->state = EDITION_HOLDING;
+    isolated_init(&e->isolated, e->all->options.inner, editions_txn(e->all));
+    isolated_begin(&e->isolated, false, begun, e);
+}
+
+/* --- requests --- */
+
+static bool changes_data(const struct fs_op *op)
+{
+    return op->code == FS_WRITE || op->code == FS_FALLOCATE ||
+           (op->code == FS_SETATTR && (op->set & FS_SET_SIZE));
+}
+
+/* A change by name, or of attributes alone, of a file that nobody here has written: the volume's,
+ * at once. */
+static bool changes_volume(const struct edition *e, const struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    return !fs_only_reads(op) && !e->writes && (request->by_name || !changes_data(op));
+}
+
+static bool is_at_rest(const struct edition *e)
+{
+    return e->state == EDITION_NEW || e->state == EDITION_LIVE || e->state == EDITION_HELD ||
+           e->state == EDITION_LOST;
+}
+
+static bool may_pass(struct edition *e, const struct request *request)
+{
+    if (e->outer)
+        return false;
+    if (changes_volume(e, request))
+        return e->busy == 0 && is_at_rest(e) && !e->publishing &&
+               (e->state != EDITION_HELD || e->compared);
+    switch (e->state) {
+    case EDITION_LIVE:
+        return fs_only_reads(&request->op);
+    case EDITION_HELD:
+        return !e->publishing;
+    default:
+        return e->state == EDITION_LOST;
+    }
+}
+
+static void finished(struct edition *e, struct request *request)
+{
+    const struct fs_attr *attr = &request->result.attr;
+    bool outer = request->outer, isolated = request->op.txn != 0;
+    e->busy--;
+    e->outer -= outer;
+    e->live -= !outer && !isolated;
+    if (request->err != OK || attr->ino != e->ino)
+        return;
+    e->shown = true;
+    if (isolated && !fs_only_reads(&request->op)) {
+        size_t before = e->redo.bytes;
+        e->revivals = 0;
+        redo_note(&e->redo, &request->op, REDO_BYTES - e->all->redo_bytes);
+        e->all->redo_bytes += e->redo.bytes - before;
+    }
+    if (outer) {
+        if (!in_transaction(e) || e->current)
+            e->attr = *attr; /* this machine's own */
+        e->stays_behind = in_transaction(e) && e->current;
+    } else if (isolated && attr->ctime >= e->attr.ctime) {
+        e->attr = *attr;
+    } else if (!isolated && !take_version(e, attr)) {
+        request->err = ERR_SNAPSHOT_GONE;
+        if (!in_transaction(e))
+            edition_lose(e, ERR_SNAPSHOT_GONE);
+    }
+}
+
+/* What was asked of a transaction that is gone is asked again of the next. */
+static bool comes_back(struct edition *e, struct request *request)
+{
+    if (!request->op.txn || !in_transaction(e) || !edition_revives(e, request->err))
+        return false;
+    e->busy--;
+    request->op.txn = 0;
+    request->err = OK;
+    request->next = e->first;
+    if (!e->first)
+        e->last = request;
+    e->first = request;
+    edition_go_on(e);
+    return true;
+}
+
+static void passed(struct request *request)
+{
+    struct edition *e = request_owner(request);
+    if (comes_back(e, request))
+        return;
+    request_pop(request);
+    finished(e, request);
+    bool going = e->going;
+    e->going = true; /* it stays, whatever they do */
+    request->done(request);
+    e->going = going;
+    edition_go_on(e);
+}
+
+static bool empties(const struct fs_op *op)
+{
+    return op->code == FS_SETATTR && (op->set & FS_SET_SIZE) && op->attr.size == 0;
+}
+
+/* True: it has been carried out. */
+static bool pass(struct edition *e, struct request *request)
+{
+    struct executor *executor = e->all->options.inner;
+    bool outer = changes_volume(e, request), isolated = !outer && e->state == EDITION_HELD;
+    request->outer = outer;
+    e->compared = false;
+    e->read |= !e->anew && request->op.code == FS_READ;
+    e->busy++;
+    e->outer += outer;
+    e->live += !outer && !isolated;
+    if (e->state == EDITION_LOST && !outer) {
+        request->err = e->err == ERR_ABORTED ? ERR_SNAPSHOT_GONE : e->err;
+        return true;
+    }
+    INVARIANT(outer || isolated || fs_only_reads(&request->op)); /* E3 */
+    if (isolated) {
+        e->writes |= !fs_only_reads(&request->op);
+        e->anew |= !e->read && empties(&request->op);
+        executor = &e->isolated.executor;
+    }
+    return executor->ops->execute(executor, request);
+}
+
+/* --- changes of the volume by this machine, while an edition is held --- */
+
+static void compared(struct request *request)
+{
+    struct edition *e = request->ctx;
+    e->compared = true;
+    e->current = request->err == OK && edition_same(&e->attr, &request->result.attr);
+    request_end(request);
+    e->busy--;
+    e->outer--;
+    edition_go_on(e);
+}
+
+/* Is it still what the volume has? Then it follows the change. */
+static void compare(struct edition *e)
+{
+    e->busy++;
+    e->outer++;
+    edition_ask(e, e->all->options.inner, FS_GETATTR, compared);
+}
+
+static void followed(void *ctx, enum err err)
+{
+    struct edition *e = ctx;
+    bool read = e->read; /* what programs here have read they know as before */
+    (void)err;
+    isolated_free(&e->isolated);
+    edition_released(e);
+    e->read = read;
+    edition_settle(e);
+}
+
+/* Its snapshot is from before the change: it needs another, or none. */
+static void follow(struct edition *e)
+{
+    e->stays_behind = false;
+    e->state = EDITION_ENDING;
+    isolated_roll_back(&e->isolated, followed, e);
+}
+
+/* What keeps the first that waits from being carried out? */
+static void prepare(struct edition *e)
+{
+    if (e->outer)
+        return;
+    if (e->state == EDITION_NEW)
+        edition_settle(e);
+    else if (e->state == EDITION_LIVE && !fs_only_reads(&e->first->op) &&
+             !changes_volume(e, e->first))
+        edition_hold(e);
+    else if (e->state == EDITION_HELD && e->busy == 0 && !e->publishing && !e->compared &&
+             changes_volume(e, e->first))
+        compare(e);
+}
+
+/* It may have been opened again meanwhile. */
+static void rolled_back(void *ctx, enum err err)
+{
+    struct edition *e = ctx;
+    (void)err;
+    isolated_free(&e->isolated);
+    edition_released(e);
+    if (e->opens)
+        edition_settle(e);
+    else
+        edition_go_on(e);
+}
+
+/* Nobody has it open any more. */
+static void end(struct edition *e)
+{
+    if (e->state != EDITION_HELD) {
+        forget(e);
+        return;
+    }
+    e->state = EDITION_ENDING;
+    isolated_roll_back(&e->isolated, rolled_back, e);
+}
+
+/* Nothing waits that could be carried out. */
+static void rest(struct edition *e)
+{
+    if (e->state == EDITION_GONE && e->busy == 0)
+        revive_begin(e);
+    else if (e->busy || !is_at_rest(e))
+        recalls_answer(e->all);
+    else if (e->stays_behind && e->state == EDITION_HELD)
+        follow(e);
+    else if (e->publishing && e->writes && e->state == EDITION_HELD)
+        publish_begin(e);
+    else if (e->publishing)
+        publish_answer(e, e->dropped ? e->err : OK);
+    else if (e->opens == 0 && !e->first)
+        end(e);
+    else
+        recalls_answer(e->all);
+}
+
+/* What is done here may end at once, and want to go on itself: then this goes on. */
+void edition_go_on(struct edition *e)
+{
+    if (e->going) {
+        e->again = true;
+        return;
+    }
+    e->going = true;
+    do {
+        e->again = false;
+        while (e->first && may_pass(e, e->first)) {
+            struct request *request = e->first;
+            e->first = request->next;
+            if (pass(e, request))
+                passed(request);
+        }
+        if (e->first)
+            prepare(e);
+    } while (e->again);
+    e->going = false;
+    rest(e);
+}
+
+static bool execute(struct executor *executor, struct request *request)
+{
+    struct editions *all = (struct editions *)(void *)executor;
+    struct edition *e = request->edition;
+    request->outer = false; /* it may have been another question before */
+    request->op.txn = 0;
+    if (!e)
+        return all->options.inner->ops->execute(all->options.inner, request);
+    request_push(request, e, passed);
+    if (!e->first && may_pass(e, request)) {
+        if (!pass(e, request))
+            return false;
+        request_pop(request);
+        finished(e, request);
+        edition_go_on(e);
+        return true;
+    }
+    request->next = NULL;
+    if (e->first)
+        e->last->next = request;
+    else
+        e->first = request;
+    e->last = request;
+    edition_go_on(e);
+    return false;
+}
+
+static bool sync_all(struct executor *executor, struct request *request)
+{
+    return executor->inner->ops->sync(executor->inner, request);
+}
+
+static void cancel(struct executor *executor, struct request *request)
+{
+    executor->inner->ops->cancel(executor->inner, request);
+}
+
+static bool lock_lost(const struct executor *executor, const struct lock *lock)
+{
+    return executor->inner->ops->lock_lost(executor->inner, lock);
+}
+
+static const struct executor_ops editions_ops = {
+    .execute = execute,
+    .sync = sync_all,
+    .has_room = inner_has_room,
+    .on_room = inner_on_room,
+    .new_ino = inner_new_ino,
+    .cancel = cancel,
+    .lock_lost = lock_lost,
+};
+
+/* --- E5 --- */
+
+static void tick(struct env_timer *timer);
+
+static void wake(struct editions *all)
+{
+    if (all->ticking || RB_EMPTY(&all->tree))
+        return;
+    all->ticking = true;
+    all->options.env->ops->timer_start(all->options.env, &all->timer, all->options.failover_ns);
+}
+
+static void tick(struct env_timer *timer)
+{
+    struct editions *all = OWNER(timer, struct editions, timer);
+    struct edition *e;
+    all->ticking = false;
+    RB_FOREACH(e, edition_tree, &all->tree)
+    if (e->state == EDITION_LIVE && e->opens && !e->busy)
+        edition_settle(e);
+    wake(all);
+}
+
+/* --- opening and closing --- */
+
+/* E2: all who open a file on this machine share what one writes, and what the volume has. */
+static bool may_join(const struct edition *e, const struct fs_attr *now)
+{
+    return e && e->state != EDITION_LOST && (e->writes || edition_same(&e->attr, now));
+}
+
+struct edition *edition_open(struct editions *all, const struct fs_attr *now, bool promised)
+{
+    struct edition *e = newest_of(all, now->ino);
+    if (!may_join(e, now)) {
+        e = calloc(1, sizeof *e);
+        INVARIANT(e != NULL);
+        e->all = all;
+        e->ino = now->ino;
+        e->number = ++all->numbers;
+        e->attr = *now;
+        e->state = promised ? EDITION_LIVE : EDITION_NEW;
+        RB_INSERT(edition_tree, &all->tree, e);
+        wake(all);
+    }
+    e->opens++;
+    if (e->state == EDITION_NEW)
+        edition_settle(e);
+    return e;
+}
+
+void edition_close(struct edition *e)
+{
+    INVARIANT(e->opens > 0);
+    e->opens--;
+    edition_go_on(e);
+}
+
+void edition_place(struct edition *e, uint64_t parent, struct bytes name)
+{
+    INVARIANT(name.len <= FS_NAME_MAX);
+    e->parent = parent;
+    e->name_length = (uint32_t)name.len;
+    memcpy(e->name, name.data, name.len);
+}
+
+bool edition_changed(const struct edition *e)
+{
+    return e->writes || e->dropped;
+}
+
+void edition_publish(struct edition *e, struct publishing *publishing)
+{
+    struct publishing **at = &e->publishing;
+    while (*at)
+        at = &(*at)->next;
+    publishing->next = NULL;
+    *at = publishing;
+    edition_go_on(e);
+}
+
+void editions_removed(struct editions *all, uint64_t ino)
+{
+    for (struct edition *e = edition_first_of(all, ino); e; e = edition_next_of(e))
+        e->removed = true;
+}
+
+bool edition_shows(const struct edition *e, int64_t ctime)
+{
+    return e->state == EDITION_LIVE && e->attr.ctime == ctime;
+}
+
+struct edition *editions_find(struct editions *all, uint64_t ino)
+{
+    struct edition *e = newest_of(all, ino);
+    return e && e->state != EDITION_LOST ? e : NULL;
+}
+
+bool editions_attributes(struct editions *all, struct fs_attr *attr)
+{
+    const struct edition *e = newest_of(all, attr->ino);
+    if (!e || !in_transaction(e) || !e->shown)
+        return false;
+    uint32_t nlink = attr->nlink;
+    if (e->writes) {
+        *attr = e->attr;
+        attr->nlink = nlink;
+    } else {
+        attr->size = e->attr.size;
+        attr->blocks = e->attr.blocks;
+        attr->mtime = e->attr.mtime;
+    }
+    return true;
+}
+
+/* --- making and ending --- */
+
+struct editions *editions_new(const struct editions_options *options)
+{
+    struct editions *all = calloc(1, sizeof *all);
+    INVARIANT(all != NULL);
+    all->executor = (struct executor){
+        .ops = &editions_ops, .inner = options->inner, .reclaims = options->inner->reclaims};
+    all->options = *options;
+    snprintf(all->machine, sizeof all->machine, "%s", options->machine ? options->machine : "");
+    all->timer.fire = tick;
+    all->txns = options->env->ops->random(options->env) >> 1;
+    return all;
+}
+
+void editions_drain(struct editions *all, void (*done)(void *ctx), void *ctx)
+{
+    all->drained = NULL;
+    if (RB_EMPTY(&all->tree)) {
+        done(ctx);
+        return;
+    }
+    all->drained = done;
+    all->drained_ctx = ctx;
+}
+
+void editions_free(struct editions *all)
+{
+    if (!all)
+        return;
+    INVARIANT(RB_EMPTY(&all->tree) && !all->recalls);
+    all->options.env->ops->timer_stop(all->options.env, &all->timer);
+    free(all);
+}
+
+void editions_number(struct editions *all, bool versions)
+{
+    all->options.versions = versions;
+}
+
+struct executor *editions_executor(struct editions *all)
+{
+    return &all->executor;
+}
+
+void editions_check(const struct editions *all)
+{
+    struct edition *e;
+    RB_FOREACH(e, edition_tree, (struct edition_tree *)(uintptr_t)&all->tree)
+    {
+        INVARIANT(e->outer + e->live <= e->busy);
+        INVARIANT(e->opens || e->busy || !is_at_rest(e));
+        INVARIANT(!e->writes || in_transaction(e) || e->state == EDITION_LOST);
+    }
+}

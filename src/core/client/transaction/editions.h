@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * editions.h: files as they were opened: an executor between an agent and a volume whose files are
+ * shared by session (Howard et al. 1988, "Scale and Performance in a Distributed File System",
+ * section 2; Nelson, Welch and Ousterhout 1988, "Caching in the Sprite Network File System") or by
+ * transaction.
+ *
+ * An edition is one version of a file, with what this machine has changed of it. A request that
+ * names one (request.edition) is carried out on it; one that names none, on the volume. The law is
+ * in editions.c, and what closing a file does in publish.c.
+ */
+#ifndef PACTFS_AGENT_EDITIONS_H
+#define PACTFS_AGENT_EDITIONS_H
+
+#include "core/client/executor.h"
+#include "core/contract/contract.h"
+
+struct editions;
+struct edition;
+
+struct editions_options {
+    struct env *env;
+    struct executor *inner; /* client/session/remote.h, with leases */
+    enum contract_conflict conflict;
+    const char *machine;  /* its name, for CONFLICT_KEEP_BOTH and `versions`; copied */
+    bool versions;        /* what is published is a version: fs/closed.h */
+    uint64_t failover_ns; /* timing.failover */
+};
+
+/* Env and inner stay the caller's and must outlive it. */
+struct editions *editions_new(const struct editions_options *options);
+/* No edition is open, no request under way. NULL: nothing. */
+void editions_free(struct editions *editions);
+/* As options.versions, from now on. */
+void editions_number(struct editions *editions, bool versions);
+struct executor *editions_executor(struct editions *editions);
+/* done(ctx) once when nothing of its own is under way any more; maybe before it returns. All have
+ * been closed. */
+void editions_drain(struct editions *editions, void (*done)(void *ctx), void *ctx);
+
+/* What a file shows until it is closed: edition_close. `now`: what the volume said of it since the
+ * opening began, or when it was made; promised: with keep_ns. The opening ends with the answer to a
+ * first request (GETATTR); when that is SNAPSHOT_GONE, the edition was about to end, and the file
+ * is to be opened again. */
+struct edition *edition_open(struct editions *editions, const struct fs_attr *now, bool promised);
+/* What was changed and not published is dropped. */
+void edition_close(struct edition *edition);
+/* Where the file is, should its edition have to be kept beside another. `name` is copied. */
+void edition_place(struct edition *edition, uint64_t parent, struct bytes name);
+/* Is it what the volume has, with this time of change? */
+bool edition_shows(const struct edition *edition, int64_t ctime);
+/* Has it changes that are not published, or were lost? */
+bool edition_changed(const struct edition *edition);
+
+/* One call of edition_publish; the caller's memory until `done`. */
+struct publishing {
+    bool goes_on; /* in: the file stays open */
+    void (*done)(struct publishing *publishing, enum err err);
+    struct publishing *next;
+};
+/* What was changed in the edition takes effect in the volume, all at once, or not at all. `done`
+ * runs once, maybe before it returns. ABORTED: others had changed the file, and the changes have
+ * been dropped; SNAPSHOT_GONE: the primary failed, likewise. LIMIT: they are more than fits. IO: it
+ * is not known whether they took effect. */
+void edition_publish(struct edition *edition, struct publishing *publishing);
+
+/* This machine has taken the last name of the inode away. */
+void editions_removed(struct editions *editions, uint64_t ino);
+/* The edition that requests by name are about, or NULL: the volume itself. */
+struct edition *editions_find(struct editions *editions, uint64_t ino);
+/* Attributes from the volume become those of the file as it is open here. False: they are the
+ * same, and may be kept. */
+bool editions_attributes(struct editions *editions, struct fs_attr *attr);
+/* Others are about to change these inodes, and wait. */
+struct editions_asked {
+    const uint64_t *inos; /* valid during the call */
+    uint32_t count;
+    uint64_t token;
+    void (*done)(void *ctx, uint64_t token); /* what is open here is held; once, maybe at once */
+    void *ctx;
+};
+void editions_recalled(struct editions *editions, const struct editions_asked *asked);
+
+void editions_check(const struct editions *editions); /* asserts what it can; for tests */
+
+#endif

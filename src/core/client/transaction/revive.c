@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * revive.c: an edition whose transaction is gone with its primary: E7 of editions.c.
+ */
+#include "core/client/transaction/editions_private.h"
+
+#define REVIVALS_MOST 8u /* in succession */
+
+static void redone(struct request *request)
+{
+    struct edition *e = request->ctx;
+    enum err err = request->err;
+    if (err == OK && request->result.attr.ino == e->ino)
+        e->attr = request->result.attr;
+    request_end(request);
+    if (err == OK) {
+        revive_redo(e);
+    } else if (!edition_revives(e, err)) {
+        edition_lose(e, err);
+        edition_go_on(e);
+    } else {
+        edition_go_on(e);
+    }
+}
+
+void revive_redo(struct edition *e)
+{
+    e->redone = redo_next(&e->redo, e->redone);
+    if (!e->redone) {
+        e->state = EDITION_HELD;
+        edition_go_on(e);
+        return;
+    }
+    struct executor *executor = &e->isolated.executor;
+    request_begin(&e->own);
+    e->own.op = *redo_op(e->redone);
+    e->own.done = redone;
+    e->own.ctx = e;
+    if (executor->ops->execute(executor, &e->own))
+        redone(&e->own);
+}
+
+bool edition_revives(struct edition *e, enum err err)
+{
+    bool gone = err == ERR_SNAPSHOT_GONE || err == ERR_SESSION;
+    if (gone && e->state == EDITION_GONE)
+        return true;
+    if (!gone || e->redo.incomplete || ++e->revivals > REVIVALS_MOST)
+        return false;
+    e->state = EDITION_GONE;
+    return true;
+}
+
+/* Nothing is under way in what is gone. */
+void revive_begin(struct edition *e)
+{
+    isolated_free(&e->isolated);
+    e->attr = e->base;
+    e->redone = NULL;
+    edition_hold(e);
+}

@@ -1,0 +1,4 @@
+core_sources += files(
+  'placement.c',
+  'view.c',
+)

@@ -1,0 +1,6 @@
+core_sources += files(
+  'cast.c',
+  'cast_change.c',
+  'cast_order.c',
+  'cast_wire.c',
+)

@@ -1,1 +1,0 @@
-core_sources += files('attributes.c', 'change.c', 'contents.c', 'fold.c', 'follower.c', 'ino_set.c', 'kept.c', 'late.c', 'links.c', 'merge.c', 'names.c', 'note.c', 'parted.c', 'rejoin.c', 'removal.c', 'replay.c', 'sets.c', 'take.c', 'trace.c', 'travellers.c', 'trim.c')

@@ -1,0 +1,544 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * author.c: what is asked for here. It is done once to have the answer, and undone; then the
+ * update that it is takes effect, as it will everywhere.
+ */
+#include "core/fs/inode.h"
+#include "core/fs/snapshots.h"
+#include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/optimistic/transact.h"
+#include "core/replica/gossip/optimistic/verdict.h"
+#include "core/replica/gossip/private.h"
+#include "core/replica/reconcile/log.h"
+#include "core/replica/reconcile/trace.h"
+#include "core/wire/message.h"
+
+#define CUT_BLOCKS  8u /* of a file, in one step: they have to be kept for a while */
+#define SCAN_BLOCKS 256u
+#define LANE_BITS   27u
+#define LANE        (UINT64_C(1) << 16)
+#define NUMBERS     4u /* that an update may use */
+#define LOOKED_MOST 2000u
+#define KEEP_SIZE   1u /* FALLOC_FL_KEEP_SIZE, _PUNCH_HOLE, _ZERO_RANGE */
+#define PUNCH       2u
+#define ZERO_RANGE  16u
+
+/* --- numbers that nobody else gives --- */
+
+/* APART_INO, a lane that is drawn (27 bits), and a number in it. Two that draw the same at a time
+ * are as good as impossible; and of what is known here, none is given again. */
+enum err draw_number(struct journal *j, struct workspace *ws, uint64_t *number)
+{
+    for (;;) {
+        struct object_version version;
+        if (j->lane_at % LANE == 0) {
+            j->lane = j->options.random(j->options.ctx) & ((1u << LANE_BITS) - 1);
+            j->lane_at = 0;
+        }
+        *number = APART_INO | j->lane * LANE | j->lane_at;
+        j->lane_at += NUMBERS;
+        enum err err = look(j, ws, key_inode(*number), &version);
+        if (err != OK || !version.present)
+            return err;
+        j->lane_at = 0;
+    }
+}
+
+/* --- doing it, to have the answer --- */
+
+static enum err run(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                    struct fs_result *result)
+{
+    enum err err;
+    while ((err = fs_apply(ws, j->options.volume, op, result)) == ERR_NEED && j->options.at_hand &&
+           j->options.at_hand(j->options.ctx, ws))
+        continue;
+    return err;
+}
+
+/* What is there in the place of an inode that is no more. */
+static enum err find_again(struct journal *j, struct workspace *ws, uint64_t *ino, bool *found)
+{
+    struct object_version version;
+    struct trace alias;
+    enum err err = *ino ? look(j, ws, trace_key(*ino, TRACE_ALIAS), &version) : OK;
+    if (err != OK || !*ino || !version.present)
+        return err;
+    err = trace_decode(version.value, &alias);
+    if (err != OK || alias.left == LEFT_REMOVED)
+        return err;
+    *ino = alias.ino;
+    *found = true;
+    return OK;
+}
+
+/* `op` names the inodes that there are then. */
+static enum err run_known(struct journal *j, struct workspace *ws, struct fs_op *op,
+                          struct fs_result *result)
+{
+    enum err err = run(j, ws, op, result);
+    for (uint32_t i = 0; err == ERR_STALE && i < 16; i++) {
+        bool found = false;
+        err = find_again(j, ws, &op->ino, &found);
+        if (err == OK)
+            err = find_again(j, ws, &op->ino2, &found);
+        if (err != OK || !found)
+            return err ? err : ERR_STALE;
+        err = run(j, ws, op, result);
+    }
+    return err;
+}
+
+/* Of the blocks of a file from the first on: where a cut begins that takes few of them, the last
+ * ones. Holes may be of any length. *from: the first, when that takes few, too. */
+static enum err find_cut(struct journal *j, struct workspace *ws, struct ws_range range,
+                         uint64_t *from)
+{
+    struct ws_scan scan;
+    *from = range.from;
+    for (;;) {
+        enum err err = look_range(j, ws, &range, &scan);
+        if (err != OK)
+            return err;
+        if (!scan.more)
+            break;
+        range.from += (range.to - range.from) / 2 + 1; /* the later half */
+    }
+    if (scan.count > CUT_BLOCKS)
+        *from = scan.found[scan.count - CUT_BLOCKS].key.sub;
+    else if (range.from > *from)
+        *from = range.from;
+    return OK;
+}
+
+/* A file with much in it is cut in steps, from its end. */
+static enum err shorten(struct journal *j, struct workspace *ws, struct fs_op *op, bool *again)
+{
+    bool opens = op->code == FS_OPEN;
+    struct object_version version;
+    struct inode inode;
+    if (!opens && !(op->code == FS_SETATTR && (op->set & FS_SET_SIZE)))
+        return OK;
+    uint64_t size = opens ? 0 : op->attr.size, first = size / BLOCK_SIZE, from;
+    enum err err = look(j, ws, key_inode(op->ino), &version);
+    if (err != OK || !version.present ||
+        inode_decode(&ws->arena, op->ino, version.value, &inode) != OK ||
+        inode.size <= size + CUT_BLOCKS * BLOCK_SIZE)
+        return err;
+    struct object_key key = key_block(op->ino, first);
+    err = find_cut(j, ws,
+                   (struct ws_range){.kind = key.kind,
+                                     .ino = key.ino,
+                                     .from = first,
+                                     .to = (inode.size - 1) / BLOCK_SIZE,
+                                     .limit = SCAN_BLOCKS},
+                   &from);
+    if (err != OK || from == first)
+        return err;
+    *again = true;
+    *op = (struct fs_op){.code = FS_SETATTR,
+                         .cred = op->cred,
+                         .now = op->now,
+                         .ino = op->ino,
+                         .set = FS_SET_SIZE,
+                         .attr = {.size = from * BLOCK_SIZE}};
+    return OK;
+}
+
+/* --- the change that it was --- */
+
+static void add_contents(struct workspace *ws, const struct fs_op *op,
+                         const struct fs_result *result, struct apart_change *change)
+{
+    struct apart_contents *contents = ARENA_NEW(&ws->arena, struct apart_contents);
+    struct apart_piece *piece = ARENA_NEW(&ws->arena, struct apart_piece);
+    contents->size = result->attr.size;
+    contents->pieces = piece;
+    change->contents = contents;
+    if (op->code == FS_WRITE) {
+        contents->appends = op->flags & FS_WRITE_APPEND;
+        contents->count = 1;
+        *piece = (struct apart_piece){contents->appends ? 0 : op->offset, op->value};
+    } else if (op->code == FS_FALLOCATE && (op->flags & (PUNCH | ZERO_RANGE)) &&
+               op->offset < contents->size) {
+        uint64_t left = contents->size - op->offset, len = left < op->length ? left : op->length;
+        contents->count = 1;
+        piece->offset = op->offset;
+        piece->bytes = (struct bytes){arena_zalloc(&ws->arena, len + 1), len};
+    }
+}
+
+static bool describe(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                     const struct fs_result *result, struct apart_change *change)
+{
+    if (!change_of(ws, op, result, change))
+        return false;
+    if (change->op.code == FS_WRITE)
+        add_contents(ws, op, result, change);
+    change->when = (struct stamp){journal_when(j), j->author};
+    return true;
+}
+
+/* Those before this one that everybody need not have seen yet. */
+static uint32_t earlier_lives(const struct journal *j, const struct past *past)
+{
+    uint32_t lives = 0;
+    for (uint32_t i = 0; i < past->count; i++)
+        lives += past->last[i].node >> 16 == j->options.node && past->last[i].node != j->author;
+    return lives;
+}
+
+uint32_t journal_lives_left(const struct journal *j)
+{
+    uint32_t lives = earlier_lives(j, &j->state.past), most = LIVES_MOST(j->options.replicas);
+    return lives < most ? most - lives : 0;
+}
+
+void journal_share(struct journal *j, uint32_t replicas)
+{
+    if (replicas)
+        j->options.replicas = replicas;
+}
+
+/* Once it has changed something, it goes on, however many replicas there are then. */
+bool journal_may_author(const struct journal *j)
+{
+    const struct past *past = &j->plan.past;
+    for (uint32_t i = 0; i < past->count; i++)
+        if (past->last[i].node == j->author)
+            return true;
+    return earlier_lives(j, past) < LIVES_MOST(j->options.replicas);
+}
+
+/* Authors of others can always come. */
+static bool add_own(struct journal *j, struct stamp id)
+{
+    return (id.node == DECISION_AUTHOR || journal_may_author(j)) && past_add(&j->plan.past, id);
+}
+
+/* An immediate change has not seen what is made while it waits to be proposed: that comes behind it
+ * (LD6 of council.h). */
+static struct stamp next_id(const struct journal *j, uint32_t author)
+{
+    uint64_t time = j->plan.time < j->least ? j->least : j->plan.time;
+    if (author == DECISION_AUTHOR && j->turn.time)
+        return (struct stamp){j->turn.time, author};
+    if (j->turn.value.len && time < j->turn.time)
+        time = j->turn.time;
+    return (struct stamp){time + 1, author};
+}
+
+/* Has id and change. */
+static enum err add_update(struct journal *j, struct workspace *ws, struct update *update,
+                           const struct update_call *call, const struct fs_result *result)
+{
+    struct blob blob = {0};
+    update->past = j->plan.past;
+    if (call && call->session) {
+        update->call = *call;
+        update->reply = wire_keep_reply(call->serial, OK, result, &ws->arena);
+    }
+    blob.body = update_pack(update, &ws->arena);
+    struct record *record = plan_insert(j, update->id);
+    enum err err = j->options.judges ? verdict_note(j, ws, record, update) : OK;
+    if (err != OK || !add_own(j, update->id))
+        return err ? err : ERR_LIMIT;
+    j->plan.time = update->id.time;
+    blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    j->made = blob.body;
+    return OK;
+}
+
+enum err make_update(struct journal *j, struct workspace *ws, struct apart_change *change,
+                     const struct update_call *call, const struct fs_result *result)
+{
+    enum err err = draw_number(j, ws, &change->spare);
+    if (err != OK)
+        return err;
+    change->spare++;
+    struct update update = {.id = next_id(j, change->when.node),
+                            .change = ruled_encode(change, &ws->arena)};
+    return add_update(j, ws, &update, call, result);
+}
+
+/* --- what is told of conflicts, and what is asked about a file --- */
+
+#define STATE_NAME "system.pactfs.state"
+
+static bool asks_state(const struct fs_op *op)
+{
+    return op->code == FS_GETXATTR && op->name.len == strlen(STATE_NAME) &&
+           memcmp(op->name.data, STATE_NAME, op->name.len) == 0;
+}
+
+/* May others' changes still come before one that is known of this file? */
+static const char *state_of(const struct journal *j, uint64_t ino)
+{
+    if (!j->options.commits)
+        return journal_touches(j, ino) ? "tentative" : "stable";
+    struct object_key key = key_inode(ino);
+    for (uint32_t i = 0; i < j->count; i++)
+        if (!j->records[i]->number && touches_writes(&j->records[i]->touches, &key))
+            return "tentative";
+    return "committed";
+}
+
+static enum err tell_state(struct journal *j, struct workspace *ws, struct fs_op *op,
+                           struct fs_result *result)
+{
+    op->code = FS_GETATTR;
+    enum err err = run_known(j, ws, op, result);
+    if (err == OK)
+        result->value = bytes_from(state_of(j, op->ino));
+    return err;
+}
+
+/* Somebody has looked at a conflict. As replica/reconcile/take.c; and it is an update, so that all
+ * replicas forget it. */
+static enum err may_forget(struct journal *j, struct workspace *ws, const struct fs_op *op)
+{
+    struct object_version version;
+    struct trace told;
+    struct inode inode = {.uid = 0};
+    enum err err = look(j, ws, told_key(op), &version);
+    if (err != OK || !version.present)
+        return err ? err : ERR_NOENT;
+    err = trace_decode(version.value, &told);
+    if (err != OK || op->cred.uid == 0 || trace_asked_by(told.asker, op->cred.uid))
+        return err;
+    err = look(j, ws, key_inode(told.ino), &version);
+    if (err != OK)
+        return err;
+    bool own = version.present && inode_decode(&ws->arena, told.ino, version.value, &inode) == OK &&
+               inode.uid == op->cred.uid;
+    return own ? OK : ERR_PERM;
+}
+
+/* --- */
+
+static bool is_refused(const struct fs_op *op)
+{
+    const uint32_t known = KEEP_SIZE | PUNCH | ZERO_RANGE;
+    switch (op->code) {
+    case FS_TMPFILE:
+    case FS_COPY:
+    case FS_BEGIN:
+    case FS_COMMIT:
+    case FS_ROLLBACK:
+    case FS_PREPARE:
+    case FS_DECIDE:
+        return true;
+    case FS_FALLOCATE:
+        return (op->flags & ~known) ||
+               ((op->flags & (PUNCH | ZERO_RANGE)) && op->length > FS_IO_MAX);
+    default:
+        return false;
+    }
+}
+
+/* A file without a name: only when nobody can come who knows it under one (LZ5). There may be many,
+ * and while a replica is away the updates are not looked through for each of them again and again.
+ */
+static enum err reclaim(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                        struct fs_result *result)
+{
+    *result = (struct fs_result){0};
+    bool known =
+        (j->count > LOOKED_MOST || journal_touches(j, op->ino)) && !MUTANT(lazy_reclaims_early);
+    return known ? OK : run(j, ws, op, result);
+}
+
+/* LZ6: it was asked elsewhere, too, and has taken effect. */
+static enum err answer_again(struct journal *j, struct workspace *ws,
+                             const struct update_call *call, struct fs_result *result, bool *done)
+{
+    struct object_version version;
+    struct called called;
+    uint64_t serial;
+    enum err err = look(j, ws, called_key(call), &version), was = OK;
+    if (err != OK || !called_before(&version, call, &called))
+        return err;
+    *done = true;
+    if (called.call.serial != call->serial)
+        return ERR_UNSURE;
+    err = wire_kept_reply(called.reply, &ws->arena, &serial, &was, result);
+    return err ? ERR_CORRUPT : was;
+}
+
+static enum err forget(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                       const struct update_call *call, struct fs_result *result)
+{
+    struct apart_change change = {.op = *op, .subject = FS_TOLD_INO};
+    bool all = false;
+    change.op.flags = 0; /* nobody asks for LZ9 */
+    enum err err = plan_begin(j, ws);
+    if (err == OK)
+        err = may_forget(j, ws, op);
+    if (err != OK)
+        return err;
+    change.when = (struct stamp){journal_when(j), j->author};
+    err = make_update(j, ws, &change, call, result);
+    if (err == OK)
+        err = settle(j, ws, &all);
+    if (err != OK)
+        return err;
+    plan_end(j, ws);
+    return OK;
+}
+
+/* The update that it was takes effect. */
+static enum err take_own(struct journal *j, struct workspace *ws, struct apart_change *change,
+                         const struct update_call *call, const struct fs_result *result)
+{
+    uint64_t before = j->status.fates[APART_DONE] + j->status.fates[APART_NOTHING];
+    bool all = false;
+    enum err err = make_update(j, ws, change, call, result);
+    if (err == OK)
+        err = settle(j, ws, &all);
+    if (err != OK)
+        return err;
+    INVARIANT(all); /* nothing is behind it */
+    bool done = j->status.fates[APART_DONE] + j->status.fates[APART_NOTHING] > before;
+    return done ? OK : ERR_NOTSUP; /* whatever it was, it would be nothing anywhere */
+}
+
+/* It is decided first, where somebody asks for that. */
+static enum err make_known(struct journal *j, struct workspace *ws, struct apart_change *change,
+                           const struct update_call *call, const struct fs_result *result)
+{
+    enum journal_level level;
+    enum err err = level_of(j, ws, &change->op, &level);
+    if (err == OK && level && !level_has_turn(j, level))
+        err = level_wait(j, level, (struct bytes){NULL, 0});
+    if (err != OK)
+        return err;
+    if (level)
+        change->when.node = DECISION_AUTHOR;
+    err = take_own(j, ws, change, call, result);
+    if (err == OK && level)
+        err = level_wait(j, level, j->made); /* it takes effect here when it is decided */
+    if (err != OK)
+        return err;
+    plan_end(j, ws);
+    j->status.made++;
+    return OK;
+}
+
+static enum err apply_rule(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                           const struct update_call *call, struct fs_result *result)
+{
+    struct apart_change change = {.op = *op};
+    enum err err = plan_begin(j, ws);
+    if (err == OK)
+        err = draw_number(j, ws, &change.spare);
+    change.when = (struct stamp){journal_when(j), j->author};
+    if (err == OK)
+        err = ruled_ask(j, ws, &change, result);
+    return err != OK || result->offset ? err : make_known(j, ws, &change, call, result);
+}
+
+/* What others see, too. */
+static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op,
+                       const struct update_call *call, struct fs_result *result)
+{
+    struct apart_change change;
+    bool again = false;
+    level_take(j, op);
+    enum err err = plan_begin(j, ws);
+    if (err == OK && fs_takes_number(op))
+        err = draw_number(j, ws, &op->new_ino);
+    if (err == OK)
+        err = shorten(j, ws, op, &again);
+    uint64_t mark = ws_mark(ws);
+    if (err == OK)
+        err = run_known(j, ws, op, result);
+    if (err != OK || ws_mark(ws) == mark)
+        return err;
+    bool told = describe(j, ws, op, result, &change);
+    result->again |= again;
+    ws_rollback(ws, mark);
+    if (!told)
+        return OK;
+    return make_known(j, ws, &change, again ? NULL : call, result);
+}
+
+/* A transaction commits: nothing that it has read is another now, and so everybody can do anew what
+ * it has done. */
+static enum err transact(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                         const struct update_call *call, struct fs_result *result)
+{
+    struct fs_op commit = *op;
+    struct bundle bundle;
+    bool all = false;
+    commit.value = (struct bytes){NULL, 0};
+    enum err err = plan_begin(j, ws);
+    uint64_t mark = ws_mark(ws), before = j->status.fates[APART_DONE];
+    if (err == OK)
+        err = run(j, ws, &commit, result);
+    if (err != OK || !op->value.len)
+        return err;
+    ws_rollback(ws, mark);
+    err = transact_describe(j, ws, op, &bundle);
+    if (err != OK)
+        return err;
+    struct update update = {.id = next_id(j, j->author),
+                            .change = bundle_encode(&bundle, &ws->arena)};
+    err = add_update(j, ws, &update, call, result);
+    if (err == OK)
+        err = settle(j, ws, &all);
+    if (err != OK)
+        return err;
+    if (j->status.fates[APART_DONE] == before)
+        return ERR_NOTSUP; /* it would be another thing than it was */
+    plan_end(j, ws);
+    j->status.made++;
+    return OK;
+}
+
+static enum err apply(struct journal *j, struct workspace *ws, const struct fs_op *asked,
+                      const struct update_call *call, struct fs_result *result)
+{
+    struct fs_op op = *asked;
+    bool done = false;
+    *result = (struct fs_result){0};
+    j->turn.waits = j->turn.asked = LEVEL_CAUSAL;
+    INVARIANT(j->loaded);
+    bool commits = op.code == FS_COMMIT && op.work && j->options.judges;
+    if (is_refused(&op) && !commits)
+        return ERR_NOTSUP;
+    if (level_is_unknown(&op))
+        return ERR_INVAL;
+    if (j->unapplied && !MUTANT(lazy_answers_unsettled))
+        return ERR_MOVED; /* LZ4 */
+    if (op.txn == FS_TXN_COMMITTED)
+        return read_committed(j, ws, &op, result);
+    if (asks_state(&op))
+        return tell_state(j, ws, &op, result);
+    if (fs_only_reads(&op)) {
+        fs_forget_atime(&op);
+        return run_known(j, ws, &op, result);
+    }
+    if (op.code == FS_RECLAIM)
+        return reclaim(j, ws, &op, result);
+    if (op.code == FS_FORMAT)
+        return run(j, ws, &op, result);
+    enum err err = call && call->session ? answer_again(j, ws, call, result, &done) : OK;
+    if (err != OK || done)
+        return err;
+    if (commits)
+        return transact(j, ws, &op, call, result);
+    if (rule_is_asked(&op))
+        return j->options.judges ? ERR_NOTSUP : apply_rule(j, ws, &op, call, result);
+    return is_forgetting(&op) ? forget(j, ws, &op, call, result) : change(j, ws, &op, call, result);
+}
+
+enum err journal_apply(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                       const struct update_call *call, struct fs_result *result)
+{
+    uint64_t mark = ws_mark(ws);
+    plan_forget(j); /* some commit without a plan of their own, and would make that one count */
+    enum err err = apply(j, ws, op, call, result);
+    if (err != OK)
+        ws_rollback(ws, mark);
+    return err;
+}

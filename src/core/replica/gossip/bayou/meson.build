@@ -1,0 +1,8 @@
+core_sources += files(
+  'commit.c',
+  'council.c',
+  'council_wire.c',
+  'decide.c',
+  'final.c',
+  'ruled.c',
+)

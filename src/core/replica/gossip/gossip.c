@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * gossip.c: what replicas tell each other. Each says now and then what it has on its disk; who
+ * knows that somebody lacks something may tell it, whoever made it. So news goes round as long as
+ * there is some way, and nobody needs to be there at the same time as its author.
+ *
+ * Law
+ *   LG1  What a replica says that it has is on its disk.
+ *   LG2  An update is forgotten when every replica that the volume shall have has said that it has
+ *        it, and all that any of them had made before it said so is here (LZ5 of journal.h).
+ *   LG3  While something is proposed, or accepted and not known to be decided, its time may come
+ *        yet: nobody says that it makes nothing earlier.
+ *   LG4  Who lacks something that the others have forgotten copies all of the volume.
+ *
+ * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
+ * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log
+ * may be cut.
+ */
+#include <string.h>
+
+#include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/optimistic/orderer.h"
+
+enum { HAVE_ASKS = 1, HAVE_WHOLE = 2 };
+
+struct bytes have_encode(const struct have *have, struct arena *arena)
+{
+    size_t room = 21 + PAST_BYTES(have->past.count) + 4 * (size_t)have->count;
+    struct cursor c = cursor_over(arena_alloc(arena, room), room);
+    struct bytes bytes = {c.at, room};
+    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0)));
+    put_u64(&c, have->time);
+    put_past(&c, &have->past);
+    put_u64(&c, have->numbered);
+    put_u32(&c, have->count);
+    for (uint32_t i = 0; i < have->count; i++)
+        put_u32(&c, have->nodes[i]);
+    INVARIANT(!c.bad && cursor_left(&c) == 0);
+    return bytes;
+}
+
+enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out)
+{
+    struct cursor c = cursor_over(bytes.data, bytes.len);
+    uint32_t flags = get_u8(&c);
+    *out = (struct have){.asks = flags & HAVE_ASKS, .whole = flags & HAVE_WHOLE};
+    out->time = get_u64(&c);
+    out->past = get_past(&c, arena);
+    out->numbered = get_u64(&c);
+    out->count = get_u32(&c);
+    if (c.bad || out->count > GROUP_MAX)
+        return ERR_DECODE;
+    for (uint32_t i = 0; i < out->count; i++)
+        out->nodes[i] = get_u32(&c);
+    return c.bad || cursor_left(&c) ? ERR_DECODE : OK;
+}
+
+struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
+{
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        if (l->neighbours[i].node == node)
+            return &l->neighbours[i];
+    return NULL;
+}
+
+/* --- saying what is here: LG1 --- */
+
+void gossip_tell(struct lazy *l, uint32_t to, bool asks)
+{
+    struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
+    struct have have = {.asks = asks, .whole = l->serves};
+    if (l->serves) {
+        have.time = decide_floor(l, l->durable_time); /* LG3 */
+        have.past = l->durable_past;
+        have.numbered = l->durable_numbered;
+    }
+    have.nodes[have.count++] = l->group.net->self;
+    for (uint32_t i = 0; i < l->neighbour_count && have.count < GROUP_MAX; i++)
+        have.nodes[have.count++] = l->neighbours[i].node;
+    arena_reset(&l->told);
+    m.body = have_encode(&have, &l->told);
+    send_message(&l->group, to, &m);
+}
+
+/* --- hearing what others have --- */
+
+static void note_neighbour(struct lazy *l, struct neighbour *n, const struct have *have)
+{
+    n->heard = now_ns(l);
+    n->whole = have->whole;
+    n->known = true;
+    n->wait = 0;
+    n->wants = have->asks;
+    n->time = have->time;
+    n->numbered = have->numbered;
+    past_copy(&n->has, &have->past);
+    n->count = have->count;
+    memcpy(n->nodes, have->nodes, sizeof n->nodes);
+}
+
+bool gossip_is_behind(const struct lazy *l, const struct have *have)
+{
+    return have->whole && have->past.floor > journal_time(l->journal);
+}
+
+/* It is on the disk that it wants a copy. */
+static void begins_anew(struct store_sync *sync, enum err err)
+{
+    struct lazy *l = OWNER(sync, struct lazy, aside_sync);
+    if (!l->broken)
+        l->broken = err ? err : ERR_LOG_GONE;
+}
+
+/* This disk is an old one (it is restored from a backup, say), and the others have forgotten some
+ * of what it lacks. What was done here since is on this node alone, and stays. */
+static void stand_aside(struct lazy *l, uint32_t from)
+{
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    if (l->broken || l->aside)
+        return;
+    l->aside = true;
+    if (status.made) {
+        tell(&l->group,
+             "this replica is older than what the others still know, and %llu changes are here "
+             "alone: copy these files elsewhere, and give the node a new replica",
+             (unsigned long long)status.made);
+        return;
+    }
+    tell(&l->group, "this replica is older than what the others still know: it copies node %u",
+         from);
+    l->serves = false;
+    lazy_set_whole(l, false);
+    l->aside_sync.done = begins_anew;
+    store_sync(l->store, &l->aside_sync);
+}
+
+/* One that has no copy: it asks one of the others at a time. */
+static void give_copy(struct lazy *l, struct neighbour *n)
+{
+    if (n->whole && repair_offers(l->repair, n->node))
+        repair_withdraw(l->repair, n->node);
+    if (!n->whole && n->wants)
+        repair_offer(l->repair, n->node);
+}
+
+void gossip_ask(struct lazy *l, struct neighbour *n)
+{
+    uint64_t now = now_ns(l);
+    if (n->asked && now - n->asked < l->timing.retry)
+        return;
+    n->asked = now;
+    gossip_tell(l, n->node, true);
+}
+
+void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
+{
+    struct neighbour *n = neighbour_find(l, from);
+    struct arena arena;
+    struct have have;
+    arena_init(&arena);
+    enum err err = have_decode(m->body, &arena, &have);
+    if (!n) { /* it leaves, and waits until what was done there is here */
+        if (err == OK && l->serves && have.asks)
+            gossip_tell(l, from, false);
+        arena_free(&arena);
+        return;
+    }
+    if (err == OK && l->serves && gossip_is_behind(l, &have))
+        stand_aside(l, from);
+    if (err == OK)
+        note_neighbour(l, n, &have);
+    arena_free(&arena);
+    if (err != OK || !l->serves)
+        return;
+    orderer_stored(l->orderer);
+    give_copy(l, n);
+    council_repeat(&l->deciding.council);
+    if (n->wants)
+        gossip_tell(l, from, false);
+    if (n->whole && l->spread.how != PROPAGATE_PUSH &&
+        !past_covers(journal_past(l->journal), &n->has))
+        gossip_ask(l, n);
+    gossip_pump(l);
+}
+
+void gossip_updates(struct lazy *l, uint32_t from, const struct message *m)
+{
+    if (l->serves)
+        work_take(l, from, m->payload);
+}
+
+/* It is on the disk: whoever has told it may know. */
+void gossip_synced(struct lazy *l)
+{
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        if (l->neighbours[i].owed) {
+            l->neighbours[i].owed = false;
+            gossip_tell(l, l->neighbours[i].node, false);
+        }
+    gossip_pump(l);
+}
+
+/* --- telling others --- */
+
+static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t now)
+{
+    bool wanted = n->wants || spread_tells(&l->spread, l->interested);
+    return n->known && n->whole && now >= n->wait && wanted &&
+           !past_covers(&n->has, journal_past(l->journal));
+}
+
+void gossip_pump(struct lazy *l)
+{
+    uint64_t now = now_ns(l);
+    for (uint32_t i = 0; i < l->neighbour_count && l->serves && !l->broken; i++)
+        if (!l->give.busy && may_tell(l, &l->neighbours[i], now)) {
+            work_give(l, &l->neighbours[i]);
+            return; /* the next ones when that is done */
+        }
+}
+
+/* --- LG2 --- */
+
+static uint64_t last_of(const struct past *past, uint32_t author)
+{
+    for (uint32_t i = 0; i < past->count; i++)
+        if (past->last[i].node == author)
+            return past->last[i].time;
+    return past->floor;
+}
+
+/* Both have what the other one has, up to this time. */
+static uint64_t common(const struct past *a, const struct past *b, uint64_t time)
+{
+    for (uint32_t i = 0; i < a->count; i++)
+        if (!past_has(b, a->last[i])) {
+            uint64_t last = last_of(b, a->last[i].node);
+            time = last < time ? last : time;
+        }
+    return time;
+}
+
+static bool knows_all(const struct lazy *l, const struct neighbour *n)
+{
+    for (uint32_t i = 0; i < n->count; i++)
+        if (n->nodes[i] != l->group.net->self &&
+            !neighbour_find((struct lazy *)(uintptr_t)l, n->nodes[i]))
+            return false;
+    return true;
+}
+
+uint64_t gossip_floor(const struct lazy *l)
+{
+    uint64_t time = decide_floor(l, l->durable_time);
+    for (uint32_t i = 0; i < l->neighbour_count; i++) {
+        const struct neighbour *n = &l->neighbours[i];
+        if (!n->known || !n->whole || !knows_all(l, n) || !past_covers(&l->durable_past, &n->has))
+            return MUTANT(lazy_trims_early) ? time : 0;
+        time = n->time < time ? n->time : time;
+        time = common(&l->durable_past, &n->has, time);
+    }
+    return time;
+}
+
+uint64_t gossip_numbered(const struct lazy *l)
+{
+    uint64_t least = l->durable_numbered;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        least = l->neighbours[i].numbered < least ? l->neighbours[i].numbered : least;
+    return least;
+}
+
+uint64_t gossip_lacks(const struct lazy *l, const struct neighbour *n)
+{
+    return journal_lacks(l->journal, &n->has, 0);
+}
+
+uint64_t gossip_unsent(const struct lazy *l)
+{
+    static const struct past nothing;
+    uint32_t whose = l->leaves ? 0 : l->group.net->self;
+    uint32_t least = journal_lacks(l->journal, &nothing, whose);
+    for (uint32_t i = 0; i < l->neighbour_count; i++) {
+        uint32_t lacks = journal_lacks(l->journal, &l->neighbours[i].has, whose);
+        least = lacks < least ? lacks : least;
+    }
+    return least;
+}
+
+/* --- time --- */
+
+static void ask_for_copy(struct lazy *l, uint64_t now)
+{
+    const struct neighbour *donor = neighbour_find(l, l->donor);
+    if (!l->neighbour_count)
+        return;
+    if (!donor || now - l->donor_since > l->timing.failover) {
+        bool silent = !donor || now - donor->heard > l->timing.failover;
+        l->donor_since = now;
+        if (silent || !repair_copies(l->repair))
+            l->donor = l->neighbours[l->env->ops->random(l->env) % l->neighbour_count].node;
+    }
+    gossip_tell(l, l->donor, true);
+    repair_copy_tick(l->repair);
+}
+
+void gossip_tick(struct lazy *l)
+{
+    uint64_t now = now_ns(l);
+    if (now < l->next_round)
+        return;
+    l->next_round = now + l->timing.heartbeat;
+    if (!l->serves && !l->group.whole && !l->found.active) {
+        ask_for_copy(l, now);
+        return;
+    }
+    if (!l->serves || !l->neighbour_count)
+        return;
+    uint32_t one = (uint32_t)(l->env->ops->random(l->env) % l->neighbour_count);
+    gossip_tell(l, l->neighbours[one].node, spread_asks(&l->spread, l->round++) || l->leaves);
+    if (past_covers(&l->neighbours[one].has, journal_past(l->journal)) &&
+        spread_tires(&l->spread, l->env->ops->random(l->env)))
+        l->interested = false;
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    uint64_t floor = status.updates ? gossip_floor(l) : 0;
+    if (floor && !l->trim.busy)
+        work_trim(l, &(struct journal_floor){floor, gossip_numbered(l)});
+}

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * gossip.h: one replica among others, as the files of its manager share it.
+ *
+ *   lazy.c     its beginning and end, what arrives, time
+ *   work.c     what it has its own executor do: taking updates, giving them, forgetting
+ *   gossip.c   what replicas tell each other
+ *   decide.c   what more than half of all decide
+ *   asked.c    what clients/ and repair/ ask of the scheme
+ */
+#ifndef PACTFS_REPLICA_LAZY_GOSSIP_H
+#define PACTFS_REPLICA_LAZY_GOSSIP_H
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/registry/records.h"
+#include "core/replica/clients/clients.h"
+#include "core/replica/gossip/bayou/decide.h"
+#include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/lazy.h"
+#include "core/replica/gossip/spread.h"
+#include "core/replica/repair/repair.h"
+
+/* Kinds of messages. */
+enum {
+    LAZY_HAVE = MESSAGE_APART, /* what the sender has on its disk */
+    LAZY_UPDATES,              /* updates, as the payload */
+    LAZY_DECIDES,              /* see council.h */
+};
+
+/* What a replica says of itself. */
+struct have {
+    bool asks;     /* to be told what it lacks */
+    bool whole;    /* it has a copy of the volume; else it wants one */
+    uint64_t time; /* it makes nothing earlier any more */
+    struct past past;
+    uint64_t numbered;                /* so many decisions have taken effect there */
+    uint32_t count, nodes[GROUP_MAX]; /* that have replicas, as far as it knows */
+};
+struct bytes have_encode(const struct have *have, struct arena *arena);
+enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
+
+struct neighbour {
+    uint32_t node;
+    bool whole, known; /* known: what follows was said by it */
+    bool owed;         /* it has told something, and is to hear when that is on the disk */
+    uint64_t heard;
+    uint64_t wait;  /* it was told something: not before, unless it says what it has */
+    uint64_t asked; /* when it was, last */
+    bool wants;     /* it has asked for what it lacks */
+    uint64_t time, numbered;
+    struct past has;
+    struct stamp room[PAST_MOST];
+    uint32_t count, nodes[GROUP_MAX];
+};
+
+/* A request of the replica's own. */
+struct work {
+    struct request request; /* first */
+    struct lazy *l;
+    void (*over)(struct work *work);
+    bool busy;
+    uint32_t node;              /* whom it is about */
+    struct journal_floor floor; /* trim */
+    struct bytes bytes;         /* take: updates; the work's */
+    struct past has;            /* give: what the node has */
+    struct stamp room[PAST_MOST];
+};
+
+struct lazy {
+    struct replica_manager face; /* comes first */
+    struct group group;
+    struct env *env;
+    struct store *store;
+    struct registry *registry;
+    struct contract contract;
+    struct timing timing;
+    struct replica *replica;
+    struct replica_rules rules;
+    struct clients *clients;
+    struct repair *repair;
+    struct journal *journal;
+    struct orderer *orderer; /* replica/gossip/optimistic; NULL: each replica answers alone */
+    uint64_t most_bytes;
+    struct neighbour neighbours[GROUP_MAX];
+    uint32_t neighbour_count;
+    struct work load, take, give, trim;
+    struct arena told; /* what an answer says of the past */
+    bool loaded;       /* the journal is */
+    bool serves;       /* and clients are answered */
+    uint32_t donor;    /* whose copy it wants */
+    uint64_t donor_since;
+    struct env_timer tick;
+    uint64_t next_round, round;
+    struct spread spread;
+    bool interested;  /* in what was heard last */
+    bool leaves;      /* the node shall have no replica any more */
+    enum err refused; /* why updates could not be taken last; OK: they could */
+
+    struct store_sync sync;
+    bool syncing;
+    struct stamp sync_stamp, durable;
+    struct past durable_past, sync_past; /* of the journal */
+    struct stamp durable_room[PAST_MOST], sync_room[PAST_MOST];
+    uint64_t durable_time, sync_time, durable_numbered, sync_numbered;
+    struct deciding deciding;
+
+    enum err broken;
+    bool aside; /* LG4: it has said so */
+    struct store_sync aside_sync;
+    bool broken_told;
+    void (*failed)(void *ctx, enum err err);
+    void (*stopped)(void *ctx);
+    void *stopped_ctx;
+    uint64_t stop_since;
+
+    uint32_t uid, gid;
+    struct {
+        bool active;
+        rm_done *done;
+        void *ctx;
+        struct store_sync sync;
+        struct registry_change change;
+    } found;
+    char view_key[REGISTRY_KEY_MAX + 1];
+};
+
+static inline uint64_t now_ns(const struct lazy *l)
+{
+    return l->env->ops->mono_ns(l->env);
+}
+
+static inline struct lazy *lazy_of(struct group *group)
+{
+    return OWNER(group, struct lazy, group);
+}
+
+/* --- lazy.c --- */
+
+void lazy_broke(struct lazy *l, enum err err);
+void lazy_set_whole(struct lazy *l, bool whole);
+/* What is in the log goes to the disk, unless that is under way. */
+void lazy_sync(struct lazy *l);
+/* The store has another state than the journal knows: it is read anew, and then served. */
+void begin_anew(struct lazy *l);
+void past_copy(struct past *to, const struct past *from); /* to->last has room */
+
+/* --- work.c --- */
+
+void work_begin(struct lazy *l);
+void work_load(struct lazy *l);
+void work_settle(struct lazy *l);
+void work_take(struct lazy *l, uint32_t from, struct bytes updates);
+void work_give(struct lazy *l, struct neighbour *to);
+void work_trim(struct lazy *l, const struct journal_floor *floor);
+bool work_busy(const struct lazy *l);
+void work_abandon(struct lazy *l);
+
+/* --- gossip.c --- */
+
+struct neighbour *neighbour_find(struct lazy *l, uint32_t node);
+void gossip_have(struct lazy *l, uint32_t from, const struct message *m);
+void gossip_updates(struct lazy *l, uint32_t from, const struct message *m);
+void gossip_tell(struct lazy *l, uint32_t to, bool asks); /* what is here */
+void gossip_pump(struct lazy *l);                         /* updates to whom lacks them */
+void gossip_synced(struct lazy *l);
+void gossip_tick(struct lazy *l);
+/* Up to this time everybody has all, and has said so in what is here. */
+uint64_t gossip_floor(const struct lazy *l);
+/* So many decisions have taken effect everywhere. */
+uint64_t gossip_numbered(const struct lazy *l);
+/* LG4: the sender has forgotten what this replica lacks. */
+bool gossip_is_behind(const struct lazy *l, const struct have *have);
+/* It is to tell what is missing here. */
+void gossip_ask(struct lazy *l, struct neighbour *n);
+/* Updates of this replica (when it leaves: all that are here) that nobody else is known to have;
+ * what a neighbour lacks. */
+uint64_t gossip_unsent(const struct lazy *l);
+uint64_t gossip_lacks(const struct lazy *l, const struct neighbour *n);
+
+/* --- asked.c --- */
+
+extern const struct group_ops lazy_group;
+extern const struct repair_ops lazy_repair;
+
+#endif

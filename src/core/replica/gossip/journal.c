@@ -1,0 +1,692 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * journal.c: the journal as a whole: what a start finds, what a commit leaves, what others are
+ * given, and what is forgotten.
+ */
+#include "core/replica/gossip/journal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/grow.h"
+#include "core/fs/inode.h"
+#include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/optimistic/verdict.h"
+#include "core/replica/gossip/removed.h"
+#include "core/replica/reconcile/log.h"
+
+#define STATE_FORM 1u
+#define LOAD_MOST  4096u /* records that are looked for at once */
+#define TRIM_MOST  REMOVED_MOST
+#define STATE_FIX  49u /* bytes, and the past */
+
+STATIC_ASSERT(STATE_FIX + PAST_BYTES(PAST_MOST) <= OBJECT_VALUE_MAX, "it is one object");
+
+/* --- looking, with what is at hand --- */
+
+static bool at_hand(struct journal *j, struct workspace *ws)
+{
+    return j->options.at_hand && j->options.at_hand(j->options.ctx, ws);
+}
+
+enum err look(struct journal *j, struct workspace *ws, struct object_key key,
+              struct object_version *version)
+{
+    enum err err;
+    while ((err = ws_get(ws, key, version)) == ERR_NEED && at_hand(j, ws))
+        continue;
+    return err;
+}
+
+enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key block,
+                    uint32_t chunk, const uint8_t **data)
+{
+    enum err err;
+    while ((err = ws_get_chunk(ws, block, chunk, data)) == ERR_NEED && at_hand(j, ws))
+        continue;
+    return err;
+}
+
+enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
+                    struct ws_scan *out)
+{
+    enum err err;
+    while ((err = ws_scan(ws, range, out)) == ERR_NEED && at_hand(j, ws))
+        continue;
+    return err;
+}
+
+/* --- making and ending --- */
+
+struct journal *journal_new(const struct journal_options *options)
+{
+    struct journal *j = zalloc(sizeof *j);
+    j->options = *options;
+    j->state.past.last = j->state.room;
+    j->plan.past.last = j->plan.room;
+    ws_init(&j->lab);
+    ws_init(&j->then);
+    ws_init(&j->names);
+    return j;
+}
+
+static void record_free(struct record *record)
+{
+    if (record->plan.touches.list != record->touches.list)
+        free(record->plan.touches.list);
+    free(record->touches.list);
+    free(record->deed);
+    free(record);
+}
+
+static void forget_all(struct journal *j)
+{
+    for (uint32_t i = 0; i < j->count; i++)
+        record_free(j->records[i]);
+    j->count = j->planned_count = j->unapplied = 0;
+}
+
+void journal_free(struct journal *j)
+{
+    if (!j)
+        return;
+    forget_all(j);
+    ws_free(&j->lab);
+    ws_free(&j->then);
+    ws_free(&j->names);
+    free(j->records);
+    free(j->planned);
+    free((void *)(uintptr_t)j->turn.value.data);
+    free(j);
+}
+
+/* --- the records, in their order --- */
+
+static uint32_t place_of(const struct journal *j, const struct record *record)
+{
+    uint32_t low = 0, high = j->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (record_order(j->records[middle], record) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static uint32_t insert(struct journal *j, struct record *record)
+{
+    uint32_t at = place_of(j, record);
+    j->records = grow(j->records, j->count, &j->room, sizeof *j->records);
+    memmove(j->records + at + 1, j->records + at, (j->count - at) * sizeof *j->records);
+    j->records[at] = record;
+    j->count++;
+    return at;
+}
+
+static int by_order(const void *a, const void *b)
+{
+    return record_order(*(struct record *const *)a, *(struct record *const *)b);
+}
+
+static void sort(struct journal *j)
+{
+    if (j->count)
+        qsort(j->records, j->count, sizeof *j->records, by_order);
+}
+
+/* Those that are gone. */
+static void sweep(struct journal *j)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < j->count; i++)
+        if (j->records[i]->plan.gone)
+            record_free(j->records[i]);
+        else
+            j->records[kept++] = j->records[i];
+    j->count = kept;
+}
+
+/* --- clocks --- */
+
+#define AHEAD_NS UINT64_C(3600000000000) /* they may differ by so much */
+
+static bool is_far(const struct journal *j, uint64_t when)
+{
+    return when > stamp_time(j->options.wall_ns(j->options.ctx) + AHEAD_NS);
+}
+
+uint64_t journal_when(struct journal *j)
+{
+    struct hlc clock = {.last.time = is_far(j, j->plan.when) ? 0 : j->plan.when};
+    j->plan.when = hlc_next(&clock, j->options.wall_ns(j->options.ctx)).time;
+    return j->plan.when;
+}
+
+void journal_saw(struct journal *j, uint64_t when)
+{
+    if (when > j->plan.when && !is_far(j, when))
+        j->plan.when = when;
+}
+
+/* --- the plan --- */
+
+static void copy_state(struct state *to, const struct state *from)
+{
+    struct stamp *room = to->past.last;
+    to->time = from->time;
+    to->commits = from->commits;
+    to->next = from->next;
+    to->when = from->when;
+    to->numbered = from->numbered;
+    to->decided = from->decided;
+    to->past = (struct past){from->past.floor, from->past.count, room};
+    memcpy(room, from->past.last, from->past.count * sizeof *room);
+}
+
+void plan_forget(struct journal *j)
+{
+    bool fresh = false, moved = false;
+    for (uint32_t i = 0; i < j->planned_count; i++) {
+        struct record *record = j->planned[i];
+        if (record->plan.touches.list != record->touches.list)
+            free(record->plan.touches.list);
+        record->plan.touches = record->touches;
+        record->plan.applied = record->applied;
+        moved |= record->plan.number != record->number;
+        record->plan.number = record->number;
+        record->plan.differs = false;
+        record->plan.gone = record->plan.fresh;
+        fresh |= record->plan.fresh;
+    }
+    j->planned_count = 0;
+    if (fresh)
+        sweep(j);
+    if (moved)
+        sort(j);
+    j->low = j->unapplied ? 0 : j->count;
+    copy_state(&j->plan, &j->state);
+}
+
+/* The workspace has the state that the records are of. */
+static enum err is_current(struct journal *j, struct workspace *ws)
+{
+    struct object_version version;
+    enum err err = look(j, ws, blob_key(BLOB_STATE, 0), &version);
+    if (err != OK)
+        return err;
+    struct cursor c = cursor_over(version.value.data, version.present ? version.value.len : 0);
+    get_u8(&c);
+    uint64_t commits = get_u64(&c);
+    return commits == j->state.commits ? OK : ERR_CONFLICT;
+}
+
+enum err plan_begin(struct journal *j, struct workspace *ws)
+{
+    plan_forget(j);
+    return is_current(j, ws);
+}
+
+void plan_record(struct journal *j, struct record *record)
+{
+    if (record->plan.differs)
+        return;
+    record->plan.differs = true;
+    j->planned = grow(j->planned, j->planned_count, &j->planned_room, sizeof *j->planned);
+    j->planned[j->planned_count++] = record;
+}
+
+struct record *plan_insert(struct journal *j, struct stamp id)
+{
+    struct record *record = zalloc(sizeof *record);
+    record->id = id;
+    record->seq = ++j->plan.next;
+    record->plan.fresh = true;
+    uint32_t at = insert(j, record);
+    j->low = at < j->low ? at : j->low;
+    plan_record(j, record);
+    return record;
+}
+
+void plan_end(struct journal *j, struct workspace *ws)
+{
+    size_t room = STATE_FIX + PAST_BYTES(j->plan.past.count);
+    struct cursor c = cursor_over(arena_alloc(&ws->arena, room), room);
+    struct bytes value = {c.at, room};
+    j->plan.commits++;
+    put_u8(&c, STATE_FORM);
+    put_u64(&c, j->plan.commits);
+    put_u64(&c, j->plan.time);
+    put_u64(&c, j->plan.next);
+    put_u64(&c, j->plan.when);
+    put_u64(&c, j->plan.numbered);
+    put_past(&c, &j->plan.past);
+    put_u64(&c, j->plan.decided);
+    INVARIANT(!c.bad && cursor_left(&c) == 0);
+    ws_put(ws, blob_key(BLOB_STATE, 0), value);
+}
+
+void journal_committed(struct journal *j)
+{
+    bool gone = false;
+    if (j->plan.commits == j->state.commits)
+        return; /* it was none of the journal's */
+    for (uint32_t i = 0; i < j->planned_count; i++) {
+        struct record *record = j->planned[i];
+        if (record->touches.list != record->plan.touches.list)
+            free(record->touches.list);
+        j->unapplied += record->plan.fresh;
+        j->unapplied += (uint32_t)record->applied - (uint32_t)record->plan.applied;
+        record->touches = record->plan.touches;
+        record->applied = record->plan.applied;
+        record->number = record->plan.number;
+        record->plan.differs = record->plan.fresh = false;
+        gone |= record->plan.gone;
+    }
+    j->planned_count = 0;
+    if (gone)
+        sweep(j);
+    copy_state(&j->state, &j->plan);
+}
+
+/* --- what a start finds --- */
+
+static enum err load_state(struct journal *j, struct workspace *ws)
+{
+    struct object_version version;
+    enum err err = look(j, ws, blob_key(BLOB_STATE, 0), &version);
+    if (err != OK || !version.present)
+        return err;
+    struct cursor c = cursor_over(version.value.data, version.value.len);
+    uint8_t form = get_u8(&c);
+    j->state.commits = get_u64(&c);
+    j->state.time = get_u64(&c);
+    j->state.next = get_u64(&c);
+    j->state.when = get_u64(&c);
+    j->state.numbered = get_u64(&c);
+    struct past past = get_past(&c, &ws->arena);
+    j->state.decided = cursor_left(&c) ? get_u64(&c) : 0; /* once there were no decisions */
+    if (c.bad || form != STATE_FORM)
+        return ERR_CORRUPT;
+    j->state.past.floor = past.floor;
+    j->state.past.count = past.count;
+    memcpy(j->state.room, past.last, past.count * sizeof *past.last);
+    return OK;
+}
+
+/* By which decision it has its final place. */
+static enum err load_number(struct journal *j, struct workspace *ws, uint64_t seq, uint64_t *out)
+{
+    struct object_version version;
+    enum err err = j->options.commits ? look(j, ws, blob_key(BLOB_NUMBER, seq), &version) : OK;
+    if (err != OK || !j->options.commits || !version.present)
+        return err;
+    struct cursor c = cursor_over(version.value.data, version.value.len);
+    *out = get_u64(&c);
+    return c.bad || !*out ? ERR_CORRUPT : OK;
+}
+
+/* Not what it writes, nor what that has replaced: all of them together may be more than memory. */
+static enum err load_update(struct journal *j, struct workspace *ws, uint64_t seq)
+{
+    struct object_version version;
+    struct stamp id;
+    struct blob blob, undo;
+    uint64_t number = 0;
+    struct object_key key = blob_key(BLOB_UNDO, seq);
+    enum err err = blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), UPDATE_ID_BYTES, &blob);
+    if (err == OK)
+        err = look(j, ws, key, &version);
+    if (err == OK && version.present)
+        err = blob_peek(j, ws, key, 0, &undo);
+    if (err == OK)
+        err = load_number(j, ws, seq, &number);
+    if (err != OK)
+        return err;
+    if (update_id(blob.body, &id) != OK)
+        return ERR_CORRUPT;
+    struct record *record = zalloc(sizeof *record);
+    record->seq = seq;
+    record->id = id;
+    record->number = record->plan.number = number;
+    record->applied = record->plan.applied = version.present;
+    if (record->applied && undo.head.len) {
+        record->touches.count = (uint32_t)(undo.head.len / sizeof *record->touches.list);
+        record->touches.list = zarray(record->touches.count, sizeof *record->touches.list);
+        memcpy(record->touches.list, undo.head.data, undo.head.len);
+    }
+    record->plan.touches = record->touches;
+    j->unapplied += !record->applied;
+    insert(j, record);
+    return j->options.judges ? verdict_load(j, ws, record) : OK;
+}
+
+static enum err load_updates(struct journal *j, struct workspace *ws)
+{
+    struct object_key key = blob_key(BLOB_UPDATE, 0);
+    struct ws_range range = {key.kind, key.ino, 0, UINT64_MAX, LOAD_MOST};
+    enum err missing = OK;
+    for (bool more = true; more;) {
+        struct ws_scan scan;
+        enum err err = look_range(j, ws, &range, &scan);
+        for (uint32_t i = 0; err == OK && i < scan.count; i++) {
+            err = load_update(j, ws, scan.found[i].key.sub);
+            missing = err == ERR_NEED ? err : missing;
+            err = err == ERR_NEED ? OK : err;
+        }
+        if (err != OK)
+            return err;
+        more = scan.more;
+        if (scan.count)
+            range.from = scan.found[scan.count - 1].key.sub + 1;
+    }
+    return missing;
+}
+
+/* Its node's number, and one by chance that no other life of it has had, as far as is known. */
+static uint32_t new_author(const struct journal *j)
+{
+    for (;;) {
+        uint32_t author =
+            j->options.node << 16 | (uint32_t)(j->options.random(j->options.ctx) % 0xffff + 1);
+        bool known = false;
+        for (uint32_t i = 0; i < j->state.past.count; i++)
+            known |= j->state.past.last[i].node == author;
+        if (MUTANT(lazy_same_author))
+            return j->options.node << 16 | 1;
+        if (!known)
+            return author;
+    }
+}
+
+enum err journal_load(struct journal *j, struct workspace *ws)
+{
+    forget_all(j);
+    enum err err = load_state(j, ws);
+    if (err == OK)
+        err = load_updates(j, ws);
+    if (err != OK)
+        return err;
+    j->author = new_author(j);
+    j->loaded = true;
+    plan_forget(j);
+    return OK;
+}
+
+/* --- from others, and for them --- */
+
+/* A transaction: as it is one, with the time of its changes. */
+static enum err take_bundle(struct workspace *ws, const struct update *update,
+                            struct apart_change *out)
+{
+    struct bundle bundle;
+    enum err err = bundle_decode(update->change, &ws->arena, &bundle);
+    out->when = bundle.when;
+    return err == OK && bundle.when.node == update->id.node ? OK : ERR_INVAL;
+}
+
+/* LZ2 */
+static enum err take_one(struct journal *j, struct workspace *ws, struct bytes bytes)
+{
+    struct apart_change change = {.when.time = 0};
+    struct update update;
+    struct blob blob = {.body = bytes};
+    if (update_unpack(bytes, &ws->arena, &update) != OK)
+        return ERR_INVAL;
+    bool several = j->options.judges && bundle_is(update.change);
+    if (several && take_bundle(ws, &update, &change) != OK)
+        return ERR_INVAL;
+    if ((!update_only_orders(&update) && !several &&
+         (ruled_decode(update.change, &ws->arena, &change) != OK ||
+          change.when.node != update.id.node)))
+        return ERR_INVAL;
+    bool decision = update.id.node == DECISION_AUTHOR;
+    if (j->most && update.id.time >= j->most && !decision)
+        return OK;
+    if (past_has(&j->plan.past, update.id) && !MUTANT(lazy_taken_twice))
+        return OK;
+    bool forgotten = update.past.floor > j->plan.time; /* some that everybody else has had */
+    if ((forgotten || !past_covers(&j->plan.past, &update.past)) && !MUTANT(lazy_without_causes)) {
+        MARK(lazy_cause_missing);
+        return OK;
+    }
+    j->parted |= !past_covers(&update.past, &j->plan.past);
+    if (!past_add(&j->plan.past, update.id))
+        return ERR_LIMIT;
+    if (j->plan.time < update.id.time)
+        j->plan.time = update.id.time;
+    if (decision)
+        j->plan.decided = update.id.time;
+    struct record *record = plan_insert(j, update.id);
+    blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    j->status.taken++;
+    journal_saw(j, change.when.time);
+    return j->options.judges ? verdict_note(j, ws, record, &update) : OK;
+}
+
+static enum err take(struct journal *j, struct workspace *ws, struct bytes bytes,
+                     struct fs_result *result)
+{
+    struct updates updates = {0};
+    bool all = false, more = false;
+    *result = (struct fs_result){0};
+    enum err err = plan_begin(j, ws);
+    j->parted = j->unapplied > 0;
+    if (err == OK && bytes.len && updates_unpack(bytes, &ws->arena, &updates) != OK)
+        err = ERR_INVAL;
+    uint32_t taken = 0; /* the others with the next commit */
+    while (err == OK && taken < updates.count && ws->bytes < j->options.most_bytes)
+        err = take_one(j, ws, updates.list[taken++]);
+    if (err == OK && taken == updates.count)
+        err = commit_decided(j, ws, &more);
+    if (err == OK && j->options.judges && j->parted)
+        err = verdict_find(j, ws, &more);
+    if (err == OK && !j->planned_count && !j->unapplied)
+        return OK;
+    if (err == OK && !more)
+        err = settle(j, ws, &all);
+    if (err != OK)
+        return err;
+    result->again = !all || taken < updates.count;
+    plan_end(j, ws);
+    return OK;
+}
+
+enum err journal_take(struct journal *j, struct workspace *ws, struct bytes updates,
+                      struct fs_result *result)
+{
+    uint64_t mark = ws_mark(ws);
+    enum err err = take(j, ws, updates, result);
+    if (err != OK)
+        ws_rollback(ws, mark);
+    return err;
+}
+
+enum err journal_give(struct journal *j, struct workspace *ws, const struct past *has,
+                      uint32_t most, struct fs_result *result)
+{
+    struct updates updates = {.list = ARENA_ARRAY(&ws->arena, struct bytes, UPDATES_MOST)};
+    size_t bytes = 0;
+    *result = (struct fs_result){0};
+    for (uint32_t i = 0; i < j->count && updates.count < UPDATES_MOST; i++) {
+        const struct record *record = j->records[i];
+        struct blob blob;
+        if (record->plan.fresh || past_has(has, record->id))
+            continue;
+        enum err err = blob_get(j, ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+        if (err != OK)
+            return err;
+        if (updates.count && bytes + blob.body.len > most)
+            break;
+        bytes += blob.body.len;
+        updates.list[updates.count++] = blob.body;
+    }
+    result->value = updates_pack(&updates, &ws->arena);
+    result->offset = updates.count;
+    return OK;
+}
+
+/* --- forgetting --- */
+
+static bool may_go(const struct journal *j, const struct record *record,
+                   const struct journal_floor *floor)
+{
+    bool known = !j->options.commits || (record->number && record->number <= floor->committed);
+    return record->id.time <= floor->time && known;
+}
+
+static enum err forget(struct journal *j, struct workspace *ws, struct record *record,
+                       struct removed *removed)
+{
+    struct object_version version;
+    struct object_key number = blob_key(BLOB_NUMBER, record->seq);
+    enum err err = removed_note(j, ws, record, removed);
+    if (err == OK)
+        err = blob_delete(j, ws, blob_key(BLOB_UPDATE, record->seq));
+    if (err == OK)
+        err = blob_delete(j, ws, blob_key(BLOB_UNDO, record->seq));
+    if (err == OK && record->deed)
+        err = blob_delete(j, ws, blob_key(BLOB_DEED, record->seq));
+    if (err == OK && record->number)
+        err = look(j, ws, number, &version);
+    if (err != OK)
+        return err;
+    if (record->number)
+        ws_delete(ws, number);
+    plan_record(j, record);
+    record->plan.gone = true;
+    return OK;
+}
+
+/* LZ9 */
+static enum err forget_removed(struct journal *j, struct workspace *ws,
+                               const struct removed *removed, uint64_t until)
+{
+    struct apart_change change;
+    bool all = false;
+    if (!removed->count || !journal_may_author(j) || MUTANT(lazy_remembers_removed))
+        return OK;
+    change = removed_change(removed, until, &ws->arena);
+    change.when = (struct stamp){journal_when(j), j->author};
+    enum err err = make_update(j, ws, &change, NULL, NULL);
+    return err == OK ? settle(j, ws, &all) : err;
+}
+
+static enum err trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
+                     struct fs_result *result)
+{
+    struct removed removed = {0};
+    uint32_t count = 0;
+    *result = (struct fs_result){0};
+    enum err err = plan_begin(j, ws);
+    bool goes = j->count && may_go(j, j->records[0], floor);
+    if (err != OK || j->unapplied || (floor->time <= j->plan.past.floor && !goes))
+        return err;
+    if (j->options.judges && !verdict_may_forget(j, floor->time))
+        return OK;
+    for (; count < j->count && may_go(j, j->records[count], floor); count++) {
+        result->again = count == TRIM_MOST;
+        if (result->again)
+            break;
+        err = forget(j, ws, j->records[count], &removed);
+        if (err != OK)
+            return err;
+    }
+    if (j->plan.past.floor < floor->time)
+        j->plan.past.floor = floor->time;
+    past_trim(&j->plan.past);
+    err = forget_removed(j, ws, &removed, floor->time);
+    if (err != OK)
+        return err;
+    plan_end(j, ws);
+    return OK;
+}
+
+enum err journal_trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
+                      struct fs_result *result)
+{
+    uint64_t mark = ws_mark(ws);
+    enum err err = trim(j, ws, floor, result);
+    if (err != OK)
+        ws_rollback(ws, mark);
+    return err;
+}
+
+/* --- looking at it --- */
+
+const struct past *journal_past(const struct journal *j)
+{
+    return &j->state.past;
+}
+
+uint64_t journal_time(const struct journal *j)
+{
+    return j->state.time;
+}
+
+uint64_t journal_numbered(const struct journal *j)
+{
+    return j->state.numbered;
+}
+
+bool journal_at(const struct journal *j, uint32_t place, struct journal_place *out)
+{
+    if (place >= j->count)
+        return false;
+    *out = (struct journal_place){j->records[place]->id, j->records[place]->number};
+    return true;
+}
+
+uint32_t journal_tentative(const struct journal *j)
+{
+    uint32_t at = j->count;
+    while (at > 0 && !j->records[at - 1]->number)
+        at--;
+    return j->count - at;
+}
+
+bool journal_is_settled(const struct journal *j)
+{
+    return !j->unapplied;
+}
+
+uint32_t journal_lacks(const struct journal *j, const struct past *past, uint32_t node)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < j->count; i++) {
+        const struct record *record = j->records[i];
+        bool counts = !record->plan.fresh && (!node || record->id.node >> 16 == node);
+        count += counts && !past_has(past, record->id);
+    }
+    return count;
+}
+
+bool journal_touches(const struct journal *j, uint64_t ino)
+{
+    struct object_key key = key_inode(ino);
+    for (uint32_t i = 0; i < j->count; i++)
+        if (touches_writes(&j->records[i]->touches, &key))
+            return true;
+    return false;
+}
+
+void journal_status(const struct journal *j, struct journal_status *out)
+{
+    *out = j->status;
+    out->updates = j->count;
+}
+
+void journal_check(const struct journal *j)
+{
+    uint32_t unapplied = 0;
+    for (uint32_t i = 0; i < j->count; i++) {
+        const struct record *record = j->records[i];
+        if (record->plan.fresh)
+            continue;
+        unapplied += !record->applied;
+        INVARIANT(i == 0 || record_order(j->records[i - 1], record) < 0);
+        INVARIANT(past_has(&j->state.past, record->id) && record->id.time <= j->state.time);
+    }
+    INVARIANT(unapplied == j->unapplied);
+}

@@ -1,0 +1,21 @@
+core_sources += files(
+  'asked.c',
+  'author.c',
+  'blob.c',
+  'call.c',
+  'gossip.c',
+  'journal.c',
+  'lazy.c',
+  'level.c',
+  'order.c',
+  'removed.c',
+  'spread.c',
+  'touch.c',
+  'trial.c',
+  'undo.c',
+  'update.c',
+  'whole.c',
+  'work.c',
+)
+subdir('bayou')
+subdir('optimistic')

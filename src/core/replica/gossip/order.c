@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * order.c: updates take effect in their order, whenever they come (LZ3, LZ4).
+ *
+ * The first that has not taken effect is tried. When that touches what a later one touches, the
+ * later ones are undone, the last first, until it does not; then it takes effect, and after it, one
+ * by one, those that were undone. So each takes effect at most twice, however many are late.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/replica/gossip/private.h"
+
+static bool is_full(const struct journal *j, const struct workspace *ws)
+{
+    return ws->bytes >= j->options.most_bytes;
+}
+
+/* --- undoing --- */
+
+static enum err undo(struct journal *j, struct workspace *ws, struct record *record)
+{
+    struct object_key key = blob_key(BLOB_UNDO, record->seq);
+    struct blob undo;
+    INVARIANT(record->plan.applied);
+    enum err err = blob_get(j, ws, key, &undo);
+    if (err == OK)
+        err = undo_apply(j, ws, undo.body, 0);
+    if (err == OK)
+        err = blob_delete(j, ws, key);
+    if (err != OK)
+        return err;
+    plan_record(j, record);
+    record->plan.applied = false;
+    j->status.undone++;
+    return OK;
+}
+
+/* Which later ones touch what this one touches, or what one of them does? A bit for each. */
+static bool *find_later(const struct journal *j, uint32_t at, const struct touches *touches,
+                        uint32_t *count)
+{
+    struct touches all = {0};
+    bool *meets = zarray(j->count - at, sizeof *meets);
+    *count = 0;
+    touches_add(&all, touches);
+    for (uint32_t i = at + 1; i < j->count; i++) {
+        const struct record *later = j->records[i];
+        if (!later->plan.applied || !touches_meet(&all, &later->plan.touches) ||
+            MUTANT(lazy_late_at_end))
+            continue;
+        meets[i - at] = true;
+        ++*count;
+        if (!MUTANT(lazy_undoes_too_little))
+            touches_add(&all, &later->plan.touches);
+    }
+    free(all.list);
+    return meets;
+}
+
+/* What they need to be undone, and to take effect anew, is asked for at once: whoever waits begins
+ * from the start. */
+static enum err fetch_later(struct journal *j, struct workspace *ws, uint32_t at, const bool *meets)
+{
+    enum err missing = OK;
+    size_t bytes = 0;
+    for (uint32_t i = j->count - 1; i > at && bytes < AHEAD; i--) {
+        uint64_t seq = j->records[i]->seq;
+        if (!meets[i - at])
+            continue;
+        enum err undo = blob_want(j, ws, blob_key(BLOB_UNDO, seq), &bytes);
+        enum err update = blob_want(j, ws, blob_key(BLOB_UPDATE, seq), &bytes);
+        if ((undo != OK && undo != ERR_NEED) || (update != OK && update != ERR_NEED))
+            return undo != OK && undo != ERR_NEED ? undo : update;
+        missing = undo || update ? ERR_NEED : missing;
+    }
+    return missing;
+}
+
+static enum err undo_later(struct journal *j, struct workspace *ws, uint32_t at,
+                           const struct touches *touches, uint32_t *count)
+{
+    bool *meets = find_later(j, at, touches, count);
+    enum err err = *count > 1 ? fetch_later(j, ws, at, meets) : OK;
+    for (uint32_t i = j->count - 1; err == OK && i > at && !is_full(j, ws); i--)
+        if (meets[i - at])
+            err = undo(j, ws, j->records[i]);
+    free(meets);
+    return err;
+}
+
+enum err undo_with_later(struct journal *j, struct workspace *ws, uint32_t at, bool *all)
+{
+    uint32_t count = 0, left = 0;
+    enum err err = undo_later(j, ws, at, &j->records[at]->plan.touches, &count);
+    if (err == OK && count) {
+        free(find_later(j, at, &j->records[at]->plan.touches, &left));
+        j->low = at < j->low ? at : j->low;
+    }
+    *all = left == 0;
+    return err == OK && *all ? undo(j, ws, j->records[at]) : err;
+}
+
+/* --- taking effect --- */
+
+static enum err take_effect(struct journal *j, struct workspace *ws, struct record *record,
+                            struct trial *trial)
+{
+    struct blob blob = {0};
+    enum err err = undo_note(j, ws, &trial->writes, &blob.body);
+    if (err != OK)
+        return err;
+    for (size_t i = 0; i < trial->writes.count; i++)
+        ws_write(ws, &trial->writes.items[i], false);
+    blob.head = (struct bytes){(const uint8_t *)trial->touches.list,
+                               trial->touches.count * sizeof *trial->touches.list};
+    blob_put(ws, blob_key(BLOB_UNDO, record->seq), &blob);
+    plan_record(j, record);
+    record->plan.applied = true;
+    record->plan.touches = trial->touches;
+    trial->touches = (struct touches){0};
+    j->status.fates[trial->outcome.fate]++;
+    return OK;
+}
+
+/* As fetch_later, of those that were undone before. */
+static enum err fetch_undone(struct journal *j, struct workspace *ws)
+{
+    enum err missing = OK;
+    size_t bytes = 0;
+    for (uint32_t i = j->low; i < j->count && bytes < AHEAD; i++) {
+        const struct record *record = j->records[i];
+        if (record->plan.applied || record->plan.gone || record->plan.fresh)
+            continue;
+        enum err err = blob_want(j, ws, blob_key(BLOB_UPDATE, record->seq), &bytes);
+        if (err != OK && err != ERR_NEED)
+            return err;
+        missing = err ? err : missing;
+    }
+    return missing;
+}
+
+enum err settle(struct journal *j, struct workspace *ws, bool *all)
+{
+    *all = false;
+    enum err missing = j->unapplied ? fetch_undone(j, ws) : OK;
+    if (missing != OK)
+        return missing;
+    for (bool some = false;; some = true) {
+        struct trial trial;
+        uint32_t later = 0;
+        while (j->low < j->count &&
+               (j->records[j->low]->plan.applied || j->records[j->low]->plan.gone))
+            j->low++;
+        if (j->low == j->count) {
+            *all = true;
+            return OK;
+        }
+        if (some && is_full(j, ws))
+            return OK;
+        uint32_t at = j->low;
+        enum err err = trial_run(j, ws, at, &trial);
+        if (err == OK)
+            err = undo_later(j, ws, at, &trial.touches, &later);
+        if (err == OK && !later)
+            err = take_effect(j, ws, j->records[at], &trial);
+        free(trial.touches.list);
+        if (err != OK)
+            return err;
+    }
+}

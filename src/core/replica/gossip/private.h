@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * private.h: what the files of the journal share.
+ *
+ *   update.c   an update as bytes
+ *   author.c   what is asked for here becomes an update
+ *   call.c     what was asked for twice
+ *   trial.c    an update as it would take effect now
+ *   ruled.c    an update that finds out by itself what it changes
+ *   whole.c    a file as an author had it who did not see what others wrote
+ *   commit.c   the committed order
+ *   level.c    changes that have to be decided first
+ *   final.c    the volume without what has no final place yet
+ *   order.c    late ones are put in their place
+ *   undo.c     what was there before
+ *   touch.c    whether two updates touch the same
+ *   removed.c  what names that went have left
+ *   blob.c     values of any size
+ *   journal.c  beginning, committing, forgetting; what others are given
+ */
+#ifndef PACTFS_REPLICA_LAZY_PRIVATE_H
+#define PACTFS_REPLICA_LAZY_PRIVATE_H
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/fs/snapshots.h"
+#include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/optimistic/bundle.h"
+
+/* --- touch.c --- */
+
+/* Hashes of names, in order; the lowest bits say how it is touched. malloc'ed. */
+struct touches {
+    uint64_t *list;
+    uint32_t count;
+};
+/* Of what was read and written in the workspace. */
+struct touches touches_of(struct workspace *ws, const struct write_set *writes);
+/* Does it matter which of them is first? */
+bool touches_meet(const struct touches *a, const struct touches *b);
+void touches_add(struct touches *to, const struct touches *more);
+/* Does an update with these write an object of this kind and inode? */
+bool touches_writes_in(const struct touches *touches, const struct object_key *range);
+/* Does an update with these write the object? */
+bool touches_writes(const struct touches *touches, const struct object_key *key);
+
+/* --- the records, in memory --- */
+
+/* An update. What a workspace has done to it counts when that is committed. */
+struct record {
+    uint64_t seq; /* of its objects */
+    struct stamp id;
+    struct touches touches;
+    uint64_t number; /* of the decision by which it has its final place; 0: none yet */
+    bool applied;
+    struct deed *deed; /* by which it is judged; NULL, unless options.judges */
+    struct {
+        struct touches touches;
+        uint64_t number;
+        bool applied, fresh, gone; /* fresh: it is not committed; gone: it is forgotten */
+        bool differs;
+    } plan;
+};
+
+struct state {
+    uint64_t time;     /* of the last update that is known */
+    uint64_t commits;  /* counts them */
+    uint64_t next;     /* seq */
+    uint64_t when;     /* by the clocks: when the latest that is known was made */
+    uint64_t numbered; /* LZ7: so many decisions have taken effect */
+    uint64_t decided;  /* the time of the last decision */
+    struct past past;
+    struct stamp room[PAST_MOST]; /* of `past` */
+};
+
+struct journal {
+    struct journal_options options;
+    uint32_t author;
+    uint64_t lane, lane_at;  /* author.c: numbers of inodes */
+    struct record **records; /* in their order */
+    uint32_t count, room;
+    struct record **planned; /* those of which the plan differs */
+    uint32_t planned_count, planned_room;
+    uint32_t unapplied; /* records; as of the last commit */
+    uint32_t low;       /* in the plan: all before this one have taken effect */
+    struct state state, plan;
+    struct workspace lab;  /* an update on trial */
+    struct workspace then; /* whole.c */
+    struct workspace names;
+    bool loaded;
+    bool parted;          /* an update came whose author had not seen all that is here */
+    uint64_t least, most; /* journal_stop_before, journal_take_before */
+    struct {
+        enum journal_level level, waits, asked;
+        uint64_t time;
+        struct bytes value; /* malloc'ed */
+    } turn;
+    struct bytes made; /* the last update that was made here, while its workspace has it */
+    struct journal_status status;
+};
+
+/* --- author.c --- */
+
+/* Of inodes: it and the three behind it are nobody's. */
+enum err draw_number(struct journal *j, struct workspace *ws, uint64_t *number);
+/* One of this author, with its time: it has yet to take effect. `call` NULL: nobody has asked. */
+enum err make_update(struct journal *j, struct workspace *ws, struct apart_change *change,
+                     const struct update_call *call, const struct fs_result *result);
+
+/* --- journal.c --- */
+
+/* By the clock here, and later than what was known; but a clock that is far ahead leads nobody. */
+uint64_t journal_when(struct journal *j);
+void journal_saw(struct journal *j, uint64_t when);
+
+void plan_forget(struct journal *j); /* what was planned, and was not committed */
+enum err plan_begin(struct journal *j, struct workspace *ws); /* the same; CONFLICT: ws is old */
+/* The plan for this record may differ from what is committed. */
+void plan_record(struct journal *j, struct record *record);
+/* One that was not known; its objects are written by the caller. */
+struct record *plan_insert(struct journal *j, struct stamp id);
+void plan_end(struct journal *j, struct workspace *ws);
+
+/* As ws_get, ws_get_chunk, ws_scan, with what is at hand. */
+enum err look(struct journal *j, struct workspace *ws, struct object_key key,
+              struct object_version *version);
+enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key block,
+                    uint32_t chunk, const uint8_t **data);
+enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
+                    struct ws_scan *out);
+
+/* --- blob.c --- */
+
+#define LAZY_INO (UINT64_C(3) << 62) /* no inode has such a number */
+enum blob_part { BLOB_STATE, BLOB_UPDATE, BLOB_UNDO, BLOB_CALL, BLOB_NUMBER, BLOB_DEED };
+struct object_key blob_key(enum blob_part part, uint64_t seq);
+struct blob {
+    struct bytes head, body; /* of the head a few thousand bytes */
+};
+/* There is none yet; the body lies in ws->arena. */
+void blob_put(struct workspace *ws, struct object_key key, const struct blob *blob);
+/* CORRUPT: there is none. */
+enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key, struct blob *out);
+/* It will be read: NEED, until all of it is there. *bytes grows by its length. */
+enum err blob_want(struct journal *j, struct workspace *ws, struct object_key key, size_t *bytes);
+#define AHEAD (1u << 20) /* bytes of blobs that are asked for at once */
+/* The head, and the first bytes of the body: so many, if there are, or more. */
+enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key key, uint32_t most,
+                   struct blob *out);
+enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key key);
+
+/* --- undo.c --- */
+
+/* What the writes will replace, in `ws`; in its arena. */
+enum err undo_note(struct journal *j, struct workspace *ws, const struct write_set *writes,
+                   struct bytes *out);
+/* Puts it back: all of it, or what belongs to one inode (0: all). */
+enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, uint64_t only);
+/* The same of all objects of that kind and inode, in a workspace that need not have them. */
+enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct object_key *range);
+
+/* --- call.c: LZ6 --- */
+
+/* What became of the last calls of a client's slot: an object. */
+#define MADE_MOST 16u
+struct called {
+    struct update_call call; /* the last */
+    struct bytes reply;
+    uint32_t count;
+    struct {
+        uint64_t serial, ino;
+    } made[MADE_MOST]; /* inodes, by the last calls that made one */
+};
+struct object_key called_key(const struct update_call *call);
+struct bytes called_encode(const struct called *called, struct arena *arena);
+/* Is the object about this call, or a later one of the slot? Else *out is as before the slot's
+ * next call. */
+bool called_before(const struct object_version *version, const struct update_call *call,
+                   struct called *out);
+/* The inode that the call has made; 0: it is not known any more. */
+uint64_t called_made(const struct called *called, const struct update_call *call);
+void called_makes(struct called *called, uint64_t serial, uint64_t ino);
+
+/* --- trial.c, whole.c --- */
+
+struct trial {
+    struct apart_outcome outcome;
+    struct write_set writes; /* of j->lab */
+    struct touches touches;  /* the caller's */
+};
+/* What would the update do in `ws` as it is? */
+enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out);
+/* Supplies what `inner` needs with what `ws` shows. */
+enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace *inner);
+
+/* The file as the author of the update at this place had it, with what the update changes. */
+struct whole {
+    uint32_t at;
+    uint64_t ino;
+    const struct apart_change *change;
+    struct stamp other; /* whose contents are there */
+    uint64_t most;      /* a larger file is not copied: only what was written lies beside */
+};
+enum err whole_contents(struct journal *j, struct workspace *ws, const struct whole *about,
+                        struct apart_change *out);
+
+/* Somebody asks that a conflict is not listed any more. */
+static inline bool is_forgetting(const struct fs_op *op)
+{
+    return op->code == FS_UNLINK && op->ino == FS_TOLD_INO;
+}
+struct object_key told_key(const struct fs_op *op);
+
+/* --- commit.c: LZ7 --- */
+
+/* The decisions that are here take effect. *more: not all updates are in their places yet. */
+enum err commit_decided(struct journal *j, struct workspace *ws, bool *more);
+/* In their order. */
+int record_order(const struct record *a, const struct record *b);
+
+/* --- level.c: LZ8 --- */
+
+/* Somebody asks for one by flags that nobody else knows: they are taken out. */
+void level_take(struct journal *j, struct fs_op *op);
+/* On which level is the change to be made? That, or more. */
+enum err level_of(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                  enum journal_level *out);
+/* May it be proposed now? */
+bool level_has_turn(const struct journal *j, enum journal_level level);
+/* BUSY: it waits, with what was made of it as the proposal, if there is something. */
+enum err level_wait(struct journal *j, enum journal_level level, struct bytes made);
+/* Does it ask for a level that there is not? */
+bool level_is_unknown(const struct fs_op *op);
+
+/* --- final.c --- */
+
+/* The operation sees only updates with final places: LZ7. READ_ONLY: it would change something. */
+enum err read_committed(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                        struct fs_result *result);
+
+/* --- order.c --- */
+
+/* Those behind this one that touch what it touches, and the record itself. *all: no more is left
+ * of them. */
+enum err undo_with_later(struct journal *j, struct workspace *ws, uint32_t at, bool *all);
+
+/* All that is planned takes effect in its order. *all: nothing is left to be done. */
+enum err settle(struct journal *j, struct workspace *ws, bool *all);
+
+#endif

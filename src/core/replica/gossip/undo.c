@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * undo.c: what was there before an update took effect, of each object that it has changed. Of a
+ * block, only those chunks that it has changed.
+ */
+#include "core/replica/gossip/private.h"
+
+enum was { WAS_ABSENT, WAS_VALUE, WAS_CHUNKS };
+
+#define ITEM_BYTES 26u /* before its value */
+
+/* An object that was written, and which of its chunks. */
+struct written {
+    struct object_key key;
+    uint32_t chunks;
+};
+
+static uint32_t chunks_of(const struct write *write)
+{
+    uint32_t low = write->chunks >= BLOCK_CHUNKS ? UINT32_MAX : (UINT32_C(1) << write->chunks) - 1;
+    return write->action == WRITE_DELETE ? UINT32_MAX : low << write->first_chunk;
+}
+
+/* Writes of one block follow one another. */
+static struct written next_written(const struct write_set *writes, size_t *at)
+{
+    struct written written = {.key = writes->items[*at].key};
+    while (*at < writes->count && object_key_equal(&writes->items[*at].key, &written.key))
+        written.chunks |= chunks_of(&writes->items[(*at)++]);
+    return written;
+}
+
+static uint32_t lost_chunks(const struct written *written, const struct object_version *version)
+{
+    return version->present && !MUTANT(lazy_undo_loses_data) ? written->chunks & version->chunks
+                                                             : 0;
+}
+
+/* How much it takes; all that is needed is asked for at once. */
+static enum err measure(struct journal *j, struct workspace *ws, const struct write_set *writes,
+                        size_t *room)
+{
+    enum err missing = OK;
+    for (size_t i = 0; i < writes->count;) {
+        struct written written = next_written(writes, &i);
+        struct object_version version;
+        const uint8_t *data;
+        enum err err = look(j, ws, written.key, &version);
+        if (err == ERR_NEED)
+            missing = err;
+        if (err == ERR_NEED)
+            continue;
+        if (err != OK)
+            return err;
+        bool block = object_kind_is_block(written.key.kind);
+        uint32_t lost = block ? lost_chunks(&written, &version) : 0;
+        *room +=
+            ITEM_BYTES + (block ? (size_t)ws_count_chunks(lost) * CHUNK_SIZE : version.value.len);
+        for (uint32_t c = 0; c < BLOCK_CHUNKS; c++) {
+            err = lost >> c & 1 ? look_chunk(j, ws, written.key, c, &data) : OK;
+            if (err != OK && err != ERR_NEED)
+                return err;
+            missing = err ? err : missing;
+        }
+    }
+    return missing;
+}
+
+static enum err put_item(struct journal *j, struct workspace *ws, const struct written *written,
+                         struct cursor *c)
+{
+    struct object_version version;
+    enum err err = look(j, ws, written->key, &version);
+    bool block = object_kind_is_block(written->key.kind);
+    uint32_t lost = block ? lost_chunks(written, &version) : 0;
+    put_u8(c, written->key.kind);
+    put_u64(c, written->key.ino);
+    put_u64(c, written->key.sub);
+    put_u8(c, (uint8_t)(block ? WAS_CHUNKS : version.present ? WAS_VALUE : WAS_ABSENT));
+    put_u32(c, block ? written->chunks : (uint32_t)version.value.len);
+    put_u32(c, lost);
+    if (!block && version.present)
+        put_bytes(c, version.value.data, version.value.len);
+    for (uint32_t i = 0; err == OK && i < BLOCK_CHUNKS; i++) {
+        const uint8_t *data = NULL;
+        if (!(lost >> i & 1))
+            continue;
+        err = look_chunk(j, ws, written->key, i, &data);
+        if (err == OK)
+            put_bytes(c, data, CHUNK_SIZE);
+    }
+    return err;
+}
+
+enum err undo_note(struct journal *j, struct workspace *ws, const struct write_set *writes,
+                   struct bytes *out)
+{
+    size_t room = 0;
+    enum err err = measure(j, ws, writes, &room);
+    if (err != OK)
+        return err;
+    struct cursor c = cursor_over(arena_alloc(&ws->arena, room + 1), room);
+    out->data = c.at;
+    out->len = room;
+    for (size_t i = 0; err == OK && i < writes->count;) {
+        struct written written = next_written(writes, &i);
+        err = put_item(j, ws, &written, &c);
+    }
+    INVARIANT(err != OK || (!c.bad && cursor_left(&c) == 0));
+    return err;
+}
+
+/* --- putting it back --- */
+
+struct item {
+    struct object_key key;
+    enum was was;
+    uint32_t chunks, lost;
+    struct bytes value;
+};
+
+static bool get_item(struct cursor *c, struct item *out)
+{
+    *out = (struct item){.key.kind = get_u8(c)};
+    out->key.ino = get_u64(c);
+    out->key.sub = get_u64(c);
+    out->was = (enum was)get_u8(c);
+    out->chunks = get_u32(c);
+    out->lost = get_u32(c);
+    out->value.len =
+        out->was == WAS_CHUNKS ? (size_t)ws_count_chunks(out->lost) * CHUNK_SIZE : out->chunks;
+    out->value.data = get_bytes(c, out->value.len);
+    return !c->bad && out->was <= WAS_CHUNKS;
+}
+
+static void put_chunks(struct workspace *ws, const struct item *item)
+{
+    const uint8_t *data = item->value.data;
+    for (uint32_t i = 0, end; i < BLOCK_CHUNKS; i = end) {
+        uint32_t kind = (item->chunks >> i & 1) + (item->lost >> i & 1);
+        for (end = i + 1;
+             end < BLOCK_CHUNKS && (item->chunks >> end & 1) + (item->lost >> end & 1) == kind;)
+            end++;
+        if (kind == 1)
+            ws_punch(ws, item->key, i, end - i);
+        if (kind < 2)
+            continue;
+        size_t len = (size_t)(end - i) * CHUNK_SIZE;
+        ws_write_chunks_arena(ws, item->key, i, (struct bytes){data, len});
+        data += len;
+    }
+}
+
+static bool belongs_to(const struct object_key *key, uint64_t ino)
+{
+    return !ino || (key->ino & ~(UINT64_C(1) << 63)) == ino;
+}
+
+static void put_back(struct workspace *ws, const struct item *item)
+{
+    if (item->was == WAS_CHUNKS)
+        put_chunks(ws, item);
+    else if (item->was == WAS_VALUE)
+        ws_put(ws, item->key, item->value);
+    else
+        ws_delete(ws, item->key);
+}
+
+enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct object_key *range)
+{
+    struct cursor c = cursor_over(undo.data, undo.len);
+    while (cursor_left(&c)) {
+        struct item item;
+        if (!get_item(&c, &item))
+            return ERR_CORRUPT;
+        if (item.key.kind == range->kind && item.key.ino == range->ino)
+            put_back(ws, &item);
+    }
+    return OK;
+}
+
+enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, uint64_t only)
+{
+    struct cursor c = cursor_over(undo.data, undo.len);
+    while (cursor_left(&c)) {
+        struct object_version now;
+        struct item item;
+        if (!get_item(&c, &item))
+            return ERR_CORRUPT;
+        if (!belongs_to(&item.key, only))
+            continue;
+        enum err err = only ? OK : look(j, ws, item.key, &now);
+        if (err != OK)
+            return err;
+        put_back(ws, &item);
+    }
+    return OK;
+}

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * whole.c: two wrote the same file, and neither saw the other. Contents are one part (AP2), so the
+ * later author's version is wanted whole: what it had, and what it changed.
+ *
+ * What it had is found by going back: from the file as it is, before one update after the other
+ * that its author had not seen.
+ */
+#include "core/fs/inode.h"
+#include "core/replica/gossip/private.h"
+#include "core/replica/reconcile/trace.h"
+
+static enum err get_then(struct journal *j, struct workspace *ws, struct object_key key,
+                         struct object_version *out)
+{
+    enum err err;
+    while ((err = ws_get(&j->then, key, out)) == ERR_NEED) {
+        err = trial_supply(j, ws, &j->then);
+        if (err != OK)
+            return err;
+    }
+    return err;
+}
+
+/* Had the author seen whoever left this trace of the contents? */
+static enum err had_seen(struct journal *j, struct workspace *ws, const struct whole *about,
+                         enum trace_part part, bool *yes)
+{
+    struct object_version version;
+    struct trace trace;
+    *yes = true;
+    enum err err = get_then(j, ws, trace_key(about->ino, part), &version);
+    if (err != OK || !version.present)
+        return err;
+    err = trace_decode(version.value, &trace);
+    *yes =
+        past_has(about->change->past, trace.other) || trace.when.node == about->change->when.node;
+    return err;
+}
+
+static bool wrote_contents(const struct record *record, uint64_t ino)
+{
+    struct object_key written = trace_key(ino, TRACE_CONTENTS);
+    struct object_key appended = trace_key(ino, TRACE_APPENDED);
+    return record->plan.applied && (touches_writes(&record->plan.touches, &written) ||
+                                    touches_writes(&record->plan.touches, &appended));
+}
+
+/* Whoever waits begins from the start, so what going back needs next is asked for as well. */
+static enum err fetch_earlier(struct journal *j, struct workspace *ws, uint64_t ino, uint32_t at)
+{
+    size_t bytes = 0;
+    for (uint32_t i = at + 1; i > 0 && bytes < AHEAD; i--) {
+        const struct record *record = j->records[i - 1];
+        enum err err = wrote_contents(record, ino)
+                           ? blob_want(j, ws, blob_key(BLOB_UNDO, record->seq), &bytes)
+                           : OK;
+        if (err != OK && err != ERR_NEED)
+            return err;
+    }
+    return ERR_NEED;
+}
+
+/* j->then becomes the file as its author had it. *found: it is known. */
+static enum err go_back(struct journal *j, struct workspace *ws, const struct whole *about,
+                        bool *found)
+{
+    for (uint32_t at = about->at;;) {
+        bool written = false, appended = false;
+        struct blob undo;
+        enum err err = had_seen(j, ws, about, TRACE_CONTENTS, &written);
+        if (err == OK)
+            err = had_seen(j, ws, about, TRACE_APPENDED, &appended);
+        *found = written && appended;
+        if (err != OK || *found)
+            return err;
+        while (at > 0 && !wrote_contents(j->records[at - 1], about->ino))
+            at--;
+        if (at == 0)
+            return OK;
+        at--;
+        err = blob_get(j, ws, blob_key(BLOB_UNDO, j->records[at]->seq), &undo);
+        if (err == ERR_NEED)
+            err = fetch_earlier(j, ws, about->ino, at);
+        if (err == OK)
+            err = undo_apply(j, &j->then, undo.body, about->ino);
+        if (err != OK)
+            return err;
+    }
+}
+
+static enum err read_then(struct journal *j, struct workspace *ws, uint64_t ino, struct bytes *into)
+{
+    enum err missing = OK;
+    for (size_t at = 0; at < into->len; at += CHUNK_SIZE) {
+        struct object_key block = key_block(ino, at / BLOCK_SIZE);
+        uint32_t chunk = (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE);
+        size_t left = into->len - at;
+        struct object_version version;
+        const uint8_t *data = NULL;
+        enum err err = get_then(j, ws, block, &version);
+        while (err == OK && (err = ws_get_chunk(&j->then, block, chunk, &data)) == ERR_NEED)
+            err = trial_supply(j, ws, &j->then);
+        if (err == OK)
+            memcpy((uint8_t *)(uintptr_t)into->data + at, data,
+                   left < CHUNK_SIZE ? left : CHUNK_SIZE);
+        else if (err == ERR_NEED)
+            missing = err;
+        else
+            return err;
+    }
+    return missing;
+}
+
+/* What there was, up to the new end, below what was written. */
+static enum err compose(struct journal *j, struct workspace *ws, const struct whole *about,
+                        struct apart_contents *out)
+{
+    const struct apart_contents *own = about->change->contents;
+    struct object_version version;
+    struct inode inode;
+    enum err err = get_then(j, ws, key_inode(about->ino), &version);
+    if (err != OK || !version.present ||
+        inode_decode(&ws->arena, about->ino, version.value, &inode) != OK ||
+        inode.size > about->most || own->size > about->most)
+        return err;
+    uint8_t *all = arena_zalloc(&ws->arena, own->size + 1);
+    struct bytes had = {all, inode.size < own->size ? inode.size : own->size};
+    struct apart_piece *piece = ARENA_NEW(&ws->arena, struct apart_piece);
+    err = read_then(j, ws, about->ino, &had);
+    for (uint32_t i = 0; err == OK && i < own->count; i++)
+        memcpy(all + own->pieces[i].offset, own->pieces[i].bytes.data, own->pieces[i].bytes.len);
+    piece->bytes = (struct bytes){all, own->size};
+    *out = (struct apart_contents){
+        .size = own->size, .whole = true, .count = own->size > 0, .pieces = piece};
+    return err;
+}
+
+enum err whole_contents(struct journal *j, struct workspace *ws, const struct whole *about,
+                        struct apart_change *out)
+{
+    struct apart_contents *contents = ARENA_NEW(&ws->arena, struct apart_contents);
+    bool found = false;
+    ws_reset(&j->then);
+    *out = *about->change;
+    out->contents = contents;
+    enum err err = about->ino ? go_back(j, ws, about, &found) : OK;
+    if (err == OK && found)
+        err = compose(j, ws, about, contents);
+    if (err != OK || contents->whole)
+        return err;
+    MARK(lazy_not_whole);
+    *contents = *about->change->contents;
+    contents->whole = true;
+    if (about->other.time > 1) /* what is there keeps the name */
+        out->when.time = about->other.time - 1;
+    return OK;
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * work.c: what the replica has its own executor do. These requests go through the five phases as
+ * those of clients do; what they need is read, and waited for, in the same way.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/replica/clients/serve.h"
+#include "core/replica/clients/transaction.h"
+#include "core/replica/gossip/gossip.h"
+
+#define GIVE_MOST (512u << 10) /* bytes in one message, or one update */
+
+/* --- how operations are carried out --- */
+
+static struct update_call call_id(const struct request *request)
+{
+    const struct call *call = request->ctx;
+    if (!call || call->finished) /* nobody's */
+        return (struct update_call){0};
+    return (struct update_call){call->session, call->serial, call->slot};
+}
+
+/* What has to be decided first is executed anew then. */
+static enum err apply_asked(struct lazy *l, struct request *request)
+{
+    struct call *call = request->ctx;
+    struct update_call id = call_id(request);
+    struct fs_op op = request->op;
+    if (op.code == FS_COMMIT && call && call->transaction)
+        op.value = call->transaction->carried; /* gossip/optimistic/deeds.c */
+    enum err err = journal_apply(l->journal, &request->ws, &op, &id, &request->result);
+    if (err != ERR_BUSY || !journal_waits(l->journal) || !id.session)
+        return err;
+    call->delayed = true;
+    decide_want(l, journal_waits(l->journal));
+    return err;
+}
+
+static enum err apply(void *ctx, struct request *request)
+{
+    struct lazy *l = ctx;
+    struct workspace *ws = &request->ws;
+    struct fs_result *result = &request->result;
+    if (request == &l->load.request)
+        return journal_load(l->journal, ws);
+    if (request == &l->take.request)
+        return journal_take(l->journal, ws, l->take.bytes, result);
+    if (request == &l->give.request)
+        return journal_give(l->journal, ws, &l->give.has, GIVE_MOST, result);
+    if (request == &l->trim.request)
+        return journal_trim(l->journal, ws, &l->trim.floor, result);
+    return l->loaded ? apply_asked(l, request) : ERR_MOVED;
+}
+
+static void committed(void *ctx, struct request *request)
+{
+    struct lazy *l = ctx;
+    journal_committed(l->journal);
+    l->interested |= request != &l->trim.request;
+    if (journal_decided(l->journal) != l->deciding.council.decided)
+        decide_soon(l);
+}
+
+/* --- one of its own --- */
+
+static void end(struct work *work)
+{
+    if (work->request.err == ERR_FAILED)
+        lazy_broke(work->l, work->request.err);
+    work->busy = false;
+    work->over(work);
+    request_end(&work->request);
+    gossip_pump(work->l);
+}
+
+static void ended(struct request *request)
+{
+    end((struct work *)(void *)request);
+}
+
+static void run(struct work *work, const struct fs_op *op)
+{
+    INVARIANT(!work->busy);
+    request_begin(&work->request);
+    work->request.op = *op;
+    work->request.op.cred.checked = true;
+    work->request.done = ended;
+    work->busy = true;
+    if (replica_execute(work->l->replica, &work->request))
+        end(work);
+}
+
+/* --- what follows --- */
+
+static void loaded(struct work *work)
+{
+    struct lazy *l = work->l;
+    if (work->request.err != OK) {
+        lazy_broke(l, work->request.err);
+        return;
+    }
+    l->loaded = true;
+    decide_load(l);
+    if (l->group.whole)
+        work_settle(l);
+}
+
+/* Nobody is answered before all has taken effect that had. */
+static void taken(struct work *work)
+{
+    struct lazy *l = work->l;
+    struct neighbour *from = neighbour_find(l, work->node);
+    free((void *)(uintptr_t)work->bytes.data);
+    work->bytes = (struct bytes){0};
+    bool same = work->request.err == l->refused; /* they come again and again */
+    l->refused = work->request.err;
+    if (l->refused != OK) {
+        if (!same)
+            tell(&l->group, "updates of node %u cannot be taken now: %s", work->node,
+                 err_text(l->refused));
+        return;
+    }
+    if (from)
+        from->owed = true;
+    lazy_sync(l);
+}
+
+static void given(struct work *work)
+{
+    struct lazy *l = work->l;
+    const struct fs_result *result = &work->request.result;
+    struct neighbour *to = neighbour_find(l, work->node);
+    struct message m = message_new(&l->group, (enum message_kind)LAZY_UPDATES);
+    if (!to)
+        return;
+    /* Also when there was nothing to give: the disk fails, or what it lacks is forgotten here. The
+     * next try would else follow at once, and for ever. */
+    to->wait = now_ns(l) + l->timing.retry;
+    if (work->request.err != OK || !result->offset)
+        return;
+    struct env_iov payload = {(void *)(uintptr_t)result->value.data, result->value.len};
+    arena_reset(&l->group.arena);
+    wire_send(l->group.net, work->node, &m, &payload, 1, &l->group.arena);
+}
+
+static void trimmed(struct work *work)
+{
+    (void)work;
+}
+
+void work_begin(struct lazy *l)
+{
+    l->rules = (struct replica_rules){apply, committed, l};
+    replica_set_rules(l->replica, &l->rules);
+    l->load = (struct work){.l = l, .over = loaded};
+    l->take = (struct work){.l = l, .over = taken};
+    l->give = (struct work){.l = l, .over = given};
+    l->trim = (struct work){.l = l, .over = trimmed};
+    l->give.has.last = l->give.room;
+}
+
+void work_load(struct lazy *l)
+{
+    l->loaded = false;
+    if (!l->load.busy)
+        run(&l->load, &(struct fs_op){.code = FS_GETATTR});
+}
+
+void work_settle(struct lazy *l)
+{
+    if (!l->take.busy) /* it has to end, also on a full disk: what is held back there is for that */
+        run(&l->take, &(struct fs_op){.code = FS_REMOVEXATTR});
+}
+
+void work_take(struct lazy *l, uint32_t from, struct bytes updates)
+{
+    if (l->take.busy || !updates.len)
+        return; /* it comes again */
+    uint8_t *copy = allocated(malloc(updates.len));
+    memcpy(copy, updates.data, updates.len);
+    l->take.bytes = (struct bytes){copy, updates.len};
+    l->take.node = from;
+    run(&l->take, &(struct fs_op){.code = FS_WRITE, .flags = FS_WRITE_CHANGES});
+}
+
+void work_give(struct lazy *l, struct neighbour *to)
+{
+    past_copy(&l->give.has, &to->has);
+    l->give.node = to->node;
+    run(&l->give, &(struct fs_op){.code = FS_GETATTR});
+}
+
+void work_trim(struct lazy *l, const struct journal_floor *floor)
+{
+    l->trim.floor = *floor;
+    run(&l->trim, &(struct fs_op){.code = FS_REMOVEXATTR}); /* it gives space back */
+}
+
+bool work_busy(const struct lazy *l)
+{
+    return l->load.busy || l->take.busy || l->give.busy || l->trim.busy;
+}
+
+void work_abandon(struct lazy *l)
+{
+    request_abandon(&l->load.request);
+    request_abandon(&l->take.request);
+    request_abandon(&l->give.request);
+    request_abandon(&l->trim.request);
+    free((void *)(uintptr_t)l->take.bytes.data);
+}

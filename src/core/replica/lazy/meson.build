@@ -1,1 +1,0 @@
-core_sources += files('asked.c', 'author.c', 'blob.c', 'call.c', 'commit.c', 'council.c', 'council_wire.c', 'decide.c', 'final.c', 'gossip.c', 'journal.c', 'lazy.c', 'level.c', 'order.c', 'removed.c', 'ruled.c', 'spread.c', 'touch.c', 'trial.c', 'undo.c', 'update.c', 'whole.c', 'work.c')

@@ -1,1 +1,0 @@
-core_sources += files('bundle.c', 'judge.c', 'orderer.c', 'reclaim.c', 'transact.c', 'undone.c', 'verdict.c')

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * form.c: objects as bytes that are the same wherever the object is the same, to be compared by a
+ * digest and copied.
+ *
+ * Little endian: kind 1, inode 8, sub 8, stamp 8 + 4; then the value, or of a block which chunks it
+ * has (4) and these, each in full.
+ */
+#include "core/replica/pbft/private.h"
+#include "core/store/frame.h"
+#include "core/store/replicate.h"
+
+#define HEAD 29u
+
+bool form_begin(struct form *form, struct store *store, const struct object_key *key,
+                struct stamp at)
+{
+    struct object_version version;
+    if (!form->bytes)
+        form->bytes = allocated(malloc(FORM_MOST));
+    form->err = store_get(store, *key, at, &version);
+    if (!form->err && !version.present)
+        form->err = ERR_NOENT;
+    if (form->err)
+        return true;
+    struct cursor c = cursor_over(form->bytes, FORM_MOST);
+    put_u8(&c, key->kind);
+    put_u64(&c, key->ino);
+    put_u64(&c, key->sub);
+    put_u64(&c, version.stamp.time);
+    put_u32(&c, version.stamp.node);
+    if (!object_kind_is_block(key->kind)) {
+        put_bytes(&c, version.value.data, version.value.len);
+        form->len = FORM_MOST - cursor_left(&c);
+        return true;
+    }
+    put_u32(&c, version.chunks);
+    form->read.at = at;
+    form->read.ranges = form->ranges;
+    form->read.count = 0;
+    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
+        if (!(version.chunks >> i & 1))
+            continue;
+        form->ranges[form->read.count++] = (struct store_range){
+            .block = *key, .offset = i * CHUNK_SIZE, .length = CHUNK_SIZE, .into = c.at, .at = at};
+        c.at += CHUNK_SIZE;
+    }
+    form->len = FORM_MOST - cursor_left(&c);
+    if (!store_read(store, &form->read))
+        return false;
+    form_over(form);
+    return true;
+}
+
+void form_over(struct form *form)
+{
+    form->err = form->read.err;
+}
+
+void form_free(struct form *form)
+{
+    free(form->bytes);
+    form->bytes = NULL;
+}
+
+/* --- from bytes to an object --- */
+
+static uint32_t block_entries(struct cursor *c, const struct entry *as, struct entry *entries,
+                              uint32_t *sums)
+{
+    uint32_t chunks = get_u32(c), count = 0;
+    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
+        if (!(chunks >> i & 1))
+            continue;
+        const uint8_t *data = get_bytes(c, CHUNK_SIZE);
+        if (!data)
+            return 0;
+        sums[i] = checksum32(data, CHUNK_SIZE);
+        bool joins =
+            count && entries[count - 1].first_chunk + entries[count - 1].length / CHUNK_SIZE == i;
+        if (joins) {
+            entries[count - 1].length += CHUNK_SIZE;
+            continue;
+        }
+        entries[count] = *as;
+        entries[count].action = WRITE_CHUNKS;
+        entries[count].first_chunk = i;
+        entries[count].length = CHUNK_SIZE;
+        entries[count++].sums = &sums[i];
+    }
+    return count;
+}
+
+enum err form_adopt(struct store *store, struct bytes bytes)
+{
+    struct cursor c = cursor_over(bytes.data, bytes.len);
+    struct entry entries[BLOCK_CHUNKS], as = {.action = WRITE_PUT};
+    uint32_t sums[BLOCK_CHUNKS] = {0}, count = 1, weights[BLOCK_CHUNKS];
+    struct store_shipped shipped = {0};
+    struct arena arena;
+    void *packed;
+    as.key.kind = get_u8(&c);
+    as.key.ino = get_u64(&c);
+    as.key.sub = get_u64(&c);
+    as.stamp.time = get_u64(&c);
+    as.stamp.node = get_u32(&c);
+    if (c.bad || !object_kind_is_tree(as.key.kind))
+        return ERR_DECODE;
+    if (object_kind_is_block(as.key.kind)) {
+        count = block_entries(&c, &as, entries, sums);
+        if (!count || cursor_left(&c))
+            return ERR_DECODE;
+        shipped.payload = (struct bytes){bytes.data + HEAD + 4, bytes.len - HEAD - 4};
+    } else {
+        as.value = (struct bytes){c.at, cursor_left(&c)};
+        if (as.value.len > OBJECT_VALUE_MAX)
+            return ERR_DECODE;
+        entries[0] = as;
+    }
+    arena_init(&arena);
+    struct record_out record = {.entries = entries, .count = count, .own_stamps = true};
+    size_t len = record_measure(&record, &arena, weights, &packed);
+    uint8_t *head = arena_alloc(&arena, len);
+    record_encode(packed, head);
+    shipped.head = (struct bytes){head, len};
+    enum err err = store_adopt(store, &shipped);
+    arena_free(&arena);
+    return err;
+}
+
+/* --- pages --- */
+
+static bool keep_key(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct page *page = ctx;
+    (void)version;
+    if (object_key_compare(key, &page->to) > 0) {
+        page->next = 1;
+        return false;
+    }
+    if (page->count == page->room) {
+        page->room = page->room ? 2 * page->room : 64;
+        page->entries = allocated(realloc(page->entries, page->room * sizeof *page->entries));
+    }
+    page->entries[page->count++].key = *key;
+    return true;
+}
+
+/* What cannot be read is like nothing. */
+static void seal_entry(struct page *page)
+{
+    struct bytes bytes = {page->form.bytes, page->form.err ? 0 : page->form.len};
+    if (page->form.err && page->form.err != ERR_NOENT)
+        page->err = page->form.err;
+    page->signer->ops->digest(page->signer, &bytes, 1, page->entries[page->next].digest);
+    page->next++;
+}
+
+static void page_go_on(struct page *page);
+
+static void form_read(struct store_read *read)
+{
+    struct page *page = OWNER(read, struct page, form.read);
+    form_over(&page->form);
+    seal_entry(page);
+    page_go_on(page);
+}
+
+static void page_go_on(struct page *page)
+{
+    page->form.read.done = form_read;
+    while (page->next < page->count) {
+        const struct object_key *key = &page->entries[page->next].key;
+        if (!form_begin(&page->form, page->store, key, page->at))
+            return;
+        seal_entry(page);
+    }
+    page->busy = false;
+    if (!page->entered)
+        page->done(page);
+}
+
+bool page_begin(struct page *page)
+{
+    struct store_walk walk = {.from = page->from, .at = page->at, .most = page->most};
+    INVARIANT(!page->busy);
+    page->count = page->next = 0;
+    page->err = store_walk(page->store, &walk, keep_key, page);
+    page->more = walk.more && !page->next;
+    page->next = 0;
+    page->busy = page->entered = true;
+    page_go_on(page);
+    page->entered = false;
+    return !page->busy;
+}
+
+void page_free(struct page *page)
+{
+    free(page->entries);
+    form_free(&page->form);
+}

@@ -1,0 +1,4 @@
+core_sources += files(
+  'hosted.c',
+  'work.c',
+)

@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * durability.c: replicas that answer for records in memory (`durable = synced`), and forget them
+ * when they end.
+ *
+ * Definitions
+ *   life     of a replica manager, from its start to its end; named by a random number
+ *   held     of a replica: up to there it has all records, in memory or on its disk
+ *   stable   up to there all records are on the disk of every member
+ *   forgot   since it started, it may lack what it had said to hold in an earlier life
+ *   lapse    a view all of whose members may have forgotten: what was answered before it, and not
+ *            synced, may be gone, the last first
+ *
+ * Law
+ *   M1  With `synced`, committed is what every member holds; else what is stable. Who wants to be
+ *       sure of disks (a sync, a new session, the end of a transaction) waits until it is stable.
+ *   M2  What a replica says that it holds counts for the life in which it said so. The primary goes
+ *       by the life that answered its latest heartbeat, and listens to no other.
+ *   M3  Who starts has forgotten, until a primary that knows its life has told it how far the
+ *       records go, and it holds all of them.
+ *   M4  A view is proposed by who has not forgotten, or has all records of a member that has not.
+ *       If there is none: by who has all records of all members, or has waited for the others for
+ *       timing.lapse. Such a view is a lapse.
+ *   M5  Of two candidates that have forgotten, the one with more records goes first.
+ *   M6  What an agent has answered before it is made, nobody waits for: it goes to the disks with
+ *       the next record for which somebody does, and LATER behind the first of its kind at the
+ *       latest.
+ *
+ * With `answered` there is one life, number 0, and nothing is ever forgotten.
+ *
+ * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
+ * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,
+ * "Viewstamped Replication Revisited" (2012), section 4.3: who lost its memory has no vote until it
+ * has recovered.
+ */
+#include "core/replica/primary_backup/private.h"
+
+#define AT_ONCE (256u << 10) /* bytes: so much is on its way to the disks without delay */
+
+#define LATER UINT64_C(1000000) /* nanoseconds */
+
+static bool by_memory(const struct primary *p)
+{
+    return p->contract.durable == DURABLE_SYNCED;
+}
+
+static void later_is_now(struct env_timer *timer);
+
+void durability_end(struct primary *p)
+{
+    p->env->ops->timer_stop(p->env, &p->durability.later);
+}
+
+void durability_begin(struct primary *p)
+{
+    p->durability.later.fire = later_is_now;
+    if (!by_memory(p))
+        return;
+    while (p->durability.life == 0)
+        p->durability.life = p->env->ops->random(p->env);
+    p->durability.forgot = !MUTANT(nothing_forgotten);
+}
+
+/* --- what others hold --- */
+
+/* M2. */
+bool durability_believes(struct primary *p, struct peer *peer, const struct message *m)
+{
+    bool heard = m->kind == MESSAGE_HEARD && m->serial > peer->life_at && m->serial <= now_ns(p);
+    if (m->life != peer->life && (heard || !peer->life || MUTANT(lives_mixed))) {
+        MARK(later_life);
+        peer->life = m->life;
+        peer->durable = peer->last = STAMP_ZERO;
+        if (peer->stream->mode != STREAM_SNAPSHOT)
+            stream_stop(peer);
+    }
+    if (heard && m->life == peer->life)
+        peer->life_at = m->serial;
+    return m->life == peer->life;
+}
+
+struct stamp durability_held(const struct primary *p, const struct peer *peer)
+{
+    return by_memory(p) ? peer->last : peer->durable;
+}
+
+/* Whose disk stands still would be taken out again. */
+bool durability_has_all(const struct primary *p, const struct peer *peer)
+{
+    struct stamp on_disk = by_memory(p) ? peer->joined_at : p->group.committed;
+    return !stamp_less(peer->durable, on_disk) &&
+           !stamp_less(durability_held(p, peer), p->group.committed);
+}
+
+struct stamp durability_held_here(const struct primary *p)
+{
+    return by_memory(p) ? store_last_stamp(p->store) : p->durable;
+}
+
+/* --- having forgotten --- */
+
+void durability_told(struct primary *p, const struct message *heartbeat)
+{
+    if (!p->durability.forgot || !p->group.whole || repair_copies(p->repair))
+        return;
+    if (heartbeat->life != p->durability.life && !MUTANT(told_in_earlier_life))
+        return;
+    if (stamp_less(store_last_stamp(p->store), heartbeat->last))
+        return;
+    MARK(memory_is_back);
+    p->durability.forgot = false;
+}
+
+bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *flush)
+{
+    struct stamp last = store_last_stamp(p->store);
+    if (flush->forgot != p->durability.forgot)
+        return p->durability.forgot;
+    if (p->durability.forgot && !stamp_equal(flush->last, last))
+        return stamp_less(last, flush->last);
+    return from < p->self;
+}
+
+bool durability_suffices(struct primary *p, struct view *next)
+{
+    bool remembers = !p->durability.forgot;
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        remembers |= view_has(next, p->peers[i].node) && !p->peers[i].forgot;
+    if (remembers || MUTANT(proposed_without_memory))
+        return true;
+    if (next->count < p->group.view.count && now_ns(p) - p->heard < p->timing.lapse)
+        return false;
+    MARK(lapse);
+    tell(&p->group,
+         "all replicas have started anew: what was answered last, and not synced, may be lost");
+    next->lapse = next->number;
+    return true;
+}
+
+/* --- disks --- */
+
+static void want(struct primary *p, struct stamp stamp)
+{
+    if (stamp_less(p->durability.wanted, stamp))
+        p->durability.wanted = stamp;
+    sync_kick(p);
+}
+
+void durability_recorded(struct primary *p)
+{
+    if (!by_memory(p) || p->durability.unsynced > AT_ONCE)
+        sync_kick(p);
+}
+
+/* What all others have may have waited for this node. */
+void durability_committed(struct primary *p)
+{
+    if (by_memory(p))
+        stream_commit(p);
+}
+
+bool durability_wants_more(const struct primary *p)
+{
+    return stamp_less(p->durable, p->durability.wanted) || p->durability.unsynced > AT_ONCE;
+}
+
+void durability_asked(struct primary *p, uint32_t from, const struct message *m)
+{
+    if (p->part == PART_PRIMARY && !MUTANT(hurry_ignored))
+        durability_hurry(p, store_last_stamp(p->store));
+    else if (m->number == p->group.view.number && from == p->group.view.primary)
+        want(p, m->stamp);
+}
+
+/* What it holds counts at once, unless only what is on its disk does. */
+void durability_followed(struct primary *p, uint32_t from, const struct message *record)
+{
+    if (record->durable) {
+        durability_asked(p, from, record);
+        return;
+    }
+    if (by_memory(p))
+        follow_ack(p);
+    if (!record->end || p->durability.unsynced > AT_ONCE)
+        durability_recorded(p);
+}
+
+/* Those to whom the last record went without a word of hurry. */
+static void hurry_others(struct primary *p, struct stamp need)
+{
+    struct message m = message_new(&p->group, MESSAGE_SYNC);
+    const struct record *last = p->window.last;
+    m.stamp = need;
+    for (uint32_t i = 0; i < p->peer_count; i++) {
+        const struct peer *peer = &p->peers[i];
+        bool sent = !last || peer->stream->next != last || !stamp_equal(last->stamp, need);
+        if (peer->member && sent && stamp_less(peer->durable, need))
+            send_message(&p->group, peer->node, &m);
+    }
+}
+
+void durability_hurry(struct primary *p, struct stamp need)
+{
+    struct record *last = p->window.last;
+    if (!stamp_less(p->group.stable, need))
+        return;
+    if (by_memory(p) || (last && last->later))
+        hurry_others(p, need);
+    if (last && stamp_equal(last->stamp, need)) /* with the record itself, to the others */
+        last->durable = by_memory(p);
+    if (last)
+        last->later = false;
+    want(p, need);
+}
+
+/* M6 */
+static void later_is_now(struct env_timer *timer)
+{
+    struct primary *p = OWNER(timer, struct primary, durability.later);
+    p->durability.waits = false;
+    if (p->part == PART_PRIMARY)
+        durability_hurry(p, store_last_stamp(p->store));
+}
+
+static void may_wait(struct primary *p, struct stamp need)
+{
+    struct record *last = p->window.last;
+    if (last && stamp_equal(last->stamp, need))
+        last->later = true;
+    if (!p->durability.waits)
+        p->env->ops->timer_start(p->env, &p->durability.later, LATER);
+    p->durability.waits = true;
+}
+
+void durability_awaited(struct primary *p, struct stamp need, bool durable, bool told)
+{
+    if (durable || (!by_memory(p) && !told))
+        durability_hurry(p, need);
+    else if (by_memory(p) || p->durability.unsynced > AT_ONCE)
+        durability_recorded(p);
+    else
+        may_wait(p, need);
+}

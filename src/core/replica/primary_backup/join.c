@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * join.c: at the primary: replicas that are not in the view ask to join. One whose last record is
+ * still in the log is sent what follows; another copies a snapshot first.
+ */
+#include "core/replica/primary_backup/private.h"
+
+static void offer_snapshot(struct primary *p, struct peer *peer)
+{
+    if (!repair_offer(p->repair, peer->node))
+        return; /* it asks again */
+    stream_stop(peer);
+    peer->stream->mode = STREAM_SNAPSHOT;
+}
+
+static void begin_joining(struct primary *p, struct peer *peer)
+{
+    if (!peer->joining) {
+        peer->joined_at = p->group.committed;
+        peer->repair_began = now_ns(p);
+        peer->repaired_bytes = peer->repaired_objects = 0;
+    }
+    peer->joining = true;
+}
+
+/* Of a volume that has snapshots or limits: it comes when its node has been upgraded. */
+static bool is_outdated(struct primary *p, struct peer *peer, const struct message *m)
+{
+    bool known = peer->outdated;
+    peer->version = m->version;
+    peer->outdated = m->version < SNAPSHOTS_SINCE &&
+                     (store_has_snapshots(p->store) || replica_has_limits(p->replica));
+    if (!peer->outdated)
+        return false;
+    if (!known)
+        tell(&p->group,
+             "node %u has an earlier version of PactFS, which would lose the volume's snapshots "
+             "and limits: it has no replica until it is upgraded",
+             peer->node);
+    return true;
+}
+
+void join_asked(struct primary *p, uint32_t from, const struct message *m)
+{
+    if (p->part != PART_PRIMARY) {
+        if (p->group.view.number && p->group.view.primary != p->self)
+            clients_moved(p->clients, from, m);
+        return;
+    }
+    bool comes = follows_along(p, from) || is_assigned(p, from);
+    struct peer *peer = comes ? peer_need(p, from) : NULL;
+    if (!peer || !durability_believes(p, peer, m) || is_outdated(p, peer, m))
+        return;
+    peer->heard = now_ns(p);
+    peer->lost = 0;
+    if (view_has(&p->group.view, from) && !p->agreement->stays) {
+        if (!m->whole) {
+            MARK(member_lost_its_disk);
+            peer->resigned = true;
+        }
+        return;
+    }
+    if (peer->member && !p->agreement->stays)
+        return; /* a view with it is being proposed */
+    begin_joining(p, peer);
+    if (peer->witness) {
+        stream_pump(p, peer);
+        return;
+    }
+    if (m->whole && (peer->stream->mode == STREAM_WINDOW || peer->stream->mode == STREAM_LOG)) {
+        stream_told(p, peer, m);
+    } else if (m->whole && stream_start(p, peer, m->last)) {
+        peer->durable = m->stamp;
+        repair_withdraw(p->repair, from);
+    } else {
+        offer_snapshot(p, peer);
+    }
+}
+
+void join_tick(struct primary *p, struct peer *peer)
+{
+    uint64_t now = now_ns(p), patience = 10 * p->timing.failover;
+    /* What a machine copies along a slow line is held here; not at the volume's cost. */
+    bool costs = follows_along(p, peer->node) && store_space(p->store, WINDOW_BYTES, false);
+    if (repair_offers(p->repair, peer->node) &&
+        (costs || repair_unused_ns(p->repair, peer->node) > patience)) {
+        MARK(donor_gave_up);
+        repair_withdraw(p->repair, peer->node);
+        if (peer->stream->mode == STREAM_SNAPSHOT)
+            peer->stream->mode = STREAM_NONE;
+        peer->joining = false;
+    }
+    if (peer->joining && !peer->member && now - peer->heard > patience) {
+        stream_stop(peer);
+        peer->joining = false;
+    }
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * look.c: what a replica manager says of itself, and its invariants.
+ */
+#include "core/replica/primary_backup/private.h"
+
+static const char *part_name(enum primary_part part)
+{
+    switch (part) {
+    case PART_LOOKING:
+        return "looking";
+    case PART_JOINING:
+        return "joining";
+    case PART_BACKUP:
+        return "backup";
+    case PART_CANDIDATE:
+        return "candidate";
+    case PART_PRIMARY:
+        return "primary";
+    }
+    return "unknown";
+}
+
+enum primary_part primary_part(const struct replica_manager *rm)
+{
+    return ((const struct primary *)(const void *)rm)->part;
+}
+
+struct repair *primary_repairs(struct replica_manager *rm)
+{
+    return primary_of(rm)->repair;
+}
+
+static uint64_t repair_left(const struct primary *p, const struct peer *peer)
+{
+    const struct stream *stream = peer->stream;
+    if (repair_offers(p->repair, peer->node))
+        return repair_left_ns(p->repair, peer->node);
+    if (stream->mode != STREAM_LOG || !stream->tail)
+        return UINT64_MAX;
+    return repair_estimate(peer->repaired_bytes, store_tail_behind(stream->tail),
+                           now_ns(p) - peer->repair_began);
+}
+
+static bool has_copy(const struct primary *p, uint32_t node)
+{
+    return !p->agreement->has_copy || p->agreement->has_copy(p, node);
+}
+
+static void peer_status(const struct primary *p, const struct peer *peer, struct rm_peer *out)
+{
+    uint64_t now = now_ns(p);
+    *out = (struct rm_peer){.node = peer->node,
+                            .member = view_has(&p->group.view, peer->node),
+                            .joining = peer->joining,
+                            .witness = !has_copy(p, peer->node),
+                            .heard_ns = peer->heard ? now - peer->heard : UINT64_MAX,
+                            .durable = peer->durable,
+                            .behind_bytes = peer->stream->unacked_bytes,
+                            .repaired_bytes = peer->repaired_bytes,
+                            .repaired_objects = peer->repaired_objects,
+                            .repair_ns = peer->joining ? now - peer->repair_began : 0,
+                            .repair_left_ns = peer->joining ? repair_left(p, peer) : UINT64_MAX};
+}
+
+void primary_status(const struct replica_manager *rm, struct rm_status *out)
+{
+    const struct primary *p = (const struct primary *)(const void *)rm;
+    *out = p->status;
+    out->part = part_name(p->part);
+    out->leads = p->part == PART_PRIMARY;
+    out->member = (out->leads || p->part == PART_BACKUP) &&
+                  (!p->agreement->is_member || p->agreement->is_member(p));
+    out->view = p->group.view;
+    out->proposed = p->proposal.active ? p->proposal.view : (struct view){0};
+    out->serves = p->agreement->serves(p);
+    out->writes = out->serves && p->group.view.count >= p->contract.least;
+    out->whole = p->group.whole && !p->broken;
+    out->limits = out->leads && replica_has_limits(p->replica);
+    out->committed = p->group.committed;
+    out->durable = p->durable;
+    out->last = store_last_stamp(p->store);
+    if (p->agreement->says) {
+        struct message here = {.last = out->last, .stamp = out->durable};
+        p->agreement->says(p, &here);
+        out->last = here.last;
+        out->durable = here.stamp;
+    }
+    if (!has_copy(p, p->self))
+        out->part = "witness";
+    clients_status(p->clients, out);
+    repair_status(p->repair, out);
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        if (!follows_along(p, p->peers[i].node))
+            peer_status(p, &p->peers[i], &out->peers[out->peer_count++]);
+}
+
+void primary_check(const struct replica_manager *rm)
+{
+    const struct primary *p = (const struct primary *)(const void *)rm;
+    INVARIANT(p->group.view.number == 0 || view_sound(&p->group.view));
+    INVARIANT(p->part != PART_PRIMARY || p->group.view.primary == p->self);
+    INVARIANT(p->part != PART_PRIMARY || (p->group.whole && !p->durability.forgot)); /* L7, M3 */
+    INVARIANT(!p->settled || p->part == PART_PRIMARY);                               /* L4 */
+    INVARIANT(!p->settled || !stamp_less(p->group.committed, p->settle));
+    INVARIANT(!stamp_less(store_last_stamp(p->store), p->durable) || !p->group.whole); /* F2 */
+    INVARIANT(!repair_copies(p->repair) || !p->group.whole);
+    clients_check(p->clients);
+    for (const struct record *r = p->window.first; r; r = r->next)
+        INVARIANT(r->next ? stamp_equal(r->stamp, r->next->before) : r == p->window.last);
+    if (p->part == PART_PRIMARY)
+        for (uint32_t i = 0; i < p->group.view.count; i++) {
+            const struct peer *peer =
+                peer_find((struct primary *)(uintptr_t)p, p->group.view.members[i]);
+            INVARIANT(p->group.view.members[i] == p->self || (peer && peer->member));
+        }
+}

@@ -1,0 +1,16 @@
+core_sources += files(
+  'asked.c',
+  'durability.c',
+  'follow.c',
+  'join.c',
+  'lease.c',
+  'look.c',
+  'primary.c',
+  'reader.c',
+  'room.c',
+  'stream.c',
+  'view_change.c',
+  'window.c',
+)
+subdir('active')
+subdir('quorum')

@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * election.c: one replica asks the others to make it the primary.
+ *
+ * It asks twice. First whether they would: who hears the primary says nothing, and nothing has been
+ * promised. Then for their votes, each of which is a promise on a disk.
+ *
+ * Law
+ *   VE1  A replica gives its vote in each view once, and takes nothing of an earlier view from then
+ *       on, also after a crash (VB2 of votes.h).
+ *   VE2  A vote counts when the candidate has all that the voter had. Whoever has more sends it.
+ *   VE3  A candidate that is elected writes the first record of its view; what is on other disks
+ *       counts in that view when this record is there, too.
+ *
+ * tests/model tries VE1 to VE3 in every order of events.
+ */
+#include <string.h>
+
+#include "core/replica/primary_backup/quorum/voting.h"
+
+static struct tip tip_here(const struct primary *p)
+{
+    if (p->votes->witness)
+        return p->votes->seen;
+    return (struct tip){p->votes->poll.view, store_last_stamp(p->store)};
+}
+
+/* --- the candidate --- */
+
+static void give_up(struct primary *p)
+{
+    uint64_t again = votes_patience(p) - p->timing.heartbeat;
+    MARK(election_given_up);
+    p->part = p->group.whole ? PART_BACKUP : PART_JOINING;
+    p->heard = now_ns(p) - again; /* who comes first next time depends on the rank (follow.c) */
+}
+
+static void forget_votes(struct primary *p)
+{
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        p->peers[i].flushed = false;
+}
+
+static void ask(struct primary *p)
+{
+    struct votes *v = p->votes;
+    struct message m = message_new(&p->group, MESSAGE_FLUSH);
+    m.number = v->stands_for;
+    m.serial = v->poll.view;
+    m.last = store_last_stamp(p->store);
+    m.end = !v->promised;
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        if (p->peers[i].member && !p->peers[i].flushed)
+            send_message(&p->group, p->peers[i].node, &m);
+    p->next_heartbeat = now_ns(p) + p->timing.heartbeat / 2;
+}
+
+static struct stamp has_voted(const struct primary *p, const struct seat *seat)
+{
+    const struct stamp yes = {1, 0};
+    if (seat->node == p->self)
+        return seat->life == p->votes->life ? yes : STAMP_ZERO;
+    const struct peer *peer = seat_peer(p, seat);
+    return peer && peer->flushed && peer->life == seat->life ? yes : STAMP_ZERO;
+}
+
+static void elected(struct primary *p)
+{
+    struct votes *v = p->votes;
+    char text[256];
+    v->replaced =
+        p->primary_resigned || p->group.view.primary == p->self ? 0 : p->group.view.primary;
+    p->group.view = poll_view(p, v->stands_for, p->self);
+    p->status.view_changes++;
+    p->quiet = v->measures = false;
+    p->answer_us = v->rounds = 0;
+    replica_succeed(p->replica);
+    if (poll_begin_view(p) != OK) { /* VE3 */
+        give_up(p);
+        p->stands_back_until = now_ns(p) + p->timing.failover; /* its disk is full, maybe */
+        return;
+    }
+    tell(&p->group, "%s, by votes", view_print(&p->group.view, text, sizeof text));
+    become_primary(p);
+    poll_mark_witnesses(p);
+}
+
+static void go_on(struct primary *p)
+{
+    struct votes *v = p->votes;
+    if (!poll_has_us(p)) { /* as the records say that it was sent */
+        give_up(p);
+        p->part = PART_JOINING;
+        return;
+    }
+    if (v->syncing || stamp_equal(poll_reach(p, has_voted, seats_elect), STAMP_ZERO))
+        return;
+    if (v->promised) {
+        elected(p);
+        return;
+    }
+    if (votes_held(p, p->self))
+        return;
+    if (promise_vote(&v->promise, v->stands_for, p->self))
+        election_promise(p, 0);
+    else
+        give_up(p);
+}
+
+void election_stand(struct primary *p)
+{
+    struct votes *v = p->votes;
+    uint64_t last = v->promise.view > v->heard_of ? v->promise.view : v->heard_of;
+    if (!MUTANT(poll_ignored))
+        poll_load(p);
+    if (!poll_has_us(p) || v->syncing || v->witness) /* VW3 */
+        return;
+    MARK(election);
+    v->stands_for = (last > p->group.view.number ? last : p->group.view.number) + 1;
+    v->promised = false;
+    p->part = PART_CANDIDATE;
+    p->candidate_since = now_ns(p);
+    forget_votes(p);
+    ask(p);
+    go_on(p); /* it may be alone */
+}
+
+void election_tick(struct primary *p)
+{
+    uint64_t now = now_ns(p);
+    if (!p->group.whole || p->broken || p->group.stopping ||
+        now - p->candidate_since > p->timing.suspect)
+        give_up(p);
+    else if (now >= p->next_heartbeat)
+        ask(p);
+    if (p->part == PART_CANDIDATE && !p->votes->promised)
+        go_on(p); /* it may have waited for the end of a lease */
+}
+
+bool election_takes(const struct primary *p, uint32_t from, const struct message *m)
+{
+    return p->part == PART_CANDIDATE && m->number == p->votes->stands_for &&
+           view_has(&p->group.view, from);
+}
+
+void election_answered(struct primary *p, uint32_t from, const struct message *m)
+{
+    struct votes *v = p->votes;
+    struct peer *peer = peer_find(p, from);
+    if (m->serial > v->heard_of && m->err)
+        v->heard_of = m->serial;
+    if (!peer || p->part != PART_CANDIDATE || m->number != v->stands_for || m->end == v->promised ||
+        m->err)
+        return;
+    peer->life = m->life;
+    if (tip_compare((struct tip){m->serial, m->last}, tip_here(p)) > 0 &&
+        !MUTANT(elected_with_less))
+        return; /* VE2: it is asked again when its records have come */
+    peer->flushed = true;
+    go_on(p);
+}
+
+/* --- the voter --- */
+
+/* The records behind `last`, if they are at hand. False: they are not, or they are others. */
+static bool send_behind(struct primary *p, uint32_t to, struct stamp last, uint64_t view)
+{
+    struct record *record;
+    if (!window_find(p, last, &record))
+        return false;
+    for (; record; record = record->next)
+        record_send(p, to, record, view);
+    return true;
+}
+
+static bool may_stand(const struct primary *p)
+{
+    return !p->votes->witness && p->group.whole && !repair_copies(p->repair);
+}
+
+static void answer(struct primary *p, uint32_t to, const struct message *asked)
+{
+    struct message m = message_new(&p->group, MESSAGE_FLUSHED);
+    struct tip here = tip_here(p);
+    m.number = asked->number;
+    m.end = asked->end;
+    m.serial = here.view;
+    m.last = here.last;
+    m.life = p->votes->life;
+    /* Whoever has more than can be given stands itself. */
+    if (tip_compare(here, (struct tip){asked->serial, asked->last}) > 0 && may_stand(p) &&
+        !send_behind(p, to, asked->last, asked->number)) {
+        p->primary_resigned = true;
+        p->stands_back_until = 0;
+    }
+    send_message(&p->group, to, &m);
+}
+
+static void refuse(struct primary *p, uint32_t to, const struct message *asked)
+{
+    struct message m = message_new(&p->group, MESSAGE_FLUSHED);
+    m.number = asked->number;
+    m.serial = p->votes->promise.view;
+    m.err = ERR_MOVED;
+    send_message(&p->group, to, &m);
+}
+
+/* The primary is well, as far as is known here. */
+static bool has_primary(struct primary *p, uint32_t from)
+{
+    uint64_t now = now_ns(p), most = p->timing.suspect / 2;
+    if (p->part == PART_PRIMARY)
+        return !p->group.yielded && now > most && votes_confirmed(p, now - most);
+    return p->part != PART_CANDIDATE && !p->primary_resigned && from != p->group.view.primary &&
+           now - p->heard < most;
+}
+
+/* Of two candidates for one view, the one with more, then the one with the smaller number. */
+static bool goes_first(const struct primary *p, uint32_t from, const struct message *m)
+{
+    int order = tip_compare((struct tip){m->serial, m->last}, tip_here(p));
+    return order > 0 || (order == 0 && from < p->self);
+}
+
+/* Whether this vote counts, the candidate's log says. The log here may lack the record that made
+ * this replica a voter, or have the one that ends that. One in the middle of a copy votes, too: it
+ * knows how far its log went, as a witness does. */
+void election_asked(struct primary *p, uint32_t from, const struct message *m)
+{
+    struct votes *v = p->votes;
+    if (p->broken || v->syncing || has_primary(p, from) || (!m->end && votes_held(p, from)))
+        return;
+    if (p->part == PART_CANDIDATE && !v->promised && !goes_first(p, from, m))
+        return;
+    if (m->end && m->number > v->promise.view) {
+        answer(p, from, m);
+        return;
+    }
+    if (m->end || !promise_vote(&v->promise, m->number, from)) {
+        refuse(p, from, m);
+        return;
+    }
+    if (p->part == PART_PRIMARY)
+        become_follower(p, true);
+    p->part = poll_has_us(p) && may_stand(p) ? PART_BACKUP : PART_JOINING;
+    p->heard = now_ns(p);
+    v->asked_by = *m; /* without what it points to */
+    election_promise(p, from);
+}
+
+/* --- promises --- */
+
+static void promised(struct store_sync *sync, enum err err)
+{
+    struct votes *v = OWNER(sync, struct votes, sync);
+    struct primary *p = v->primary;
+    uint32_t to = v->answer_to;
+    v->syncing = false;
+    if (err != OK) {
+        broke(p, err);
+        return;
+    }
+    if (to && v->promise.voted == to && v->promise.view == v->asked_by.number) {
+        answer(p, to, &v->asked_by);
+    } else if (!to && p->part == PART_CANDIDATE && v->promise.view == v->stands_for) {
+        v->promised = true;
+        forget_votes(p);
+        ask(p);
+        go_on(p);
+    }
+}
+
+void election_promise(struct primary *p, uint32_t to)
+{
+    struct votes *v = p->votes;
+    v->answer_to = to;
+    if (votes_note(p) != OK)
+        return; /* no promise, no vote: it is asked for again */
+    v->syncing = true;
+    if (MUTANT(promise_not_kept)) {
+        promised(&v->sync, OK);
+        return;
+    }
+    v->sync.done = promised;
+    store_sync(p->store, &v->sync);
+}

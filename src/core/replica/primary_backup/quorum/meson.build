@@ -1,0 +1,8 @@
+core_sources += files(
+  'election.c',
+  'lead.c',
+  'poll.c',
+  'votes.c',
+  'voting.c',
+  'witness.c',
+)

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * witness.c: a replica that votes, and keeps nothing of the volume but how far its log goes.
+ *
+ * With it, two copies of the data are enough: while one is away, the other and the witness go on,
+ * and the witness knows later that the first lacks something.
+ *
+ * Law
+ *   VW1  A witness has a vote for a change when its disk has the change's place in the log.
+ *   VW2  What it has noted only grows, as tips do (votes.h). So a candidate that lacks what was
+ *        committed with its vote does not get another.
+ *   VW3  It is never the primary, gives nobody records, and has no say in what the data is.
+ *
+ *   VW4  It is told of nothing that no copy has on its disk: its vote would be for something that
+ *        is nowhere.
+ *
+ * It is told only the latest place, one at a time: what is before that is the primary's, too.
+ *
+ * Source: Pâris, "Voting with witnesses: a consistency scheme for replicated files" (1986).
+ */
+#include "core/replica/primary_backup/quorum/voting.h"
+
+#include <string.h>
+
+#define SEEN_BYTES (8u + 8 + 4)
+
+static const struct object_key seen_key = {
+    .kind = OBJECT_SESSION, .ino = 0, .sub = UINT64_C(0xfffffffc)};
+
+/* --- the witness --- */
+
+void witness_load(struct primary *p)
+{
+    struct votes *v = p->votes;
+    struct object_version version;
+    v->witness = store_get(p->store, seen_key, STAMP_MAX, &version) == OK && version.present &&
+                 version.value.len == SEEN_BYTES;
+    if (!v->witness)
+        return; /* or no more: it has copied the data */
+    struct cursor c = cursor_over(version.value.data, version.value.len);
+    v->seen.view = get_u64(&c);
+    v->seen.last.time = get_u64(&c);
+    v->seen.last.node = get_u32(&c);
+    v->noted = version.stamp;
+}
+
+static enum err note(struct primary *p, struct tip tip, struct bytes poll)
+{
+    uint8_t bytes[SEEN_BYTES] = {0};
+    struct cursor c = cursor_over(bytes, sizeof bytes);
+    put_u64(&c, tip.view);
+    put_u64(&c, tip.last.time);
+    put_u32(&c, tip.last.node);
+    struct write writes[] = {
+        {.action = WRITE_PUT, .key = seen_key, .value = {bytes, sizeof bytes}},
+        {.action = WRITE_PUT, .key = GROUP_OBJECT, .value = poll},
+    };
+    return replica_commit(p->replica, &(struct write_set){writes, 2}, true);
+}
+
+void witness_told(struct primary *p, uint32_t from, const struct message *m)
+{
+    struct votes *v = p->votes;
+    struct tip tip = {m->number, m->stamp};
+    struct poll poll;
+    if (m->number != p->group.view.number || m->number < v->promise.view || p->broken ||
+        from != p->group.view.primary || (p->part != PART_BACKUP && p->part != PART_JOINING) ||
+        (p->group.whole && !v->witness) || poll_decode(m->body, &poll) != OK)
+        return;
+    p->heard = now_ns(p);
+    if (tip_compare(tip, v->seen) > 0) { /* VW2 */
+        enum err err = note(p, tip, m->body);
+        if (err != OK)
+            return; /* it is told again */
+        witness_load(p);
+        poll_load(p);
+        set_whole(p, true);
+    }
+    if (stamp_less(p->group.committed, m->last))
+        p->group.committed = m->last;
+    if (stamp_less(p->durable, v->noted))
+        sync_kick(p); /* then it answers */
+    else
+        follow_ack(p);
+}
+
+/* --- the primary --- */
+
+void witness_tell(struct primary *p, struct peer *peer)
+{
+    struct stamp last = poll_copies(p, votes_holds, 1); /* VW4 */
+    uint64_t now = now_ns(p);
+    bool under_way = stamp_less(peer->durable, peer->last) && now - peer->told < p->timing.retry;
+    if (under_way || !stamp_less(peer->durable, last))
+        return;
+    struct message m = message_new(&p->group, MESSAGE_VOTING);
+    uint8_t bytes[POLL_BYTES] = {0};
+    m.stamp = last;
+    m.last = p->group.committed;
+    m.body = poll_encode(&p->votes->poll, bytes);
+    peer->last = last;
+    peer->told = now;
+    send_message(&p->group, peer->node, &m);
+}

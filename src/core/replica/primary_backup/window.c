@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * window.c: the last records, in memory, as they are sent to others.
+ *
+ * Law
+ *   W1  Each record follows the one before it; the last is the last of the store, unless the window
+ *       is empty.
+ *   W2  At most WINDOW_BYTES, or one record.
+ *   W3  A machine that takes the volume along, and has written what is in a record, is sent the
+ *       record without it: session, slot and serial say in which request it has that. Where it has
+ *       it no more, it asks again, and is sent all.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/replica/primary_backup/private.h"
+
+static void drop_first(struct primary *p)
+{
+    struct record *record = p->window.first;
+    stream_record_dropped(p, record);
+    if (p->own_unacked == record)
+        p->own_unacked = record->next;
+    p->window.first = record->next;
+    if (!record->next)
+        p->window.last = NULL;
+    p->window.bytes -= sizeof *record + record->head_len + record->payload_len;
+    free(record);
+}
+
+void window_clear(struct primary *p)
+{
+    while (p->window.first)
+        drop_first(p);
+    INVARIANT(p->window.bytes == 0);
+}
+
+/* W3 */
+static void note_author(struct primary *p, struct record *record, const struct store_record *from)
+{
+    struct author author;
+    if (!clients_author(p->clients, &author) || !follows_along(p, author.node) ||
+        from->payload_len == 0 || from->payload_len != author.value.len)
+        return;
+    const uint8_t *at = author.value.data;
+    for (int i = 0; i < from->payload_count; at += from->payload[i++].len)
+        if (from->payload[i].data != at)
+            return;
+    record->author.node = author.node;
+    record->author.slot = author.slot;
+    record->author.session = author.session;
+    record->author.serial = author.serial;
+}
+
+void window_add(struct primary *p, const struct store_record *from)
+{
+    size_t size = sizeof(struct record) + from->head.len + from->payload_len;
+    struct record *record = malloc(size);
+    INVARIANT(record != NULL);
+    *record = (struct record){.before = from->before,
+                              .stamp = from->stamp,
+                              .at = now_ns(p),
+                              .head_len = (uint32_t)from->head.len,
+                              .payload_len = (uint32_t)from->payload_len};
+    memcpy(record->bytes, from->head.data, from->head.len);
+    uint8_t *at = record->bytes + from->head.len;
+    for (int i = 0; i < from->payload_count; i++) {
+        memcpy(at, from->payload[i].data, from->payload[i].len);
+        at += from->payload[i].len;
+    }
+    INVARIANT(at == record->bytes + record->head_len + record->payload_len);
+    INVARIANT(stamp_less(record->before, record->stamp)); /* W1 */
+    note_author(p, record, from);
+    if (p->window.last && !stamp_equal(p->window.last->stamp, record->before))
+        window_clear(p);
+    if (p->window.last)
+        p->window.last->next = record;
+    else
+        p->window.first = record;
+    p->window.last = record;
+    p->window.bytes += size;
+    if (!p->own_unacked)
+        p->own_unacked = record;
+    stream_record_added(p, record);
+    while (p->window.bytes > WINDOW_BYTES && p->window.first != record)
+        drop_first(p);
+}
+
+bool window_find(const struct primary *p, struct stamp stamp, struct record **out)
+{
+    *out = NULL;
+    if (stamp_equal(stamp, store_last_stamp(p->store)))
+        return true;
+    for (struct record *record = p->window.first; record; record = record->next)
+        if (stamp_equal(record->before, stamp)) {
+            *out = record;
+            return true;
+        }
+    return false;
+}
+
+/* W3. What is sent again it may have no more. */
+static bool has_payload(struct primary *p, uint32_t node, const struct record *record)
+{
+    const struct peer *peer = record->author.node == node ? peer_find(p, node) : NULL;
+    return peer && peer->keeps && stamp_less(peer->stream->whole, record->stamp);
+}
+
+void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
+{
+    struct message m = message_new(&p->group, MESSAGE_RECORD);
+    struct env_iov payload = {(void *)(uintptr_t)(record->bytes + record->head_len),
+                              record->payload_len};
+    if (has_payload(p, to, record)) {
+        m.session = record->author.session;
+        m.slot = record->author.slot;
+        m.serial = record->author.serial;
+        payload.len = 0;
+    }
+    m.number = view;
+    m.before = record->before;
+    m.stamp = record->stamp;
+    m.last = p->group.committed;
+    m.head = (struct bytes){record->bytes, record->head_len};
+    m.durable = record->durable;
+    m.end = record->later;
+    p->status.records_sent++;
+    arena_reset(&p->group.arena);
+    wire_send(p->group.net, to, &m, &payload, payload.len ? 1 : 0, &p->group.arena);
+}

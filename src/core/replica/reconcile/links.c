@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * links.c: where a name has gone; what comes back; one name for one thing.
+ */
+#include <stdio.h>
+
+#include "core/base/date.h"
+#include "core/replica/reconcile/private.h"
+
+#define RESTORED_MOST 10000u /* names that come back with one change, in one record */
+#define HOPS_MOST     4096u  /* a name moves no more often while a machine is away */
+#define SAME_MOST     9999u  /* things of one name, machine and second */
+
+enum err resolve(struct replay *r, uint64_t *ino)
+{
+    for (uint32_t i = 0; i < HOPS_MOST; i++) {
+        struct trace alias;
+        enum err err = trace_get(r->ws, *ino, TRACE_ALIAS, &alias);
+        if (err != OK || !trace_is(&alias))
+            return err;
+        *ino = alias.ino;
+    }
+    return ERR_CORRUPT;
+}
+
+void stand_for(struct replay *r, uint64_t ino, uint64_t there)
+{
+    struct trace alias = {
+        .when = r->change->when, .order = r->apart->order, .ino = there, .other = r->apart->cause};
+    if (ino != there)
+        trace_put(r->ws, ino, TRACE_ALIAS, &alias);
+}
+
+enum err look_up(struct replay *r, uint64_t dir, struct bytes name, uint64_t *ino)
+{
+    struct place place;
+    enum err err = place_open(&r->call, dir, name, &place);
+    *ino = err == OK && place.entry ? place.entry->ino : 0;
+    return err;
+}
+
+/* --- where it is --- */
+
+/* The file has been saved since, maybe often, each time by a new one in its place: of these the
+ * last that had the name. */
+static enum err find_left(struct replay *r, const struct link *link, uint64_t *ino,
+                          struct trace *out)
+{
+    uint64_t next = r->change->subject;
+    for (uint32_t i = 0; next && i < HOPS_MOST; i++) {
+        struct trace left, alias;
+        enum err err = trace_get(r->ws, link->dir, trace_name(&link->name, next), &left);
+        if (err == OK)
+            err = trace_get(r->ws, next, TRACE_ALIAS, &alias);
+        if (err != OK)
+            return err;
+        if (trace_is(&left)) {
+            *ino = next;
+            *out = left;
+        }
+        next = trace_is(&alias) ? alias.ino : 0;
+    }
+    return OK;
+}
+
+static enum err hop(struct replay *r, struct whereabouts *at, bool *more)
+{
+    struct trace left;
+    uint64_t ino = at->link.ino;
+    enum err err = trace_get(r->ws, at->link.dir, trace_name(&at->link.name, ino), &left);
+    if (err == OK && !trace_is(&left))
+        err = find_left(r, &at->link, &ino, &left);
+    *more = false;
+    if (err != OK || !trace_is(&left) || left.ino != ino || left.left == LEFT_REMOVED)
+        return err;
+    if (left.left == LEFT_MOVED && !seen(r, &left) && later(left.when, at->moved))
+        at->moved = left.when;
+    at->link.dir = left.dir;
+    at->link.name = left.name;
+    *more = true;
+    return OK;
+}
+
+enum err locate(struct replay *r, const struct link *link, struct whereabouts *out)
+{
+    bool more = true;
+    *out = (struct whereabouts){.where = WHERE_GONE, .link = *link};
+    for (uint32_t i = 0; more && i < HOPS_MOST; i++) {
+        uint64_t there = 0;
+        enum err err = resolve(r, &out->link.dir);
+        if (err == OK)
+            err = look_up(r, out->link.dir, out->link.name, &there);
+        if (err == OK && there == link->ino) {
+            out->where = WHERE_HERE;
+            return OK;
+        }
+        if (err == OK || err == ERR_STALE)
+            err = hop(r, out, &more);
+        if (err != OK)
+            return err;
+    }
+    return OK;
+}
+
+/* --- what comes back --- */
+
+static enum err bring_back_one(struct replay *r, const struct link *link)
+{
+    struct inode inode;
+    struct trace successor;
+    uint64_t there;
+    enum err err = get_inode(r, link->ino, &inode);
+    if (err != OK || inode.nlink > 0)
+        return err == ERR_STALE ? OK : err; /* its contents were given up */
+    err = trace_get(r->ws, link->ino, TRACE_ALIAS, &successor);
+    if (err == OK)
+        err = look_up(r, link->dir, link->name, &there);
+    if (err != OK || there || trace_is(&successor) || r->restored == RESTORED_MOST)
+        return err;
+    r->restored++;
+    return bring_back(r, link, true);
+}
+
+static enum err bring_back_rest(struct replay *r, uint64_t dir)
+{
+    struct trace_list left;
+    enum err err = trace_each(r->ws, dir, TRACE_LEFT, &left);
+    for (uint32_t i = 0; err == OK && i < left.count; i++) { /* all at once */
+        ws_want(r->ws, key_inode(left.traces[i].ino));
+        ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_ALIAS));
+        place_want(&r->call, dir, left.traces[i].name);
+    }
+    for (uint32_t i = 0; err == OK && i < left.count; i++) {
+        const struct trace *trace = &left.traces[i];
+        if (trace->left == LEFT_REMOVED && !seen(r, trace))
+            err = bring_back_one(r, &(struct link){dir, trace->name, trace->ino});
+    }
+    return err;
+}
+
+enum err bring_back(struct replay *r, const struct link *link, bool whole)
+{
+    struct inode inode;
+    struct place place;
+    enum err err = place_open(&r->call, link->dir, link->name, &place);
+    if (err == OK)
+        err = get_inode(r, link->ino, &inode);
+    if (err != OK)
+        return err;
+    INVARIANT(!place.entry && inode.nlink == 0);
+    err = place_add(&r->call, &place, inode.ino, inode.mode);
+    if (err != OK)
+        return err;
+    inode.nlink = 1;
+    if (inode_is_dir(&inode)) {
+        inode.nlink = 2;
+        inode.parent = place.dir->ino;
+        place.dir->nlink++;
+    }
+    inode.ctime = r->plain.now;
+    inode_touch(&r->call, place.dir);
+    ws_delete(r->ws, key_orphan(inode.ino));
+    inode_put(&r->call, place.dir);
+    inode_put(&r->call, &inode);
+    return whole && inode_is_dir(&inode) ? bring_back_rest(r, inode.ino) : OK;
+}
+
+/* AP5: who removed a directory, and has made another one of that name, has both as one. */
+static enum err find_successor(struct replay *r, uint64_t *dir)
+{
+    struct inode inode;
+    struct trace gone;
+    uint64_t above, there = 0;
+    enum err err = resolve(r, dir);
+    if (err == OK)
+        err = get_inode(r, *dir, &inode);
+    if (err == OK && inode.nlink > 0)
+        return OK;
+    if (err == OK || err == ERR_STALE)
+        err = trace_get(r->ws, *dir, TRACE_GONE, &gone);
+    if (err != OK || !trace_is(&gone))
+        return err;
+    above = gone.dir;
+    err = find_successor(r, &above);
+    if (err == OK)
+        err = get_inode(r, above, &inode);
+    if (err == OK && inode.nlink > 0)
+        err = look_up(r, above, gone.name, &there);
+    if (err == OK && there)
+        err = get_inode(r, there, &inode);
+    if (err == OK && there && inode_is_dir(&inode)) {
+        stand_for(r, *dir, there);
+        *dir = there;
+    }
+    return err == ERR_STALE ? OK : err;
+}
+
+enum err revive(struct replay *r, uint64_t ino)
+{
+    struct inode inode;
+    struct trace gone, place;
+    enum err err = get_inode(r, ino, &inode);
+    if (err != OK || inode.nlink > 0)
+        return err;
+    err = trace_get(r->ws, ino, TRACE_GONE, &gone);
+    if (err == OK && (!trace_is(&gone) || MUTANT(apart_gone_stays_gone)))
+        err = ERR_STALE;
+    struct link link = {gone.dir, gone.name, ino};
+    if (err == OK)
+        err = find_successor(r, &link.dir);
+    if (err == OK)
+        err = revive(r, link.dir);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = claim(r, &(struct claim){&link, inode_is_dir(&inode), place.when});
+    return err == OK ? bring_back(r, &link, false) : err;
+}
+
+/* --- where nothing is left --- */
+
+/* "notes.txt.alpha-2026-12-21T09.35.46Z": from the change itself, so all machines name it alike. A
+ * letter of several bytes is not cut. */
+static struct bytes name_beside(struct replay *r, struct bytes name, const char *machine,
+                                uint32_t number)
+{
+    char end[128];
+    uint8_t *out = arena_alloc(&r->ws->arena, FS_NAME_MAX);
+    int length = snprintf(end, sizeof end, ".%s", machine);
+    if (number > 1)
+        length += snprintf(end + length, sizeof end - (size_t)length, "-%u", (unsigned)number);
+    size_t room = FS_NAME_MAX - (size_t)length, kept = name.len < room ? name.len : room;
+    while (kept < name.len && kept > 0 && (name.data[kept] & 0xc0) == 0x80)
+        kept--;
+    memcpy(out, name.data, kept);
+    memcpy(out + kept, end, (size_t)length);
+    return (struct bytes){out, kept + (size_t)length};
+}
+
+/* Free names have no others behind them, but for some that people have removed. So the search goes
+ * up in steps that double, and then halves what is left: it asks for few of many. */
+static enum err first_free(struct replay *r, struct link *link, const char *machine)
+{
+    struct bytes name = link->name;
+    uint32_t taken = 0, free = 0, number = 1;
+    while (free != taken + 1) {
+        uint64_t there;
+        enum err err = look_up(r, link->dir, name_beside(r, name, machine, number), &there);
+        if (err != OK || (there && number == SAME_MOST))
+            return err == OK ? ERR_EXIST : err;
+        taken = there ? number : taken;
+        free = there ? free : number;
+        number = free                     ? taken + (free - taken) / 2
+                 : 2 * number < SAME_MOST ? 2 * number
+                                          : SAME_MOST;
+    }
+    link->name = name_beside(r, name, machine, free);
+    return OK;
+}
+
+enum err free_name_beside(struct replay *r, struct link *link, struct stamp when)
+{
+    struct trace machine;
+    char made[96], time[DATE_TIME_MAX];
+    enum err err = trace_get(r->ws, 0, TRACE_MACHINE | when.node, &machine);
+    if (err != OK)
+        return err;
+    if (!machine.name.len) /* it was in reach */
+        machine.name = bytes_from("others");
+    date_time_print(stamp_wall_ns(when) / 1000000000, time);
+    snprintf(made, sizeof made, "%.*s-%s", (int)(machine.name.len < 60 ? machine.name.len : 60),
+             (const char *)machine.name.data, time);
+    return first_free(r, link, made);
+}
+
+/* The directory of this machine for what has no place left: in the root, made when it is needed. */
+static enum err enter_last_resort(struct replay *r, uint64_t *dir)
+{
+    struct trace trace;
+    uint64_t part = TRACE_BESIDE | r->change->when.node;
+    enum err err = trace_get(r->ws, FS_ROOT_INO, part, &trace);
+    if (err == OK && trace_is(&trace)) {
+        *dir = trace.ino;
+        err = revive(r, *dir);
+        if (err != ERR_STALE)
+            return err;
+    }
+    struct link link = {FS_ROOT_INO, bytes_from("found"), r->spare++};
+    if (err == OK || err == ERR_STALE)
+        err = free_name_beside(r, &link, r->change->when);
+    struct fs_op op = {
+        .code = FS_MKDIR, .ino = FS_ROOT_INO, .name = link.name, .mode = 0700, .new_ino = link.ino};
+    if (err == OK)
+        err = act(r, &op);
+    trace = (struct trace){.when = r->change->when,
+                           .order = r->apart->order,
+                           .ino = link.ino,
+                           .other = r->apart->cause};
+    if (err == OK)
+        trace_put(r->ws, FS_ROOT_INO, part, &trace);
+    *dir = link.ino;
+    return err;
+}
+
+enum err enter(struct replay *r, uint64_t *dir)
+{
+    struct inode inode;
+    enum err err = find_successor(r, dir);
+    if (err == OK)
+        err = revive(r, *dir);
+    if (err == ERR_STALE)
+        return enter_last_resort(r, dir);
+    if (err == OK)
+        err = get_inode(r, *dir, &inode);
+    return err == OK && !inode_is_dir(&inode) ? ERR_NOTDIR : err;
+}
+
+void lead(struct replay *r, const struct link *from, const struct link *to, const struct trace *why)
+{
+    struct trace left = {.when = why->when,
+                         .order = r->apart->order,
+                         .ino = from->ino,
+                         .dir = to->dir,
+                         .left = why->left,
+                         .name = to->name,
+                         .other = r->apart->cause};
+    trace_put(r->ws, from->dir, trace_name(&from->name, from->ino), &left);
+}
+
+/* --- AP5 --- */
+
+enum err displace(struct replay *r, const struct link *link, struct stamp when)
+{
+    struct link to = *link;
+    enum err err = free_name_beside(r, &to, when);
+    struct fs_op op = {
+        .code = FS_RENAME, .ino = link->dir, .name = link->name, .ino2 = to.dir, .name2 = to.name};
+    if (err == OK)
+        err = act_quietly(r, &op);
+    if (err != OK)
+        return err;
+    lead(r, link, &to, &(struct trace){.when = when, .left = LEFT_DISPLACED});
+    tell_beside(r, &to, when);
+    return OK;
+}
+
+/* Its last change that a person would name: where it was put, or what it holds. */
+static enum err last_change(struct replay *r, uint64_t ino, struct stamp *when)
+{
+    struct trace place = {0}, contents = {0};
+    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_CONTENTS, &contents);
+    *when = later(contents.when, place.when) ? contents.when : place.when;
+    return err;
+}
+
+enum err claim(struct replay *r, const struct claim *c)
+{
+    struct link there = {.dir = c->link->dir, .name = c->link->name};
+    struct stamp other;
+    struct inode inode;
+    enum err err = look_up(r, there.dir, there.name, &there.ino);
+    if (err != OK || !there.ino)
+        return err;
+    err = get_inode(r, there.ino, &inode);
+    if (err == OK)
+        err = last_change(r, there.ino, &other);
+    if (err != OK)
+        return err;
+    bool wins = c->is_dir == inode_is_dir(&inode) ? later(c->when, other) : c->is_dir;
+    /* What all have seen has left no trace, and so no time for a name beside. */
+    struct stamp when = c->when.time ? c->when : r->change->when;
+    if (wins != MUTANT(apart_earlier_keeps_name))
+        return displace(r, &there, other.time ? other : when);
+    there = *c->link;
+    err = free_name_beside(r, c->link, when);
+    if (err != OK)
+        return err;
+    lead(r, &there, c->link, &(struct trace){.when = when, .left = LEFT_DISPLACED});
+    tell_beside(r, c->link, other);
+    return OK;
+}

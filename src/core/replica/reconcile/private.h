@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * private.h: one change being replayed, as the files of this room share it.
+ *
+ *   replay.c      the law; which function takes which operation; rights
+ *   links.c       where a name has gone, what comes back, one name for one thing
+ *   names.c       making, linking, moving
+ *   removal.c     removing
+ *   contents.c    what files hold
+ *   attributes.c  owner, mode, times, lists of access, extended attributes
+ *   late.c        where all that goes when its author was away for too long
+ *   note.c        the traces that a change leaves
+ *   trace.h       what they are
+ */
+#ifndef PACTFS_REPLICA_APART_PRIVATE_H
+#define PACTFS_REPLICA_APART_PRIVATE_H
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/fs/dir.h"
+#include "core/fs/perm.h"
+#include "core/replica/reconcile/replay.h"
+#include "core/replica/reconcile/trace.h"
+
+/* One name, and what it leads to. */
+struct link {
+    uint64_t dir;
+    struct bytes name;
+    uint64_t ino;
+};
+
+struct replay {
+    const struct apart *apart;
+    const struct apart_change *change;
+    struct apart_outcome *out;
+    struct workspace *ws;
+    struct fs_call call; /* for reading with the functions of the file service; its op is `plain` */
+    struct fs_op plain;  /* time and author, nothing else */
+    struct fs_result result;
+    uint64_t spare;    /* the next number */
+    uint64_t wrote;    /* the file that has the author's contents; 0: none */
+    uint32_t restored; /* names that came back */
+    struct link room;  /* AP9, AP10: the directory that was made for it; ino 0: none was */
+    uint64_t set;      /* AP10: what change->set is here */
+    bool aside;        /* the author's version of the set lies beside */
+};
+
+enum where {
+    WHERE_HERE, /* at the link as it is now */
+    WHERE_GONE, /* it was removed; the link says where it was last */
+};
+
+struct whereabouts {
+    enum where where;
+    struct link link;
+    struct stamp moved; /* by whom its author had not seen; ZERO: nobody */
+};
+
+/* Has the author seen this? */
+bool seen(const struct replay *r, const struct trace *trace);
+/* Has the author seen what the replay that left this trace has done? */
+bool saw_cause(const struct replay *r, const struct trace *trace);
+static inline bool later(struct stamp a, struct stamp b)
+{
+    return stamp_compare(a, b) > 0;
+}
+
+/* --- replay.c --- */
+
+/* fs_apply to its end, with the author's time; leaves traces as of `when`. */
+enum err act_as(struct replay *r, struct fs_op *op, struct stamp when);
+enum err act(struct replay *r, struct fs_op *op);
+/* The same for what a person did not ask for: no traces. */
+enum err act_quietly(struct replay *r, struct fs_op *op);
+void tell_fate(struct replay *r, enum apart_fate fate, struct stamp other);
+/* BESIDE: the link is that of what lies there. */
+void tell_beside(struct replay *r, const struct link *link, struct stamp other);
+/* Was a right withdrawn that the author thought to have? Then the fate says so. */
+enum err forbidden(struct replay *r, uint64_t ino, uint32_t mask, bool *yes);
+enum err get_inode(struct replay *r, uint64_t ino, struct inode *out); /* STALE: there is none */
+
+/* --- links.c --- */
+
+enum err resolve(struct replay *r, uint64_t *ino); /* what is there in its place */
+/* From now on `there` is in the place of `ino`. */
+void stand_for(struct replay *r, uint64_t ino, uint64_t there);
+/* What the name leads to; 0: nothing. */
+enum err look_up(struct replay *r, uint64_t dir, struct bytes name, uint64_t *ino);
+/* Where has the author's link gone? */
+enum err locate(struct replay *r, const struct link *link, struct whereabouts *out);
+/* The inode has a name, or gets its last one back. STALE: there is nothing left of it. */
+enum err revive(struct replay *r, uint64_t ino);
+/* Gives an inode without a name this one, which is free. `whole`: with what was removed in it by
+ * those who did not see this change. */
+enum err bring_back(struct replay *r, const struct link *link, bool whole);
+/* The directory that the author means, alive; where there is nothing left of it, one for such
+ * cases. */
+enum err enter(struct replay *r, uint64_t *dir);
+/* Who looks for the one name of an inode is led to the other. */
+void lead(struct replay *r, const struct link *from, const struct link *to,
+          const struct trace *why);
+/* AP5: link->ino, put there at `when`, wants a name: it becomes free, or link->name another one. */
+struct claim {
+    struct link *link;
+    bool is_dir;
+    struct stamp when;
+};
+enum err claim(struct replay *r, const struct claim *claim);
+/* What has the name gets another one, made from its own change. */
+enum err displace(struct replay *r, const struct link *link, struct stamp when);
+/* link->name becomes one for what lies beside it, made from a change. */
+enum err free_name_beside(struct replay *r, struct link *link, struct stamp when);
+
+/* --- one function for each kind of change --- */
+
+enum err replay_make(struct replay *r);
+/* The volume itself was asked to make it, and has done that; then the fate says so. */
+enum err was_made(struct replay *r, bool *yes);
+enum err replay_make_nameless(struct replay *r);
+enum err replay_link(struct replay *r);
+enum err replay_rename(struct replay *r);
+enum err replay_remove(struct replay *r);
+enum err replay_contents(struct replay *r);
+enum err replay_setattr(struct replay *r);
+enum err replay_xattr(struct replay *r);
+
+/* --- removal.c --- */
+
+/* All that is looked at of an entry is fetched at once. */
+void want_entry(struct replay *r, uint64_t ino);
+
+/* AP4: may this inode lose a name of which the author thought that there were `links`? */
+enum err may_go(struct replay *r, uint64_t ino, uint32_t links, bool *yes);
+
+/* --- contents.c --- */
+
+/* Who changed the contents last; or of two that did, one whom the author has not seen. */
+enum err get_contents(struct replay *r, uint64_t ino, struct trace *out);
+/* Where the author's contents of this file went, since it was away; and which part of the file's
+ * traces says so. */
+uint64_t beside_part(const struct replay *r);
+enum err get_beside(struct replay *r, uint64_t ino, struct trace *out);
+/* Somebody whom the author had not seen has changed the file: both versions are to be there. */
+enum err settle_contents(struct replay *r, uint64_t ino, const struct trace *theirs);
+enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents);
+/* The author's contents, into its own version, or one that it has seen. */
+enum err write_own(struct replay *r, uint64_t ino);
+/* An empty file of that name with the rights of another one, but for those that a change of the
+ * contents takes away. */
+enum err make_like(struct replay *r, uint64_t ino, struct link *link, struct stamp when);
+enum err same_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents,
+                       bool *same);
+
+/* --- late.c --- */
+
+/* AP9; contents come through replay_contents. */
+static inline bool is_late(const struct replay *r)
+{
+    return r->aside || (!r->change->past && r->change->seen < r->apart->trimmed &&
+                        !MUTANT(apart_late_as_others));
+}
+enum err replay_late(struct replay *r);
+/* An empty directory for its author, with the rights of `of`. */
+enum err make_room(struct replay *r, uint64_t of, struct link *link);
+
+/* --- sets.c --- */
+
+/* Sets `aside`. *asked: nothing is to be done, the set is to come whole. */
+enum err replay_in_set(struct replay *r, bool *asked);
+/* Where its author's version of the set is. */
+enum err open_set(struct replay *r, uint64_t set, uint64_t *room);
+/* Does anything lie beside a database without which it is none? */
+enum err has_journal(struct replay *r, const struct link *link, bool *yes);
+enum err late_contents(struct replay *r);
+
+/* --- parted.c --- */
+
+struct parted {
+    uint64_t ino;        /* the file */
+    struct trace theirs; /* whose version has its name */
+    struct link link;    /* of the author's, beside it */
+    bool back;           /* that is the later one now */
+};
+enum err look_at_parted(struct replay *r, struct parted *p);
+enum err come_back(struct replay *r, const struct parted *p);
+
+#endif

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * removal.c: AP4: a removal takes what its author saw, where it was.
+ */
+#include "core/replica/reconcile/private.h"
+
+#define LISTED 256u
+
+enum err may_go(struct replay *r, uint64_t ino, uint32_t links, bool *yes)
+{
+    struct trace contents, place;
+    struct inode inode;
+    *yes = false;
+    enum err err = get_contents(r, ino, &contents);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = get_inode(r, ino, &inode);
+    if (err != OK)
+        return err;
+    if (!seen(r, &place))
+        *yes = false; /* somebody else put it there */
+    else if (inode_is_dir(&inode))
+        *yes = inode.entries == 0;
+    else
+        *yes = inode.nlink > 1 || ((seen(r, &contents) || MUTANT(apart_removes_changed)) &&
+                                   (links <= 1 || MUTANT(apart_removes_last_name)));
+    if (!*yes)
+        r->out->other = contents.when;
+    return OK;
+}
+
+/* Was the directory, or one above it, moved by somebody whom the author had not seen? */
+static enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes)
+{
+    *yes = false;
+    while (dir != FS_ROOT_INO && !MUTANT(apart_removes_moved)) {
+        struct trace place;
+        struct inode inode;
+        enum err err = trace_get(r->ws, dir, TRACE_PLACE, &place);
+        if (err == OK)
+            err = get_inode(r, dir, &inode);
+        if (err != OK)
+            return err;
+        if (place.left == LEFT_MOVED && !seen(r, &place)) {
+            *yes = true;
+            return OK;
+        }
+        dir = inode.parent;
+    }
+    return OK;
+}
+
+/* The author's version of the file may lie beside the one that has its name. */
+static enum err find_own(struct replay *r, struct link *link)
+{
+    struct trace beside, place;
+    enum err err = resolve(r, &link->ino);
+    if (err == OK)
+        err = get_beside(r, link->ino, &beside);
+    if (err != OK || !trace_is(&beside))
+        return err;
+    err = trace_get(r->ws, beside.ino, TRACE_PLACE, &place);
+    *link = (struct link){place.dir, place.name, beside.ino};
+    return err;
+}
+
+static enum err empty(struct replay *r, uint64_t dir);
+
+static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
+{
+    bool is_dir = (entry->attr.mode & FS_TYPE) == FS_DIR, goes;
+    struct trace place;
+    enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
+    if (err != OK || !seen(r, &place) || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
+        return err; /* its author does not know that it is here, nor wants what is below to go */
+    err = is_dir ? empty(r, entry->attr.ino) : OK;
+    if (err == OK)
+        err = may_go(r, entry->attr.ino, 1, &goes);
+    struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
+    return err == OK && goes ? act(r, &op) : err;
+}
+
+void want_entry(struct replay *r, uint64_t ino)
+{
+    ws_want(r->ws, key_inode(ino));
+    ws_want(r->ws, trace_key(ino, TRACE_PLACE));
+    ws_want(r->ws, trace_key(ino, TRACE_CONTENTS));
+    ws_want(r->ws, trace_key(ino, TRACE_APPENDED));
+}
+
+/* Of all that its author saw in it, as one by one. */
+static enum err empty(struct replay *r, uint64_t dir)
+{
+    uint64_t from = 0;
+    for (bool end = false; !end;) {
+        struct fs_op op = {.code = FS_READDIR, .ino = dir, .offset = from, .length = LISTED};
+        enum err err = act_quietly(r, &op);
+        struct fs_result list = r->result;
+        for (uint32_t i = 0; err == OK && i < list.entry_count; i++)
+            want_entry(r, list.entries[i].attr.ino);
+        for (uint32_t i = 0; err == OK && i < list.entry_count; i++) {
+            from = list.entries[i].cookie;
+            if (!name_is_dot(list.entries[i].name) && !name_is_up(list.entries[i].name))
+                err = remove_entry(r, dir, &list.entries[i]);
+        }
+        if (err != OK)
+            return err;
+        end = list.end || !list.entry_count;
+    }
+    return OK;
+}
+
+enum err replay_remove(struct replay *r)
+{
+    struct fs_op op = r->change->op;
+    struct link link = {op.ino, op.name, r->change->subject};
+    struct whereabouts at;
+    bool goes = false, carried = false, no = false;
+    enum err err = find_own(r, &link);
+    if (err == OK)
+        err = locate(r, &link, &at);
+    if (err != OK)
+        return err;
+    if (at.where == WHERE_GONE) {
+        tell_fate(r, APART_NOTHING, STAMP_ZERO);
+        return OK;
+    }
+    if (r->change->part)
+        err = was_carried_off(r, at.link.dir, &carried);
+    carried |= at.moved.time != 0;
+    if (err == OK)
+        err = forbidden(r, at.link.dir, PERM_W | PERM_X, &no);
+    if (err == OK && !no && !carried && r->change->tree)
+        err = empty(r, link.ino);
+    if (err == OK && !no)
+        err = may_go(r, link.ino, r->change->links, &goes);
+    if (err != OK || no)
+        return err;
+    if (!goes || carried) {
+        tell_fate(r, APART_KEPT, at.moved);
+        return OK;
+    }
+    op.ino = at.link.dir;
+    op.name = at.link.name;
+    return act(r, &op);
+}

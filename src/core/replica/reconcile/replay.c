@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * replay.c: one change of a machine that was apart; the law is in replay.h.
+ */
+#include "core/replica/reconcile/private.h"
+
+const char *apart_fate_text(enum apart_fate fate)
+{
+    static const char *const texts[APART_FATE_COUNT] = {
+        [APART_DONE] = "done",
+        [APART_NOTHING] = "there was nothing left to change",
+        [APART_KEPT] = "it was not removed, because others had changed or moved it",
+        [APART_BESIDE] = "two machines changed it, and both versions are there",
+        [APART_OVERRULED] = "two machines set different values, and the later one holds",
+        [APART_IMPOSSIBLE] = "it could not happen any more after what others had done",
+        [APART_FORBIDDEN] = "the right to do it had been withdrawn",
+        [APART_WHOLE] = "the whole contents are needed",
+        [APART_ASIDE] = "the machine was away for too long: what it wrote is in this directory",
+        [APART_SET] = "the whole set of files is needed",
+        [APART_LATE] = "the machine was away for too long, so this was not done",
+        [APART_UNDONE] = "the transaction did not fit in with what others had done meanwhile, and "
+                         "is undone",
+        [APART_SPARED] = "the transaction did not fit in with what others had done meanwhile, and "
+                         "is undone: what it wrote is in this directory",
+        [APART_ANEW] = "after what others had done, a rule came to another result than before",
+    };
+    return (unsigned)fate < APART_FATE_COUNT ? texts[fate] : "unknown";
+}
+
+bool saw_cause(const struct replay *r, const struct trace *trace)
+{
+    const struct past *past = r->change->past;
+    return past ? past_has(past, trace->other) : trace->order <= r->change->seen;
+}
+
+bool seen(const struct replay *r, const struct trace *trace)
+{
+    uint32_t by = trace->when.node;
+    bool own = by == r->change->when.node || (by && by == r->change->life);
+    return !trace_is(trace) || saw_cause(r, trace) || own || MUTANT(apart_sees_all);
+}
+
+void tell_fate(struct replay *r, enum apart_fate fate, struct stamp other)
+{
+    r->out->fate = fate;
+    r->out->other = other;
+}
+
+void tell_beside(struct replay *r, const struct link *link, struct stamp other)
+{
+    tell_fate(r, APART_BESIDE, other);
+    r->out->ino = link->ino;
+    r->out->dir = link->dir;
+    r->out->name = link->name;
+}
+
+/* --- doing something --- */
+
+enum err act_quietly(struct replay *r, struct fs_op *op)
+{
+    op->cred = r->plain.cred;
+    op->now = r->plain.now;
+    enum err err;
+    do
+        err = fs_apply(r->ws, r->apart->volume, op, &r->result);
+    while (err == OK && r->result.again);
+    return err;
+}
+
+enum err act_as(struct replay *r, struct fs_op *op, struct stamp when)
+{
+    enum err err = act_quietly(r, op);
+    if (err == OK)
+        apart_note(r->apart, when, op, &r->result);
+    return err;
+}
+
+enum err act(struct replay *r, struct fs_op *op)
+{
+    return act_as(r, op, r->change->when);
+}
+
+enum err get_inode(struct replay *r, uint64_t ino, struct inode *out)
+{
+    return inode_get(&r->call, ino, ERR_STALE, out);
+}
+
+/* The author's machine has looked at the rights that it knew. */
+enum err forbidden(struct replay *r, uint64_t ino, uint32_t mask, bool *yes)
+{
+    struct trace rights;
+    struct inode inode;
+    *yes = false;
+    enum err err = trace_get(r->ws, ino, TRACE_RIGHTS, &rights);
+    if (err != OK || seen(r, &rights) || MUTANT(apart_rights_kept))
+        return err;
+    err = get_inode(r, ino, &inode);
+    if (err == OK && perm_evaluate(&r->change->op.cred, &inode, mask) != OK) {
+        tell_fate(r, APART_FORBIDDEN, rights.when);
+        *yes = true;
+    }
+    return err;
+}
+
+/* --- which function --- */
+
+static enum err replay_one(struct replay *r)
+{
+    bool asked = false;
+    enum err err = r->change->set && !MUTANT(apart_mixes_sets) ? replay_in_set(r, &asked) : OK;
+    if (err != OK || asked)
+        return err;
+    if (r->change->op.code == FS_TMPFILE)
+        return replay_make_nameless(r);
+    if (is_late(r) && r->change->op.code != FS_WRITE)
+        return replay_late(r);
+    switch (r->change->op.code) {
+    case FS_MKNOD:
+    case FS_MKDIR:
+    case FS_SYMLINK:
+        return replay_make(r);
+    case FS_LINK:
+        return replay_link(r);
+    case FS_RENAME:
+        return replay_rename(r);
+    case FS_UNLINK:
+    case FS_RMDIR:
+        return replay_remove(r);
+    case FS_WRITE:
+        return replay_contents(r);
+    case FS_SETATTR:
+        return replay_setattr(r);
+    case FS_SETXATTR:
+    case FS_REMOVEXATTR:
+        return replay_xattr(r);
+    default:
+        return ERR_INVAL;
+    }
+}
+
+/* Errors that say that the tree is not as the author had it. */
+static bool is_impossible(enum err err)
+{
+    switch (err) {
+    case ERR_NOENT:
+    case ERR_EXIST:
+    case ERR_NOTDIR:
+    case ERR_ISDIR:
+    case ERR_NOTEMPTY:
+    case ERR_ACCES:
+    case ERR_PERM:
+    case ERR_INVAL:
+    case ERR_NAMETOOLONG:
+    case ERR_MLINK:
+    case ERR_FBIG:
+    case ERR_NODATA:
+    case ERR_XATTR_TOO_BIG:
+    case ERR_XATTR_NOSPC:
+    case ERR_DIR_COLLISION:
+    case ERR_NOTSUP:
+    case ERR_STALE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+enum err apart_replay(const struct apart *apart, const struct apart_change *change,
+                      struct apart_outcome *out)
+{
+    struct replay r = {.apart = apart,
+                       .change = change,
+                       .out = out,
+                       .ws = apart->ws,
+                       .plain = {.cred = change->op.cred, .now = change->op.now},
+                       .spare = change->spare};
+    uint64_t mark = ws_mark(apart->ws);
+    *out = (struct apart_outcome){0};
+    r.plain.cred.checked = true;
+    r.plain.cred.cap_fsetid = false; /* AP8 */
+    r.call = (struct fs_call){apart->ws, apart->volume, &r.plain, &r.result, false};
+    enum err err = replay_one(&r);
+    INVARIANT(err != ERR_NEED || apart->ws->need_count > 0);
+    if (err == OK && r.call.contradiction)
+        err = ERR_CORRUPT;
+    if (err != OK || out->fate == APART_WHOLE || out->fate == APART_SET ||
+        out->fate == APART_FORBIDDEN)
+        ws_rollback(apart->ws, mark);
+    if (!is_impossible(err))
+        return err;
+    bool withdrawn = !r.plain.cred.checked && (err == ERR_PERM || err == ERR_ACCES);
+    *out = (struct apart_outcome){.fate = withdrawn ? APART_FORBIDDEN : APART_IMPOSSIBLE};
+    return OK;
+}

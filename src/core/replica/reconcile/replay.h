@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * replay.h: changes that a machine made while it was apart, carried out on the volume as others
+ * have changed it meanwhile. The outcome is as if all had been connected, and what a change would
+ * then have destroyed unseen is kept and told.
+ *
+ * Words
+ *   author    the machine where a change was made
+ *   when      the author's time of the change, and its number: which of two is the later one
+ *   order     the place of a change in the volume. Each gets one that is greater than the stamps of
+ *             all commits before, and at most its own commit's
+ *   seen      a change's author had everything up to this order, and has done its own; where there
+ *             is no one order of what authors get to know, it had its `past`
+ *   cause     with `past`: the change whose replay leaves a trace, as a past knows it
+ *
+ * Law
+ *   AP1  Operations name inodes. A name means the inode that it led to for the author, wherever
+ *        others have moved that since.
+ *   AP2  Two changes are in conflict when neither author saw the other, both are about one part,
+ *        and the results differ. Parts are the contents, the place, owner, group, each permission
+ *        bit, each entry of an access control list, and each extended attribute.
+ *   AP3  The later one holds. Contents that lose stay beside; other values are told.
+ *   AP4  A removal takes what its author saw, where it was. What others have changed or moved
+ *        stays, and so does a last name that the author did not know to be the last. What is needed
+ *        comes back, with the directories above it; and with a directory that others moved, up to
+ *        10,000 names that were removed in it.
+ *   AP5  One name, one thing. Directories that were made under one name become one. Otherwise a
+ *        directory, then the later, keeps the name; the other gets one that says where and when its
+ *        own change was made.
+ *   AP6  What cannot happen any more, or what its author may not do any more, changes nothing, and
+ *        is told.
+ *   AP7  Appending claims no part: both are there.
+ *   AP8  A set-id bit never covers contents that whoever set it had not seen.
+ *   AP9  Of who was away for too long (trim.h) nobody knows what it would destroy: what it wrote
+ *        goes into a directory of its own, in the same places as in the tree, and nothing else that
+ *        it did to the tree is done. Both are told.
+ *   AP10 Files that belong together are one part: when others have changed any of them, the whole
+ *        set as its author has it lies beside, in a directory of its own.
+ */
+#ifndef PACTFS_REPLICA_APART_REPLAY_H
+#define PACTFS_REPLICA_APART_REPLAY_H
+
+#include "core/base/past.h"
+#include "core/fs/fs.h"
+
+struct apart_piece {
+    uint64_t offset;
+    struct bytes bytes;
+};
+
+/* What a file holds after a change. */
+struct apart_contents {
+    uint64_t size;
+    bool whole; /* the pieces are all that is no hole; else the rest is what the author had seen */
+    bool appends; /* the pieces go to the end, one behind the other, whatever is there */
+    uint32_t count;
+    const struct apart_piece *pieces; /* in order */
+};
+
+struct apart_rights {
+    uint32_t mode, uid, gid;
+};
+
+/* One change, as its author made it: an operation of the file service that worked. `op.now` is
+ * when. For FS_WRITE `contents` say what the file is to hold; ino2 and name2 may be a name of it.
+ */
+struct apart_change {
+    struct stamp when;
+    uint64_t seen;
+    const struct past *past; /* in the place of `seen`; never encoded. NULL: `seen` counts */
+    uint32_t
+        life; /* fs_op.life of the agent until it was cut off: what it did then was seen, too */
+    struct fs_op op;
+    /* The inode that op.name led to; LINK: op.ino; WRITE, and what makes one: the number by which
+     * the author's programs know the file, or 0 */
+    uint64_t subject;
+    uint64_t replaced; /* RENAME: what the other name led to; 0: nothing */
+    uint32_t links;    /* UNLINK, or what was replaced: so many names it had before */
+    bool tree;         /* RMDIR: and of all that its author saw in it */
+    bool part;         /* UNLINK, RMDIR: of what took a larger directory away */
+    bool nameless;     /* WRITE: of a file that had no name any more, and that programs had open */
+    bool maybe; /* it was asked for on the volume, too, and the author got no answer: it may have
+                   been done there */
+    /* SETATTR, SETXATTR, REMOVEXATTR: what the inode had. Only for folding: what was removed or
+     * replaced had; and `after`: what was made, moved or changed has */
+    struct apart_rights before, after;
+    struct bytes acl;                      /* the list of access before, when it is changed */
+    const struct apart_contents *contents; /* MKNOD, TMPFILE: of the new file; or NULL */
+    /* AP10: the directory whose files belong together, or the database, of which it changes
+     * something, and its name; 0: none */
+    uint64_t set, set_dir;
+    struct bytes set_name;
+    bool set_file; /* it is a database */
+    bool aside;    /* it is no change: the author's version of the set comes whole, to lie beside */
+    bool last;     /* and this is the last of it */
+    uint64_t spare; /* two numbers for inodes, from here on: never used, of the author's own */
+};
+
+enum apart_fate {
+    APART_DONE,      /* as its author did it */
+    APART_NOTHING,   /* it is so, or there is nothing left to change */
+    APART_KEPT,      /* what was to be removed stays: others have changed or moved it */
+    APART_BESIDE,    /* done; something is beside, at `dir` and `name`, and is `ino` */
+    APART_OVERRULED, /* of two values, this one or the other, the later one holds */
+    APART_IMPOSSIBLE,
+    APART_FORBIDDEN, /* a right was withdrawn */
+    APART_WHOLE,     /* nothing was done: the change is to come with the whole contents */
+    APART_ASIDE,     /* AP9: what its author wrote begins to come to `dir` and `name` */
+    APART_LATE,      /* AP9: it was not done */
+    APART_SET,       /* AP10: nothing was done: the author's version of the set is to come whole */
+    APART_UNDONE, /* a transaction, by replica/gossip/optimistic: of what it did nothing is left */
+    APART_SPARED, /* likewise; what it wrote is at `dir` and `name` */
+    APART_ANEW,   /* a rule: it has come to another end than its author was told */
+    APART_FATE_COUNT
+};
+
+struct apart_outcome {
+    enum apart_fate fate;
+    uint64_t ino, dir;  /* WHOLE: the file that was to be changed; or 0 */
+    struct bytes name;  /* lives until ws_reset */
+    struct stamp other; /* the change that it met; ZERO: none */
+};
+
+#define APART_SETS 16u
+
+struct apart {
+    struct workspace *ws;
+    const struct fs_volume *volume;
+    uint64_t order;
+    uint64_t now; /* nobody can have changed anything later, whatever the author's clock said; 0: it
+                     is right */
+    bool quiet;   /* no traces are left */
+    struct stamp cause;  /* ZERO, unless changes have a `past` */
+    uint64_t traced;     /* nothing later has left any */
+    uint64_t *untouched; /* APART_SETS of them: sets that were looked at in this batch, the last one
+                            first: nobody else has changed them; or NULL */
+    uint64_t trimmed;    /* up to this order they may be missing: who has not seen that is late */
+    bool sets;           /* AP10: the author's machine knows what APART_SET asks for */
+};
+
+/* OK: *out says what became of it; the workspace has grown by that. NEED, as fs_apply. Another
+ * error is one that comes of itself when it is tried again later (NOSPC), or of damage; nothing was
+ * written. */
+enum err apart_replay(const struct apart *apart, const struct apart_change *change,
+                      struct apart_outcome *out);
+
+/* After an operation that was done on the volume itself, and worked: leaves its traces. Of those
+ * that give an answer in steps, once behind each. */
+void apart_note(const struct apart *apart, struct stamp when, const struct fs_op *op,
+                const struct fs_result *result);
+
+const char *apart_fate_text(enum apart_fate fate); /* a sentence without a full stop; static */
+
+#endif

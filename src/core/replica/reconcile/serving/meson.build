@@ -1,0 +1,5 @@
+core_sources += files(
+  'aftermath.c',
+  'told.c',
+  'trimming.c',
+)

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * sets.c: AP10: files that belong together: a directory and all below it, or a database with what
+ * lies beside it. Its author's machine says what a change belongs to (client/offline/apart_sets.c).
+ *
+ * The set's trace of a machine says that the machine's version lies beside, and whether all of it
+ * is there. From then on whatever the machine changes in the set goes there, as in late.c.
+ */
+#include "core/replica/reconcile/private.h"
+
+#define LISTED 4096u
+#define LOOKED 20000u /* in a larger one somebody is taken to have changed something */
+
+enum { WHOLE, COMING }; /* trace.fate */
+
+/* --- has anybody else changed it? --- */
+
+static enum err is_changed(struct replay *r, uint64_t ino, bool *yes)
+{
+    struct trace contents, place;
+    enum err err = get_contents(r, ino, &contents);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    *yes |= err == OK && (!seen(r, &contents) || !seen(r, &place));
+    return err;
+}
+
+static enum err has_lost(struct replay *r, uint64_t dir, bool *yes)
+{
+    struct trace_list left;
+    enum err err = trace_each(r->ws, dir, TRACE_LEFT, &left);
+    for (uint32_t i = 0; err == OK && i < left.count; i++)
+        *yes |= !seen(r, &left.traces[i]);
+    return err;
+}
+
+/* What is needed is looked for in all directories of a level before any of it is fetched: else each
+ * of them would have all begin anew. */
+static void note_need(enum err *err, bool *needs)
+{
+    *needs |= *err == ERR_NEED;
+    if (*err == ERR_NEED)
+        *err = OK;
+}
+
+static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, bool *yes)
+{
+    struct fs_op op = {.code = FS_READDIR, .ino = dir, .length = LISTED};
+    bool needs = false;
+    enum err err = has_lost(r, dir, yes);
+    note_need(&err, &needs);
+    for (bool end = false; err == OK && !end && !*yes;) {
+        err = act_quietly(r, &op);
+        struct fs_result list = r->result;
+        if (err != OK)
+            break;
+        for (uint32_t i = 0; i < list.entry_count; i++)
+            want_entry(r, list.entries[i].attr.ino);
+        for (uint32_t i = 0; err == OK && i < list.entry_count && !*yes; i++) {
+            const struct fs_entry *entry = &list.entries[i];
+            op.offset = entry->cookie;
+            if (name_is_dot(entry->name) || name_is_up(entry->name))
+                continue;
+            *yes = ++*looked > LOOKED;
+            err = is_changed(r, entry->attr.ino, yes);
+            note_need(&err, &needs);
+            if (err == OK && !*yes && (entry->attr.mode & FS_TYPE) == FS_DIR)
+                err = look_below(r, entry->attr.ino, looked, yes);
+            note_need(&err, &needs);
+        }
+        end = list.end || !list.entry_count;
+    }
+    note_need(&err, &needs);
+    return err == OK && needs ? ERR_NEED : err;
+}
+
+static const char *const beside[] = {"", "-journal", "-wal"};
+
+static struct bytes with_end(struct replay *r, struct bytes name, const char *end)
+{
+    size_t len = strlen(end);
+    uint8_t *out = arena_alloc(&r->ws->arena, name.len + len + 1);
+    memcpy(out, name.data, name.len);
+    memcpy(out + name.len, end, len);
+    return (struct bytes){out, name.len + len};
+}
+
+/* Of a database: `link` is its file. */
+static enum err look_beside(struct replay *r, const struct link *link, bool *yes)
+{
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && i < sizeof beside / sizeof *beside; i++) {
+        uint64_t ino;
+        err = look_up(r, link->dir, with_end(r, link->name, beside[i]), &ino);
+        if (err == OK && ino)
+            err = is_changed(r, ino, yes);
+    }
+    return err;
+}
+
+enum err has_journal(struct replay *r, const struct link *link, bool *yes)
+{
+    enum err err = OK;
+    *yes = false;
+    for (uint32_t i = 1; err == OK && i < sizeof beside / sizeof *beside; i++) {
+        uint64_t ino;
+        err = look_up(r, link->dir, with_end(r, link->name, beside[i]), &ino);
+        *yes |= err == OK && ino;
+    }
+    return err;
+}
+
+static enum err is_touched(struct replay *r, uint64_t set, bool *yes)
+{
+    struct inode inode;
+    struct whereabouts at;
+    uint32_t looked = 0;
+    *yes = false;
+    enum err err = get_inode(r, set, &inode);
+    if (err == ERR_STALE || (err == OK && inode.nlink == 0)) {
+        *yes = err == OK; /* somebody has removed it; or its author is making it */
+        return OK;
+    }
+    if (err == OK && inode_is_dir(&inode))
+        return look_below(r, set, &looked, yes);
+    const struct link link = {r->change->set_dir, r->change->set_name, set};
+    if (err == OK)
+        err = locate(r, &link, &at);
+    return err == OK ? look_beside(r, &at.link, yes) : err;
+}
+
+/* --- where its author's version is --- */
+
+static uint64_t part_of(const struct replay *r)
+{
+    return TRACE_SET | r->change->when.node;
+}
+
+static void note_set(struct replay *r, uint64_t set, uint64_t room, uint32_t how)
+{
+    struct trace trace = {.when = r->change->when,
+                          .order = r->apart->order,
+                          .ino = room,
+                          .fate = how,
+                          .other = r->apart->cause};
+    trace_put(r->ws, set, part_of(r), &trace);
+}
+
+/* A directory of its own: beside the set, and called like it. */
+enum err open_set(struct replay *r, uint64_t set, uint64_t *room)
+{
+    struct trace trace;
+    struct link link = {r->change->set_dir, r->change->set_name, 0};
+    enum err err = trace_get(r->ws, set, part_of(r), &trace);
+    *room = trace.ino;
+    if (err != OK || (trace_is(&trace) && !saw_cause(r, &trace)))
+        return err;
+    err = enter(r, &link.dir);
+    if (err == OK)
+        err = free_name_beside(r, &link, r->change->when);
+    if (err == OK)
+        err = make_room(r, set, &link);
+    if (err != OK)
+        return err;
+    note_set(r, set, link.ino, COMING);
+    r->room = link;
+    *room = link.ino;
+    return OK;
+}
+
+/* It was looked at in this batch: programs change several sets in turn. */
+static bool is_untouched(const struct replay *r, uint64_t set)
+{
+    const uint64_t *sets = r->apart->untouched;
+    for (uint32_t i = 0; sets && i < APART_SETS; i++)
+        if (sets[i] == set)
+            return true;
+    return false;
+}
+
+static void note_untouched(const struct replay *r, uint64_t set)
+{
+    uint64_t *sets = r->apart->untouched;
+    if (!sets)
+        return;
+    memmove(sets + 1, sets, (APART_SETS - 1) * sizeof *sets);
+    sets[0] = set;
+}
+
+enum err replay_in_set(struct replay *r, bool *asked)
+{
+    uint64_t set = r->change->set;
+    struct trace trace;
+    bool touched = false;
+    *asked = false;
+    enum err err = resolve(r, &set);
+    if (err == OK)
+        err = trace_get(r->ws, set, part_of(r), &trace);
+    if (err != OK)
+        return err;
+    bool there = trace_is(&trace) && !saw_cause(r, &trace);
+    if (there && r->change->last && trace.fate == COMING)
+        note_set(r, set, trace.ino, WHOLE);
+    r->set = set;
+    r->aside = there || r->change->aside;
+    if (!r->aside && is_untouched(r, set))
+        return OK;
+    if (!r->aside)
+        err = is_touched(r, set, &touched);
+    if (err == OK && !r->aside && !touched)
+        note_untouched(r, set);
+    *asked = err == OK && !r->change->aside && (touched || (there && trace.fate == COMING));
+    if (*asked)
+        tell_fate(r, APART_SET, STAMP_ZERO);
+    return err;
+}

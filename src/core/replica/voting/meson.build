@@ -1,1 +1,0 @@
-core_sources += files('election.c', 'lead.c', 'poll.c', 'votes.c', 'voting.c', 'witness.c')

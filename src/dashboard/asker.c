@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * asker.c: see asker.h.
+ */
+#include "dashboard/asker.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <time.h>
+
+#include "cli/volume.h"
+#include "core/base/assert.h"
+#include "dashboard/state.h"
+#include "io/json.h"
+#include "node/metrics/machine.h"
+
+#define NEAR_MS    1500 /* the node of this machine answers within this time, or is passed over */
+#define FAR_MS     6000
+#define PASSED_MS  5000u /* for so long */
+#define NAME_BYTES (HTTP_ADDRESS_MAX + 40)
+
+struct waiter {
+    STAILQ_ENTRY(waiter) link;
+    struct httpd_request *request;
+    enum about about;
+    char name[NAME_BYTES];
+};
+STAILQ_HEAD(waiters, waiter);
+
+struct answer {
+    unsigned status;
+    const char *type;
+    char *text;
+};
+
+struct asker {
+    char home[HOME_PATH_MAX];
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    struct waiters waiters;
+    /* of the thread alone */
+    uint64_t passed_ms; /* the node of this machine did not answer then; 0: it does */
+    char *state;
+    uint64_t state_ms;
+};
+
+static uint64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* --- the cell --- */
+
+/* NULL: there is no node here, or it is silent. */
+static json_t *ask_near(struct asker *asker, const struct cell_home *home, const json_t *request)
+{
+    struct client client;
+    struct cell_work work = {.timeout_ms = NEAR_MS};
+    if (!home->file.node || (asker->passed_ms && now_ms() - asker->passed_ms < PASSED_MS) ||
+        !client_open(&client, home->path))
+        return NULL;
+    json_t *answer = client_ask_work(&client, json_deep_copy(request), &work);
+    client_close(&client);
+    asker->passed_ms = answer ? 0 : now_ms();
+    return answer;
+}
+
+/* An earlier version has no such question. */
+static bool is_older(const json_t *answer)
+{
+    return strcmp(answer_text(answer, "code"), err_name(ERR_USAGE)) == 0;
+}
+
+/* AS2 */
+static json_t *ask(struct asker *asker, json_t *request)
+{
+    struct cell_home *home = cell_home_at(asker->home);
+    if (!home) {
+        json_decref(request);
+        return json_refusal(OK, "what this machine knows of its cell cannot be read.");
+    }
+    json_t *answer = ask_near(asker, home, request);
+    if (answer && !(is_older(answer) && home->file.node_count > 1)) {
+        json_decref(request);
+    } else {
+        json_decref(answer);
+        answer = cell_ask_others(home, request, FAR_MS);
+    }
+    free(home);
+    if (!is_older(answer))
+        return answer;
+    json_decref(answer);
+    return json_refusal(OK, "The node that answers runs an earlier version of PactFS, which the "
+                            "dashboard cannot ask. Restart it with this one.");
+}
+
+static json_t *explain_volume(struct asker *asker, const char *uuid)
+{
+    json_t *volume = ask(asker, cell_request("volume-show", "volume", uuid));
+    if (!answer_ok(volume))
+        return volume;
+    json_t *explained = volume_explained(volume);
+    json_decref(volume);
+    return explained ? explained
+                     : json_refusal(OK, "A newer version of PactFS wrote the volume's contract.");
+}
+
+/* --- for Prometheus --- */
+
+static const char plain[] = "text/plain; version=0.0.4; charset=utf-8";
+
+/* What went wrong is one line, which Prometheus shows. */
+static void add_figures(struct asker *asker, const char *node, struct answer *answer)
+{
+    struct text text = {0};
+    answer->type = plain;
+    if (node[0]) {
+        json_t *figures = ask(asker, cell_request("figures", "node", node));
+        answer->status = answer_ok(figures) ? 200 : 502;
+        text_add(&text, "%s%s", answer_text(figures, "text"), answer_text(figures, "error"));
+        json_decref(figures);
+    } else if (machine_figures_text(asker->home, &text) == 0) {
+        answer->status = 502;
+        text_add(&text, "nothing of PactFS runs on this machine for %s", asker->home);
+    }
+    answer->text = allocated(strdup(text_string(&text)));
+    text_free(&text);
+}
+
+/* As its http_sd_configs want it. */
+static json_t *targets(const struct asker *asker, const char *where)
+{
+    json_t *list = json_array();
+    struct cell_home *home = cell_home_at(asker->home);
+    const char *address = strchr(where, ' ');
+    for (uint32_t i = 0; home && address && i < home->file.node_count; i++) {
+        const char *name = home->file.nodes[i].name;
+        json_t *target = json_pack("{s:[s], s:{s:s, s:s, s:s}}", "targets", address + 1, "labels",
+                                   "instance", name, "cell", home->file.name, "__scheme__", "");
+        json_t *labels = json_object_get(target, "labels");
+        json_object_set_new(labels, "__scheme__", json_stringn(where, (size_t)(address - where)));
+        json_object_set_new(labels, "__metrics_path__", json_sprintf("/metrics/%s", name));
+        json_array_append_new(list, target);
+    }
+    free(home);
+    return list;
+}
+
+/* --- the thread --- */
+
+static char *print(json_t *json)
+{
+    char *text = json_dumps(json, JSON_COMPACT);
+    json_decref(json);
+    return text ? text : allocated(strdup("{\"ok\":false,\"error\":\"It is not valid UTF-8.\"}"));
+}
+
+/* AS1 */
+static char *find_state(struct asker *asker)
+{
+    if (!asker->state || now_ms() - asker->state_ms >= ASKER_FRESH_MS) {
+        char *text = print(state_of(ask(asker, cell_request("overview", NULL, NULL))));
+        free(asker->state);
+        asker->state = text;
+        asker->state_ms = now_ms();
+    }
+    return allocated(strdup(asker->state));
+}
+
+static struct answer find_answer(struct asker *asker, const struct waiter *waiter)
+{
+    struct answer answer = {.status = 200, .type = "application/json"};
+    if (waiter->about == ABOUT_STATE)
+        answer.text = find_state(asker);
+    else if (waiter->about == ABOUT_HISTORY)
+        answer.text = print(ask(asker, cell_request("history", NULL, NULL)));
+    else if (waiter->about == ABOUT_VOLUME)
+        answer.text = print(explain_volume(asker, waiter->name));
+    else if (waiter->about == ABOUT_TARGETS)
+        answer.text = print(targets(asker, waiter->name));
+    else
+        add_figures(asker, waiter->name, &answer);
+    return answer;
+}
+
+static bool is_same(const struct waiter *a, const struct waiter *b)
+{
+    return a->about == b->about && strcmp(a->name, b->name) == 0;
+}
+
+/* All who wait for the same thing as the first one, in `out`. */
+static void take_same(struct asker *asker, struct waiters *out)
+{
+    struct waiters rest = STAILQ_HEAD_INITIALIZER(rest);
+    struct waiter *waiter;
+    pthread_mutex_lock(&asker->lock);
+    const struct waiter *first = STAILQ_FIRST(&asker->waiters);
+    while ((waiter = STAILQ_FIRST(&asker->waiters))) {
+        STAILQ_REMOVE_HEAD(&asker->waiters, link);
+        if (is_same(waiter, first))
+            STAILQ_INSERT_TAIL(out, waiter, link);
+        else
+            STAILQ_INSERT_TAIL(&rest, waiter, link);
+    }
+    STAILQ_CONCAT(&asker->waiters, &rest);
+    pthread_mutex_unlock(&asker->lock);
+}
+
+static void answer_all(struct waiters *waiters, const struct answer *found)
+{
+    struct waiter *waiter;
+    struct httpd_answer answer = {.status = found->status,
+                                  .type = found->type,
+                                  .body = found->text,
+                                  .len = strlen(found->text)};
+    while ((waiter = STAILQ_FIRST(waiters))) {
+        STAILQ_REMOVE_HEAD(waiters, link);
+        httpd_answer(waiter->request, &answer);
+        free(waiter);
+    }
+}
+
+static void *work(void *ctx)
+{
+    struct asker *asker = ctx;
+    for (;;) {
+        struct waiters same = STAILQ_HEAD_INITIALIZER(same);
+        pthread_mutex_lock(&asker->lock);
+        while (STAILQ_EMPTY(&asker->waiters))
+            pthread_cond_wait(&asker->wake, &asker->lock);
+        struct waiter first = *STAILQ_FIRST(&asker->waiters);
+        pthread_mutex_unlock(&asker->lock);
+        struct answer answer = find_answer(asker, &first);
+        take_same(asker, &same); /* those, too, who came meanwhile */
+        answer_all(&same, &answer);
+        free(answer.text);
+    }
+    return NULL;
+}
+
+struct asker *asker_new(const char *home)
+{
+    pthread_t thread;
+    struct asker *asker = zalloc(sizeof *asker);
+    snprintf(asker->home, sizeof asker->home, "%s", home);
+    pthread_mutex_init(&asker->lock, NULL);
+    pthread_cond_init(&asker->wake, NULL);
+    STAILQ_INIT(&asker->waiters);
+    INVARIANT(pthread_create(&thread, NULL, work, asker) == 0);
+    pthread_detach(thread);
+    return asker;
+}
+
+void asker_take(struct asker *asker, struct httpd_request *request, enum about about,
+                const char *name)
+{
+    struct waiter *waiter = zalloc(sizeof *waiter);
+    waiter->request = request;
+    waiter->about = about;
+    snprintf(waiter->name, sizeof waiter->name, "%s", name);
+    pthread_mutex_lock(&asker->lock);
+    STAILQ_INSERT_TAIL(&asker->waiters, waiter, link);
+    pthread_cond_signal(&asker->wake);
+    pthread_mutex_unlock(&asker->lock);
+}

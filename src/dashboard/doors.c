@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * doors.c: see doors.h.
+ */
+#include "dashboard/doors.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void secret_print(const uint8_t bytes[SECRET_BYTES], char out[SECRET_TEXT])
+{
+    static const char digits[] = "0123456789abcdef";
+    for (unsigned i = 0; i < SECRET_BYTES; i++) {
+        out[2 * i] = digits[bytes[i] >> 4];
+        out[2 * i + 1] = digits[bytes[i] & 15];
+    }
+    out[2 * SECRET_BYTES] = 0;
+}
+
+/* DR3 */
+bool secret_is(const char *secret, const char *given)
+{
+    size_t len = strlen(secret);
+    unsigned differs = 0;
+    if (strlen(given) != len || len == 0)
+        return false;
+    for (size_t i = 0; i < len; i++)
+        differs |= (unsigned)(secret[i] ^ given[i]);
+    return differs == 0;
+}
+
+/* One that is free or over, else the oldest. */
+static struct door *place(struct door doors[DOORS_MOST], uint64_t now_s)
+{
+    struct door *best = &doors[0];
+    for (unsigned i = 0; i < DOORS_MOST; i++) {
+        if (doors[i].until_s <= now_s)
+            return &doors[i];
+        if (doors[i].until_s < best->until_s)
+            best = &doors[i];
+    }
+    return best;
+}
+
+static struct door *find(const struct door doors[DOORS_MOST], uint64_t now_s, const char *secret)
+{
+    const struct door *found = NULL;
+    for (unsigned i = 0; i < DOORS_MOST; i++)
+        if (secret_is(doors[i].secret, secret) && doors[i].until_s > now_s)
+            found = &doors[i];
+    return (struct door *)(uintptr_t)found;
+}
+
+static void add(struct door *door, const char secret[SECRET_TEXT], uint64_t until_s)
+{
+    memcpy(door->secret, secret, SECRET_TEXT);
+    door->until_s = until_s;
+}
+
+void doors_add_link(struct doors *doors, uint64_t now_s, const char secret[SECRET_TEXT])
+{
+    add(place(doors->links, now_s), secret, now_s + DOORS_LINK_S);
+}
+
+bool doors_enter(struct doors *doors, uint64_t now_s, const char *link,
+                 const char session[SECRET_TEXT])
+{
+    struct door *door = find(doors->links, now_s, link);
+    if (!door)
+        return false;
+    memset(door, 0, sizeof *door); /* DR1 */
+    add(place(doors->sessions, now_s), session, now_s + DOORS_SESSION_S);
+    return true;
+}
+
+bool doors_know(const struct doors *doors, uint64_t now_s, const char *session)
+{
+    return find(doors->sessions, now_s, session) != NULL;
+}
+
+bool doors_awaited(const struct doors *doors, uint64_t now_s)
+{
+    for (unsigned i = 0; i < DOORS_MOST; i++)
+        if (doors->links[i].until_s > now_s || doors->sessions[i].until_s > now_s)
+            return true;
+    return false;
+}
+
+void doors_close(struct doors *doors)
+{
+    explicit_bzero(doors, sizeof *doors);
+}
+
+void doors_cookie(const char *header, const char *name, char *out, size_t size)
+{
+    size_t len = strlen(name);
+    out[0] = 0;
+    while (header && *header) {
+        header += strspn(header, " ;");
+        size_t end = strcspn(header, ";");
+        if (end > len && header[len] == '=' && strncmp(header, name, len) == 0 &&
+            end - len - 1 < size) {
+            snprintf(out, size, "%.*s", (int)(end - len - 1), header + len + 1);
+            return;
+        }
+        header += end;
+    }
+}

@@ -1,0 +1,503 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * matters.c: see matters.h.
+ */
+#include "dashboard/matters.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/hint.h"
+#include "cli/volume.h"
+#include "core/contract/duration.h"
+#include "io/json.h"
+
+#define NAMES_TOLD    4u
+#define LATE_MS       15000u /* a primary may be replaced before its node counts as lost */
+#define SLOW_MS       250u   /* a call, in the mean */
+#define DISK_PART     20u    /* less than this part of a disk is little */
+#define EXPIRES_S     (60 * 24 * 60 * 60) /* renewed long before, when all is well */
+#define UNKNOWN_TIMES UINT64_MAX
+
+struct judge {
+    const json_t *overview;
+    uint64_t now_ms;
+    json_t *worst, *others; /* matters, by level */
+};
+
+/* --- telling --- */
+
+__attribute__((format(printf, 3, 4))) static json_t *matter(struct judge *judge, enum level level,
+                                                            const char *format, ...)
+{
+    char title[300];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(title, sizeof title, format, arguments);
+    va_end(arguments);
+    json_t *json =
+        json_pack("{s:i, s:s, s:[], s:[]}", "level", (int)level, "title", title, "now", "steps");
+    json_array_append_new(level == LEVEL_WAITS ? judge->worst : judge->others, json);
+    return json;
+}
+
+/* at_ms 0: without a time. */
+__attribute__((format(printf, 3, 4))) static void say(json_t *matter, uint64_t at_ms,
+                                                      const char *format, ...)
+{
+    char text[600];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    json_t *json = json_pack("{s:s}", "text", text);
+    if (at_ms)
+        json_object_set_new(json, "at_ms", json_number(at_ms));
+    json_array_append_new(json_object_get(matter, "now"), json);
+}
+
+/* A command for another machine is taken as it is: its home is its own. */
+static void step(json_t *matter, bool here, const char *when, const char *command)
+{
+    struct text whole = {0};
+    if (here)
+        hint_complete(command, &whole);
+    else
+        text_add(&whole, "%s", command);
+    json_array_append_new(json_object_get(matter, "steps"),
+                          json_pack("{s:s, s:s}", "text", when, "command", text_string(&whole)));
+    text_free(&whole);
+}
+
+/* pactfs WORDS NAME, on this machine. */
+static void step_on(json_t *matter, const char *when, const char *words, const char *name)
+{
+    struct text command = {0};
+    text_add(&command, "pactfs %s %s", words, shell_word(name));
+    step(matter, true, when, text_string(&command));
+    text_free(&command);
+}
+
+/* "a, b and 3 more" */
+struct names {
+    struct text text;
+    unsigned count;
+};
+
+static void add_name(struct names *names, const char *name)
+{
+    if (names->count++ < NAMES_TOLD)
+        text_add(&names->text, "%s%s", names->count > 1 ? ", " : "", name);
+}
+
+/* Once. */
+static const char *end_names(struct names *names)
+{
+    if (names->count > NAMES_TOLD)
+        text_add(&names->text, " and %u more", names->count - NAMES_TOLD);
+    return text_string(&names->text);
+}
+
+static const char *node_name(const struct judge *judge, uint64_t number)
+{
+    const json_t *nodes = json_object_get(judge->overview, "nodes"), *node;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        if (answer_number(node, "number") == number)
+            return answer_text(node, "name");
+    }
+    return "a node that has left";
+}
+
+/* --- nodes --- */
+
+/* Who is the primary now of what `lost` led, one sentence for each of them. */
+static void say_successors(const struct judge *judge, json_t *matter, const json_t *lost)
+{
+    const json_t *events = json_object_get(judge->overview, "events"), *event;
+    const json_t *nodes = json_object_get(judge->overview, "nodes"), *node;
+    const char *name = answer_text(lost, "name");
+    size_t i, j;
+    json_array_foreach(nodes, i, node)
+    {
+        struct names volumes = {.count = 0};
+        json_array_foreach(events, j, event)
+        {
+            if (strcmp(answer_text(event, "was"), name) == 0 &&
+                strcmp(answer_text(event, "node"), answer_text(node, "name")) == 0 &&
+                answer_number(event, "at_ms") + LATE_MS >= answer_number(lost, "gone_ms"))
+                add_name(&volumes, answer_text(event, "volume"));
+        }
+        if (volumes.count)
+            say(matter, 0, "%s took over: %s.", answer_text(node, "name"), end_names(&volumes));
+        text_free(&volumes.text);
+    }
+}
+
+static const json_t *replica_at(const json_t *volume, uint64_t number)
+{
+    const json_t *replicas = json_object_get(volume, "replicas"), *one;
+    size_t i;
+    json_array_foreach(replicas, i, one)
+    {
+        if (answer_number(one, "node") == number)
+            return one;
+    }
+    return NULL;
+}
+
+/* What becomes of the copies on a node that is away. */
+static void say_replacement(const struct judge *judge, json_t *matter, uint64_t number)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
+    uint64_t next = UNKNOWN_TIMES;
+    bool copies = false, spare = false;
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        struct contract contract;
+        const json_t *replica = replica_at(volume, number);
+        if (!replica || !volume_contract(volume, &contract))
+            continue;
+        copies = true;
+        uint64_t left = contract.replace_ns / DURATION_MS, away = answer_number(replica, "away_ms");
+        if (!left || !answer_number(volume, "spares") || !away)
+            continue;
+        spare = true;
+        left = left > away ? left - away : 0;
+        next = left < next ? left : next;
+    }
+    if (!copies)
+        return;
+    say(matter, 0, "When it is back, its copies are brought up to date by themselves.");
+    if (spare)
+        say(matter, judge->now_ms + next, "Otherwise another node begins to take its place at");
+}
+
+static void judge_away(struct judge *judge, const json_t *node)
+{
+    const char *name = answer_text(node, "name");
+    json_t *json = matter(judge, LEVEL_LESS, "%s does not answer", name);
+    if (answer_number(node, "gone_ms"))
+        json_object_set_new(json, "since_ms", json_number(answer_number(node, "gone_ms")));
+    say_successors(judge, json, node);
+    say_replacement(judge, json, answer_number(node, "number"));
+    char when[RECORD_NAME_MAX + 64];
+    snprintf(when, sizeof when, "On %s, when the machine is on:", name);
+    step(json, false, when, "pactfs up");
+    step_on(json, "Here, when the machine is lost for good:", "leave", name);
+}
+
+/* Copies that the node is getting, or catching up with. */
+static void judge_repairs(struct judge *judge, const json_t *node)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
+    struct names names = {.count = 0};
+    uint64_t bytes = 0, longest = 0;
+    char left[32];
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *replica = replica_at(volume, answer_number(node, "number"));
+        if (!replica || strcmp(answer_text(replica, "part"), "joining") != 0)
+            continue;
+        uint64_t ms = answer_number(json_object_get(replica, "repair"), "left_ms");
+        longest = ms > longest ? ms : longest;
+        bytes += answer_number(replica, "lag_bytes");
+        add_name(&names, answer_text(volume, "name"));
+    }
+    if (names.count) {
+        json_t *json =
+            matter(judge, LEVEL_LESS, "%s is being brought up to date", answer_text(node, "name"));
+        say(json, 0, "It gets its %s of %s. Programs go on meanwhile.",
+            names.count == 1 ? "copy" : "copies", end_names(&names));
+        if (bytes)
+            say(json, 0, "%s are left.", print_bytes(bytes, left, sizeof left));
+        if (longest)
+            say(json, judge->now_ms + longest, "It will be done at about");
+    }
+    text_free(&names.text);
+}
+
+static void judge_disk(struct judge *judge, const json_t *node)
+{
+    char left[32], all[32];
+    uint64_t total = answer_number(node, "disk_total");
+    uint64_t available = answer_number(node, "disk_available");
+    if (!total || available >= total / DISK_PART)
+        return;
+    json_t *json =
+        matter(judge, LEVEL_LESS, "The disk of %s is nearly full", answer_text(node, "name"));
+    say(json, 0, "%s of %s are left. When it is full, changes of volumes with a copy there fail.",
+        print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all));
+    step(json, true, "After deleting files, for each volume:", "pactfs clean VOLUME");
+}
+
+static void judge_certificate(struct judge *judge, const json_t *node)
+{
+    uint64_t until = answer_number(json_object_get(node, "certificate"), "not_after");
+    if (!until || until > judge->now_ms / 1000 + EXPIRES_S)
+        return;
+    json_t *json = matter(judge, LEVEL_LESS, "The certificate of %s was not renewed",
+                          answer_text(node, "name"));
+    say(json, until * 1000,
+        "The node asks for another one by itself. Until it gets one, it can "
+        "take part until");
+    step(json, true, "To see who has which:", "pactfs certificates");
+}
+
+/* Of calls that clients make there. */
+static void judge_speed(struct judge *judge, const json_t *node)
+{
+    const json_t *load = json_object_get(node, "load");
+    const char *waits_for = answer_text(load, "waits_for");
+    unsigned long long took_ms = answer_number(load, "took_us") / 1000;
+    if (took_ms < SLOW_MS)
+        return;
+    json_t *json = matter(judge, LEVEL_LESS, "%s is slow", answer_text(node, "name"));
+    say(json, 0, "A call that it answers takes %llu ms%s%s.", took_ms,
+        waits_for[0] ? ", most of it waiting for " : "", waits_for);
+    step(json, true, "To see who asks for what:", "pactfs top");
+}
+
+static void judge_node(struct judge *judge, const json_t *node)
+{
+    if (json_get_true(node, "leaving")) {
+        json_t *json =
+            matter(judge, LEVEL_LESS, "%s is leaving the cell", answer_text(node, "name"));
+        say(json, 0, "Its copies move to other nodes first.");
+    } else if (!json_get_true(node, "answers")) {
+        judge_away(judge, node);
+    }
+    judge_repairs(judge, node);
+    judge_speed(judge, node);
+    judge_disk(judge, node);
+    judge_certificate(judge, node);
+}
+
+/* --- the registry --- */
+
+static void judge_registry(struct judge *judge)
+{
+    const json_t *registry = json_object_get(judge->overview, "registry");
+    const json_t *members = json_object_get(registry, "members"), *member;
+    struct names names = {.count = 0};
+    size_t i;
+    if (!json_is_false(json_object_get(registry, "reachable")))
+        return;
+    json_t *json = matter(judge, LEVEL_LESS, "The registry is out of reach");
+    say(json, 0,
+        "Volumes go on whose copies reach one another. Nothing of the cell can be "
+        "changed, and no other copy can take over.");
+    json_array_foreach(members, i, member)
+    {
+        add_name(&names, node_name(judge, (uint64_t)json_integer_value(member)));
+    }
+    if (names.count) {
+        char when[400];
+        snprintf(when, sizeof when,
+                 "More than half of %s have to run. On those that do not:", end_names(&names));
+        step(json, false, when, "pactfs up");
+        step(json, false, "When most of them are lost for good, on one that is left:",
+             "pactfs down; pactfs up --rescue-registry");
+    }
+    text_free(&names.text);
+}
+
+/* --- volumes --- */
+
+static bool is_stuck(const json_t *volume)
+{
+    return !json_get_true(volume, "serves");
+}
+
+static bool is_half_stuck(const json_t *volume)
+{
+    return !is_stuck(volume) && !json_get_true(volume, "writes");
+}
+
+static bool is_full(const json_t *volume)
+{
+    return !is_stuck(volume) && json_get_true(volume, "full");
+}
+
+static bool is_broken(const json_t *volume)
+{
+    return !is_stuck(volume) && json_get_true(volume, "failed");
+}
+
+static bool is_damaged(const json_t *volume)
+{
+    return answer_number(volume, "problems") != 0;
+}
+
+static bool lacks_nodes(const json_t *volume)
+{
+    return answer_number(volume, "missing") != 0;
+}
+
+/* Those of which the same has to be said. `first`: one that can stand for them. */
+struct group {
+    struct names names;
+    const json_t *first;
+};
+
+static bool find_group(const struct judge *judge, bool (*is)(const json_t *volume),
+                       struct group *group)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
+    size_t i;
+    *group = (struct group){.first = NULL};
+    json_array_foreach(volumes, i, volume)
+    {
+        if (!is(volume))
+            continue;
+        group->first = group->first ? group->first : volume;
+        add_name(&group->names, answer_text(volume, "name"));
+    }
+    return group->first != NULL;
+}
+
+/* What `pactfs explain` says of how it is doing. */
+static void say_explained(json_t *matter, const json_t *volume)
+{
+    json_t *explained = volume_explained(volume), *topic, *sentence;
+    const json_t *topics = json_object_get(explained, "topics");
+    size_t i, j;
+    json_array_foreach(topics, i, topic)
+    {
+        if (strcmp(answer_text(topic, "topic"), explain_topic_name(EXPLAIN_NOW)) != 0)
+            continue;
+        json_array_foreach(json_object_get(topic, "sentences"), j, sentence)
+        {
+            say(matter, 0, "%s", json_string_value(sentence));
+        }
+    }
+    json_decref(explained);
+}
+
+static json_t *waiting(struct judge *judge, const struct group *group, const char *names)
+{
+    const char *s = group->names.count > 1 ? "s" : "";
+    if (!is_stuck(group->first))
+        return matter(judge, LEVEL_WAITS, "Changes of the volume%s %s wait", s, names);
+    return matter(judge, LEVEL_WAITS, "The volume%s %s %s not answer", s, names,
+                  group->names.count > 1 ? "do" : "does");
+}
+
+static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
+{
+    struct group group;
+    char failover[DURATION_TEXT_MAX];
+    struct contract contract;
+    if (find_group(judge, is, &group)) {
+        const char *name = answer_text(group.first, "name");
+        json_t *json = waiting(judge, &group, end_names(&group.names));
+        if (group.names.count == 1)
+            say_explained(json, group.first);
+        if (is_stuck(group.first) && group.names.count == 1 &&
+            volume_contract(group.first, &contract) && contract.failover_ns)
+            say(json, 0, "When enough copies are in reach, one of them takes over within %s.",
+                duration_print(contract.failover_ns, failover));
+        step(json, false, "On each machine whose copy is away:", "pactfs up");
+        if (is_stuck(group.first) && !json_object_get(group.first, "votes"))
+            step_on(json, "Here, only when all copies that were up to date are lost for good:",
+                    "volume rescue", name);
+    }
+    text_free(&group.names.text);
+}
+
+static void judge_space(struct judge *judge)
+{
+    struct group group;
+    if (find_group(judge, is_full, &group)) {
+        const json_t *view = json_object_get(group.first, "view");
+        json_t *json =
+            matter(judge, LEVEL_WAITS, "There is no room left for %s", end_names(&group.names));
+        say(json, 0,
+            "Calls that need more of it fail. The disk of %s is full, or the contract's "
+            "size is reached.",
+            node_name(judge, answer_number(view, "primary")));
+        step_on(json, "After deleting files:", "clean", answer_text(group.first, "name"));
+    }
+    text_free(&group.names.text);
+    if (find_group(judge, is_broken, &group)) {
+        const json_t *view = json_object_get(group.first, "view");
+        matter(judge, LEVEL_WAITS, "The disk of %s has failed, which serves %s",
+               node_name(judge, answer_number(view, "primary")), end_names(&group.names));
+    }
+    text_free(&group.names.text);
+}
+
+static void judge_missing(struct judge *judge)
+{
+    struct group group;
+    if (find_group(judge, lacks_nodes, &group)) {
+        unsigned long long missing = answer_number(group.first, "missing");
+        json_t *json = matter(judge, LEVEL_LESS, "Too few machines for all copies of %s",
+                              end_names(&group.names));
+        say(json, 0, "%llu more %s to join.", missing, missing == 1 ? "has" : "have");
+        step(json, true, "For each of them, this prints a code that lets it in:", "pactfs invite");
+    }
+    text_free(&group.names.text);
+}
+
+static void judge_damage(struct judge *judge)
+{
+    struct group group;
+    if (find_group(judge, is_damaged, &group)) {
+        json_t *json =
+            matter(judge, LEVEL_LESS, "Damaged data was found in %s", end_names(&group.names));
+        say(json, 0, "It is never served: programs get it from another copy.");
+        step_on(json, "To have it replaced:", "scrub", answer_text(group.first, "name"));
+    }
+    text_free(&group.names.text);
+}
+
+static void judge_troubles(struct judge *judge)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume, *one;
+    size_t i, j;
+    json_array_foreach(volumes, i, volume)
+    {
+        json_array_foreach(json_object_get(volume, "troubles"), j, one)
+        {
+            json_t *json =
+                matter(judge, LEVEL_LESS, "The copy of %s on %s does not run",
+                       answer_text(volume, "name"), node_name(judge, answer_number(one, "node")));
+            say(json, 0, "%s", answer_text(one, "text"));
+        }
+    }
+}
+
+json_t *matters_of(const json_t *overview)
+{
+    struct judge judge = {.overview = overview,
+                          .now_ms = answer_number(overview, "at_ms"),
+                          .worst = json_array(),
+                          .others = json_array()};
+    const json_t *one;
+    size_t i;
+    if (json_get_true(overview, "isolated")) {
+        json_t *json = matter(&judge, LEVEL_LESS, "This node is cut off, as was asked for");
+        say(json, 0, "What is said of others is what it sees.");
+        step(json, true, "To join it again:", "pactfs demo heal");
+    }
+    json_array_foreach(json_object_get(overview, "nodes"), i, one)
+    {
+        judge_node(&judge, one);
+    }
+    judge_registry(&judge);
+    judge_waiting(&judge, is_stuck);
+    judge_waiting(&judge, is_half_stuck);
+    judge_space(&judge);
+    judge_troubles(&judge);
+    judge_missing(&judge);
+    judge_damage(&judge);
+    json_array_extend(judge.worst, judge.others);
+    json_decref(judge.others);
+    return judge.worst;
+}

@@ -1,0 +1,7 @@
+cli_sources += files(
+  'helper.c',
+  'joined.c',
+  'noted.c',
+  'options.c',
+  'umount.c',
+)

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * machine.c: see machine.h.
+ */
+#include "node/metrics/machine.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+#include "io/control/control.h"
+#include "io/json.h"
+#include "node/home.h"
+
+#define ANSWER_MAX (16u << 20)
+#define LEAST_MS   100 /* for each, also behind one that hangs */
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The first line that comes, without its end, or NULL; the caller's. */
+static char *read_line(int fd, int64_t until_ms)
+{
+    struct text line = {0};
+    char part[16384];
+    for (;;) {
+        struct pollfd wait = {.fd = fd, .events = POLLIN};
+        int64_t left = until_ms - now_ms();
+        int ready = left > 0 ? poll(&wait, 1, (int)left) : 0;
+        if (ready < 0 && errno == EINTR)
+            continue;
+        ssize_t got = ready > 0 ? read(fd, part, sizeof part) : 0;
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got <= 0 || line.len > ANSWER_MAX)
+            break;
+        const char *end = memchr(part, '\n', (size_t)got);
+        text_add_bytes(&line, part, end ? (size_t)(end - part) : (size_t)got);
+        if (end)
+            return line.data;
+    }
+    text_free(&line);
+    return NULL;
+}
+
+static bool ask(const char *folder, const char *name, int64_t until_ms, struct figures *figures)
+{
+    static const char question[] = "{\"request\":\"metrics\"}\n";
+    int fd = control_connect(folder, name);
+    if (fd < 0)
+        return false;
+    int64_t least_ms = now_ms() + LEAST_MS;
+    bool asked = send(fd, question, sizeof question - 1, MSG_NOSIGNAL) == sizeof question - 1;
+    char *line = asked ? read_line(fd, until_ms > least_ms ? until_ms : least_ms) : NULL;
+    close(fd);
+    json_t *answer = line ? json_loads(line, 0, NULL) : NULL;
+    const char *text = json_get_string(answer, "text");
+    bool read = text && figures_read(figures, text, strlen(text));
+    json_decref(answer);
+    free(line);
+    return read;
+}
+
+uint32_t machine_figures(const char *home, struct figures *figures)
+{
+    static const char suffix[] = ".control";
+    char folder[HOME_PATH_MAX + 16];
+    int64_t until_ms = now_ms() + MACHINE_MS;
+    uint32_t count = ask(home, NULL, until_ms, figures);
+    snprintf(folder, sizeof folder, "%s/mounts", home);
+    DIR *dir = opendir(folder);
+    for (const struct dirent *one; dir && (one = readdir(dir));) {
+        size_t len = strlen(one->d_name);
+        if (len >= sizeof suffix && strcmp(one->d_name + len - sizeof suffix + 1, suffix) == 0)
+            count += ask(folder, one->d_name, until_ms, figures);
+    }
+    if (dir)
+        closedir(dir);
+    return count;
+}
+
+uint32_t machine_figures_text(const char *home, struct text *out)
+{
+    struct figures figures = {0};
+    uint32_t count = machine_figures(home, &figures);
+    figures_print(&figures, out);
+    figures_free(&figures);
+    return count;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * bft.h: the system "byzantine": replicas of a volume some of which lie, and clients that believe
+ * what enough of them say. The replica managers are those of the product; the clients are as small
+ * as clients can be (core/replica/pbft/letter.h).
+ *
+ *   system_byzantine.c  as a run sees it: options, faults, what is looked at in the end
+ *   bft_node.c          the life of a replica
+ *   bft_client.c        clients
+ *
+ * Law
+ *   BFT1  No client ever believes what no order of all requests explains, whatever f replicas do.
+ *   BFT2  In the end all replicas have the same volume, byte for byte.
+ *   BFT3  Only replicas that lie are ever said to.
+ */
+#ifndef PACTFS_SIM_BFT_H
+#define PACTFS_SIM_BFT_H
+
+#include "core/replica/pbft/byzantine.h"
+#include "core/replica/pbft/letter.h"
+#include "core/replica/pbft/liar.h"
+#include "sim/acts/acts.h"
+#include "sim/registry/registry.h"
+#include "sim/run/system.h"
+
+#define BFT_FIRST 1u /* number of the first node */
+#define BFT_PATH  "/volume"
+
+struct bft;
+
+struct bft_node {
+    struct bft *bft;
+    uint32_t number;
+    struct sim_disk *disk;
+    struct env *env; /* NULL: it is down */
+    struct store *store;
+    struct replica_manager *manager;
+    struct signer *signer;
+    struct net *liar; /* or NULL */
+    struct arena arena;
+    struct store_options options;
+    bool held, formatted, restart, ending, closed, erred;
+    bool lost; /* its disk was lost, and it has not been seen to have all since */
+    struct env_timer start_timer;
+};
+
+struct bft_client {
+    struct deed deed; /* comes first */
+    struct bft *bft;
+    uint32_t number;
+    struct env *env;
+    struct net *net;
+    struct signer *signer;
+    struct pass pass;
+    struct request *request; /* that is asked for: the deed's, or the system's own */
+    void (*over)(struct bft_client *client);
+    struct belief belief;
+    struct arena letters, answers, arena;
+    struct bytes letter;
+    uint64_t serial, question;
+    int64_t clock_us; /* the replicas' clock is so far ahead */
+    enum ask_how how;
+    bool busy, whole;
+    uint32_t tries;
+    struct env_timer again;
+};
+
+struct bft {
+    struct system system; /* comes first */
+    struct acts acts;
+    struct contract contract;
+    struct charter charter;
+    struct store_identity identity;
+    uint8_t record[CHARTER_BYTES]; /* the charter */
+    struct bytes record_bytes;
+    uint64_t world; /* of signatures */
+    uint32_t liars, lies;
+    uint64_t retry_ns;
+    uint32_t node_count, client_count;
+    struct bft_node nodes[GROUP_MAX];
+    struct bft_client clients[SCENARIO_CLIENTS_MAX];
+    uint64_t inos;   /* numbers given to trees */
+    uint64_t newest; /* the last stamp that all had */
+    const char *unrest;
+    bool gave_up;
+};
+
+static inline struct run *bft_run(const struct bft *bft)
+{
+    return bft->system.run;
+}
+
+static inline struct env *bft_env(const struct bft *bft)
+{
+    return sim_env(bft_run(bft)->sim);
+}
+
+/* --- bft_node.c --- */
+void bft_node_begin(struct bft *bft, uint32_t index);
+void bft_node_start(struct bft_node *node);
+void bft_node_die(struct bft_node *node, bool cut, const char *why);
+void bft_node_end(struct bft_node *node);
+void bft_node_lose(struct bft_node *node);
+void bft_node_stepped(struct bft_node *node);
+void bft_node_free(struct bft_node *node);
+static inline bool bft_node_lies(const struct bft_node *node)
+{
+    return node->number - BFT_FIRST < node->bft->liars;
+}
+
+/* --- bft_client.c --- */
+void bft_client_begin(struct bft *bft, uint32_t index);
+void bft_client_end(struct bft_client *client);
+void bft_submit(struct system *system, uint32_t client, uint32_t txn, bool durable);
+void bft_give_up(struct system *system);
+/* Runs a request of the system's own to its end. */
+enum err bft_do(void *bft, struct request *request);
+
+#endif

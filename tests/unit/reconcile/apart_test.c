@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * apart_test.c: what people expect when two machines that were apart meet again: each row is what
+ * follows from the law in core/replica/reconcile/replay.h, whoever comes back first.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "../mutants.h"
+#include "machines.h"
+#include "rooms.h"
+
+struct row {
+    const char *name, *before, *a, *b; /* what is there; what A does, and B, later */
+    const char *then;                  /* what is there in the end */
+    const char *b_first;               /* the same when B comes back first; NULL: no difference */
+};
+
+static const struct row rows[] = {
+    {"edit and edit", "w f old", "w f a", "w f b", "f=b f~A=a", NULL},
+    {"edit and the same edit", "w f old", "w f new", "w f new", "f=new", NULL},
+    {"append and append", "w f old", "a f a", "a f b", "f=oldab", "f=oldba"},
+    {"append and cut", "w f old", "a f a", "t f", "f= f~A=olda", "f=a"},
+    {"two parts of a file", "w f 12345", "p f a", "p f bb", "f=bb345 f~A=a2345", NULL},
+    {"save by a new file, and edit", "w f old", "s f a", "w f b", "f=b f~A=a", NULL},
+    {"edit, and save by a new file", "w f old", "w f a", "s f b", "f=b f~A=a", NULL},
+    {"two saves by new files", "w f old", "s f a", "s f b", "f=b f~A=a", NULL},
+    {"save by a new file, and rename", "w f old", "s f a", "mv f g", "g=a", NULL},
+    {"save with the old one moved away, and rename", "w f old", "e f a", "mv f g", "g=a", NULL},
+    {"edit and delete", "w f old", "w f a", "rm f", "f=a", NULL},
+    {"delete and edit", "w f old", "rm f", "w f b", "f=b", NULL},
+    {"chmod and delete", "w f old", "chmod 600 f", "rm f", "", NULL},
+    {"create inside and remove all", "mk d;w d/x 1", "w d/new a", "rmr d", "d/ d/new=a", NULL},
+    {"remove all and create inside", "mk d;w d/x 1", "rmr d", "w d/new b", "d/ d/new=b", NULL},
+    {"move a directory and remove it", "mk d;w d/x 1", "mv d e", "rmr d", "e/ e/x=1", NULL},
+    {"remove a directory and move it", "mk d;w d/x 1", "rmr d", "mv d e", "e/ e/x=1", NULL},
+    {"move a directory, remove a file in it", "mk d;w d/x 1", "mv d e", "rm d/x", "e/", NULL},
+    {"move a file out and remove all", "mk d;w d/x 1;w d/y 2", "mv d/x x", "rmr d", "x=1", NULL},
+    {"move a directory in, and remove all", "mk d;mk d/e;mk h;w h/x 1", "mv h d/h", "rmr d",
+     "d/ d/h/ d/h/x=1", NULL},
+    {"move a directory further in, and remove all", "mk d;mk d/e;mk h;w h/x 1", "mv h d/e/h",
+     "rmr d", "d/ d/e/ d/e/h/ d/e/h/x=1", NULL},
+    {"move a directory within, and remove all", "mk d;mk d/e;w d/e/x 1", "mv d/e d/f", "rmr d",
+     "d/ d/f/ d/f/x=1", NULL},
+    {"edit below, and remove all", "mk d;mk d/e;w d/e/x 1;w d/y 2", "w d/e/x a", "rmr d",
+     "d/ d/e/ d/e/x=a", NULL},
+    {"edit inside, and a file in its place", "mk d;w d/x 1", "w d/x a", "rmr d;w d b",
+     "d/ d/x=a d~B=b", NULL},
+    {"edit inside, and a link in its place", "mk d;w d/x 1", "w d/x a", "rmr d;sy z d",
+     "d/ d/x=a d~B>z", NULL},
+    {"create and create", "", "w x a", "w x b", "x=b x~A=a", NULL},
+    {"create the same", "", "w x 1", "w x 1", "x=1", NULL},
+    {"two directories of one name", "", "mk x;w x/a 1", "mk x;w x/b 2", "x/ x/a=1 x/b=2", NULL},
+    {"two trees of one name", "", "mk x;mk x/y;w x/y/f a", "mk x;mk x/y;w x/y/f b",
+     "x/ x/y/ x/y/f=b x/y/f~A=a", NULL},
+    {"a directory and a file of one name", "", "mk x;w x/f 1", "w x b", "x/ x/f=1 x~B=b", NULL},
+    {"a file and a directory of one name", "", "w x a", "mk x;w x/f 1", "x/ x/f=1 x~A=a", NULL},
+    {"two names for a file", "w f 1", "mv f g", "mv f h", "h=1", NULL},
+    {"two places for a directory", "mk d;mk a;mk b;w d/x 1", "mv d a/d", "mv d b/d",
+     "a/ b/ b/d/ b/d/x=1", NULL},
+    {"a directory moves, and an edit follows", "mk d;w d/x 1", "mv d e", "w d/x b", "e/ e/x=b",
+     NULL},
+    {"each into the other", "mk a;mk b", "mv a b/a", "mv b a/b", "b/ b/a/", "a/ a/b/"},
+    {"case changes, and edit", "w README 1", "mv README Readme", "w README b", "Readme=b", NULL},
+    {"each removes one of two names", "w a 1;ln a b", "rm a", "rm b", "b=1", "a=1"},
+    {"edit through one name, remove the other", "w a 1;ln a b", "w a a", "rm b", "a=a", NULL},
+    {"retarget and retarget", "sy old l", "ls a l", "ls b l", "l>b l~A>a", NULL},
+    {"retarget alike", "sy old l", "ls new l", "ls new l", "l>new", NULL},
+    {"chmod and edit", "w f 1", "chmod 600 f", "w f b", "f=b[600]", NULL},
+    {"bits of a mode", "w f 1", "chmod 600 f", "chmod 664 f", "f=1[620]", NULL},
+    {"an attribute", "w f 1", "attr a f", "attr b f", "f=1{b}", NULL},
+    {"an owner and another", "w f 1", "chown 7 f", "chown 8 f", "f=1(8)", NULL},
+    {"an unknown owner", "w f 1", "chown 123456 f", "w f b", "f=b(123456)", NULL},
+    {"a right is withdrawn", "w f 1;chmod 666 f", "chmod 600 f", "as 9;w f b", "f=1[600]",
+     "f=b[600]"},
+    {"set-id over contents of others", "w f 1", "chmod 4755 f", "w f b", "f=b[755]", NULL},
+    {"moved, then put back", "w f 1;mk d", "mv f d/f;mv d/f f", "w f b", "d/ f=b", NULL},
+    {"moved on by its loser", "w f 1", "mv f g", "mv f h;mv h i", "i=1", NULL},
+    {"goes on with its own version", "w f 1", "w f a;w f aa", "w f b", "f=b f~A=aa", NULL},
+    {"removes its own version", "w f 1", "w f a;rm f", "w f b", "f=b", NULL},
+    {"exchanged contents", "w f 1;w g 2", "mv f x;mv g f;mv x g", "w f b", "f=2 g=b", NULL},
+    {"made and removed", "", "w x 1;rm x;mk d;w d/y 2;rmr d", "w z b", "z=b", NULL},
+    {"a tree is removed, one file changed", "mk d;w d/a 1;w d/b 2;mk d/e;w d/e/c 3", "rmr d",
+     "w d/b b", "d/ d/b=b", NULL},
+};
+
+static struct world world;
+
+static bool try_row(const struct row *row, bool b_first)
+{
+    char tree[4096];
+    const char *then = b_first && row->b_first ? row->b_first : row->then;
+    world_begin(&world, 2);
+    play(&world, 0, row->before);
+    machine_take(&world, 1);
+    machine_take(&world, 2);
+    play(&world, 1, row->a);
+    play(&world, 2, row->b);
+    for (uint32_t i = 0; i < 2; i++)
+        machine_return_folded(&world, b_first ? 2 - i : 1 + i);
+    print_tree(&world.volume, tree, sizeof tree);
+    world_end(&world);
+    if (strcmp(tree, then) == 0)
+        return true;
+    print_error("%s (%s first): '%s', not '%s'\n", row->name, b_first ? "B" : "A", tree, then);
+    return false;
+}
+
+static void rows_follow(void **state)
+{
+    uint32_t wrong = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        wrong += (try_row(&rows[i], false) ? 0u : 1u) + (try_row(&rows[i], true) ? 0u : 1u);
+    assert_int_equal(wrong, 0);
+}
+
+/* Its changes went to the volume; it was away all the same, and has not seen what became of them.
+ */
+static void goes_on_with_its_own(void **state)
+{
+    static const char *const later[][2] = {
+        {"w f aa", "f=aa f~B=b"},         {"rm f", "f=b"},
+        {"a f a", "f=aa f~B=b"},          {"s f aa", "f=aa f~B=b"},
+        {"mv f g;w g aa", "g=aa g~B=b"},  {"chmod 600 f", "f=b[600] f~A=a"},
+        {"w f aa;w f aaa", "f=aaa f~B=b"}};
+    char tree[4096];
+    (void)state;
+    for (uint32_t i = 0; i < sizeof later / sizeof *later; i++) {
+        world_begin(&world, 2);
+        play(&world, 0, "w f old");
+        machine_take(&world, 1);
+        machine_take(&world, 2);
+        play(&world, 1, "w f a");
+        play(&world, 2, "w f b");
+        machine_return_folded(&world, 1);
+        machine_return_folded(&world, 2);
+        play(&world, 1, later[i][0]);
+        machine_return_folded(&world, 1);
+        print_tree(&world.volume, tree, sizeof tree);
+        assert_string_equal(tree, later[i][1]);
+        world_end(&world);
+    }
+}
+
+/* It takes no name from a file that its author may not write any more. */
+static void may_not_come_back(void **state)
+{
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 2);
+    play(&world, 0, "w f old;chmod 666 f");
+    machine_take(&world, 1);
+    machine_take(&world, 2);
+    play(&world, 1, "as 9;w f a");
+    play(&world, 2, "w f b;chmod 600 f");
+    machine_return_folded(&world, 1);
+    machine_return_folded(&world, 2);
+    play(&world, 1, "as 9;w f aa");
+    machine_return_folded(&world, 1);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_string_equal(tree, "f=b[600] f~A=aa[666]");
+    world_end(&world);
+}
+
+/* The name of what lies beside a file in the root. */
+static void find_beside(struct fixture *f, char name[256])
+{
+    struct fs_op op = {.code = FS_READDIR, .ino = FS_ROOT_INO, .length = ROOM};
+    assert_int_equal(fixture_apply(f, &op), OK);
+    for (uint32_t i = 0; i < f->result.entry_count; i++) {
+        struct bytes one = f->result.entries[i].name;
+        if (one.len > 2)
+            snprintf(name, 256, "%.*s", (int)one.len, (const char *)one.data);
+    }
+}
+
+/* Its version comes back to the name only when others have left alone what lies beside. */
+static void others_touch_its_own(void **state)
+{
+    static const char *const cases[][2] = {{"a %s x", "f=b f~A=aa f~A~V=ax"},
+                                           {"attr q %s", "f=b f~A=aa{q}"},
+                                           {"chmod 600 %s", "f=b f~A=aa[600]"},
+                                           {"mv %s k", "f=b k=aa"},
+                                           {"rm %s", "f=b f~A=aa"},
+                                           {"mv %s f", "f=aa"}};
+    char tree[4096], name[256] = "", script[512];
+    (void)state;
+    for (uint32_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, "w f old");
+        machine_take(&world, 1);
+        play(&world, 1, "w f a");
+        play(&world, 0, "w f b");
+        machine_return_folded(&world, 1);
+        find_beside(&world.volume, name);
+        const char *at = strchr(cases[i][0], '%');
+        snprintf(script, sizeof script, "%.*s%s%s", (int)(at - cases[i][0]), cases[i][0], name,
+                 at + 2);
+        play(&world, 0, script);
+        play(&world, 1, "w f aa");
+        machine_return_folded(&world, 1);
+        print_tree(&world.volume, tree, sizeof tree);
+        assert_string_equal(tree, cases[i][1]);
+        world_end(&world);
+    }
+}
+
+/* Its file was renamed; then it makes another one of that name, which is the same for now. */
+static void made_like_its_own(void **state)
+{
+    static const char *const steps[] = {"w e a", "w f b", "w f c"};
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 1);
+    play(&world, 0, "w e old");
+    machine_take(&world, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        play(&world, 1, steps[i]);
+        if (i == 0)
+            play(&world, 0, "w e b;mv e f");
+        machine_return_folded(&world, 1);
+    }
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_non_null(strstr(tree, "=a"));
+    assert_non_null(strstr(tree, "=b"));
+    assert_non_null(strstr(tree, "=c"));
+    world_end(&world);
+}
+
+/* It copies a file, which others have given that very name; and goes on with both. */
+static void copied_and_renamed(void **state)
+{
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 1);
+    play(&world, 0, "w e 1");
+    machine_take(&world, 1);
+    play(&world, 0, "mv e f");
+    play(&world, 1, "w f 1");
+    machine_return_folded(&world, 1);
+    play(&world, 1, "w e a;w f b");
+    machine_return_folded(&world, 1);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_non_null(strstr(tree, "=a"));
+    assert_non_null(strstr(tree, "=b"));
+    world_end(&world);
+}
+
+static size_t count_names(struct fixture *f, const char *dir)
+{
+    if (do_lookup(f, FS_ROOT_INO, dir) != OK)
+        return 0;
+    struct fs_op op = {.code = FS_READDIR, .ino = f->result.attr.ino, .length = ROOM};
+    assert_int_equal(fixture_apply(f, &op), OK);
+    return f->result.entry_count;
+}
+
+/* Its removal is too much for one change; it stays whole all the same. */
+static void large_directory_moves(void **state)
+{
+    char script[64];
+    (void)state;
+    for (uint32_t b_first = 0; b_first < 2; b_first++) {
+        world_begin(&world, 2);
+        play(&world, 0, "mk d");
+        for (uint32_t i = 0; i < 1010; i++) {
+            snprintf(script, sizeof script, "w d/%u text", (unsigned)i);
+            play(&world, 0, script);
+        }
+        size_t names = count_names(&world.volume, "d");
+        machine_take(&world, 1);
+        machine_take(&world, 2);
+        play(&world, 1, "mv d e");
+        play(&world, 2, "rmr d");
+        machine_return_folded(&world, b_first ? 2 : 1);
+        machine_return_folded(&world, b_first ? 1 : 2);
+        assert_int_equal(count_names(&world.volume, "e"), names);
+        world_end(&world);
+    }
+}
+
+/* What has no name left is gone for good, as when a machine was away for too long. */
+static void give_up(struct world *w)
+{
+    for (size_t i = w->volume.count; i > 0; i--) {
+        if (i > w->volume.count)
+            continue;
+        const struct object_key key = w->volume.items[i - 1]->key;
+        struct fs_op op = {.code = FS_RECLAIM, .ino = key.sub};
+        if (key.kind == OBJECT_ORPHAN && key.ino == 0)
+            assert_int_equal(fixture_apply(&w->volume, &op), OK);
+    }
+}
+
+static void what_was_given_up(void **state)
+{
+    static const struct {
+        const char *before, *a, *b, *then;
+    } cases[] = {
+        {"w f old", "w f a", "rm f", "f=a[600]"},
+        {"w f old", "a f a", "rm f", "f=olda[600]"},
+        {"w f old", "mv f g", "rm f", ""},
+        {"w f old", "chmod 600 f", "rm f", ""},
+        {"mk d;w d/f 1", "w d/f a;mk d/e;w d/e/g a", "rmr d",
+         "found~A/[700] found~A/e/ found~A/e/g=a found~A/f=a[600]"},
+    };
+    char tree[4096];
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, cases[i].before);
+        machine_take(&world, 1);
+        play(&world, 1, cases[i].a);
+        play(&world, 0, cases[i].b);
+        give_up(&world);
+        machine_return_folded(&world, 1);
+        print_tree(&world.volume, tree, sizeof tree);
+        assert_string_equal(tree, cases[i].then);
+        world_end(&world);
+    }
+}
+
+/* Nobody knows any more what the others did meanwhile. */
+static void away_for_too_long(void **state)
+{
+    static const struct {
+        const char *before, *a, *b, *then;
+    } cases[] = {
+        {"w f old", "w f a", "w f b", "f=b found~A/ found~A/f=a"},
+        {"w f old", "s f a", "w g b", "f=old found~A/ found~A/f=a g=b"},
+        {"w f old", "w f a;w f aa;a f a", "w f b", "f=b found~A/ found~A/f=aaa"},
+        {"mk g;mk h;w h/d 1", "w g/f a;rmr h", "mv g h/e",
+         "found~A/ found~A/h/ found~A/h/e/ found~A/h/e/f=a h/ h/d=1 h/e/"},
+        {"w f old;w g 1", "mv f h;rm g;chmod 600 h", "w f b", "f=b g=1"},
+        {"mk d;w d/x 1", "w d/x a;mk d/e;w d/e/y a", "w d/x b",
+         "d/ d/x=b found~A/ found~A/d/ found~A/d/e/ found~A/d/e/y=a found~A/d/x=a"},
+        {"w f old", "w n 1;mv n m;w k 2;mv k m;w o 3;rm o;w p 4;chmod 600 p;ln p q", "w f b",
+         "f=b found~A/ found~A/m=2 found~A/p=4[600] found~A/q=4[600]"},
+        {"mk d;w d/x 1;chown 7 d;chmod 750 d", "w d/x a", "w d/x b",
+         "d/[750](7) d/x=b found~A/ found~A/d/[750](7) found~A/d/x=a"},
+    };
+    char tree[4096];
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof cases / sizeof *cases; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, cases[i / 2].before);
+        machine_take(&world, 1);
+        play(&world, 1, cases[i / 2].a);
+        play(&world, 0, cases[i / 2].b);
+        world_forget(&world);
+        if (i % 2)
+            machine_return_folded(&world, 1);
+        else
+            machine_return(&world, 1, ROOM);
+        print_tree(&world.volume, tree, sizeof tree);
+        assert_string_equal(tree, cases[i / 2].then);
+        world_end(&world);
+    }
+}
+
+/* However many changes there are: what they need is fetched together. */
+static void batches_are_quick(void **state)
+{
+    char script[64];
+    (void)state;
+    world_begin(&world, 1);
+    play(&world, 0, "mk d");
+    machine_take(&world, 1);
+    for (uint32_t i = 0; i < 200; i++) {
+        snprintf(script, sizeof script, "w d/%u text", (unsigned)i);
+        play(&world, 1, script);
+    }
+    assert_in_range(machine_return_at_once(&world, 1), 1, 16);
+    assert_int_equal(count_names(&world.volume, "d"), count_names(&world.machines[1].copy, "d"));
+    world_end(&world);
+}
+
+/* However many directories are below one whose files belong together: has anybody changed them? */
+static void sets_are_quick(void **state)
+{
+    char script[64];
+    struct machine *m = &world.machines[1];
+    struct apart_change change;
+    (void)state;
+    world_begin(&world, 1);
+    play(&world, 0, "mk d");
+    for (uint32_t i = 0; i < 60; i++) {
+        snprintf(script, sizeof script, "mk d/%u;w d/%u/file text", (unsigned)i, (unsigned)i);
+        play(&world, 0, script);
+    }
+    machine_take(&world, 1);
+    play(&world, 1, "mk d/new");
+    assert_int_equal(change_decode(m->log[0].bytes, &m->arena, &change), OK);
+    change.set = change.op.ino;
+    change.set_dir = FS_ROOT_INO;
+    change.set_name = bytes_from("d");
+    m->log[0].bytes = change_encode(&change, &m->arena);
+    assert_in_range(machine_return_at_once(&world, 1), 1, 16);
+    assert_int_equal(count_names(&world.volume, "d"), count_names(&world.machines[1].copy, "d"));
+    world_end(&world);
+}
+
+/* Larger than what is copied: the later version keeps the name, the other one is beside. */
+static void large_files_change_places(void **state)
+{
+    static uint8_t block[FS_IO_MAX];
+    char tree[64];
+    (void)state;
+    memset(block, 'x', sizeof block);
+    world_begin(&world, 1);
+    play(&world, 0, "w f old");
+    machine_take(&world, 1);
+    assert_int_equal(do_lookup(&world.volume, FS_ROOT_INO, "f"), OK);
+    uint64_t ino = world.volume.result.attr.ino;
+    for (uint64_t i = 0; i < 2; i++) {
+        struct fs_op op = {.code = FS_WRITE,
+                           .ino = ino,
+                           .offset = i * sizeof block,
+                           .value = {block, sizeof block}};
+        assert_int_equal(machine_do(&world, 0, &op), OK);
+    }
+    play(&world, 1, "w f a");
+    machine_return_folded(&world, 1);
+    assert_int_equal(do_lookup(&world.volume, FS_ROOT_INO, "f"), OK);
+    assert_int_equal(read_file(&world.volume, world.volume.result.attr.ino, (uint8_t *)tree, 64),
+                     1);
+    assert_int_equal(*tree, 'a');
+    assert_int_equal(do_getattr(&world.volume, ino), OK);
+    assert_int_equal(world.volume.result.attr.size, 2 * sizeof block);
+    assert_int_equal(world.volume.result.attr.nlink, 1);
+    world_end(&world);
+}
+
+/* Others have removed a file, and given its name to another one; nobody knows its age any more. */
+static void comes_back_without_traces(void **state)
+{
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 2);
+    play(&world, 0, "w f old");
+    world_forget(&world); /* all have seen who made it */
+    machine_take(&world, 1);
+    machine_take(&world, 2);
+    play(&world, 0, "rm f;w f new");
+    play(&world, 1, "w f a");
+    play(&world, 2, "mv f g");
+    machine_return_folded(&world, 1);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_string_equal(tree, "f=new f~A=a");
+    machine_return_folded(&world, 2);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_string_equal(tree, "f=new g=a");
+    world_end(&world);
+}
+
+/* A file was removed, and comes back for one line; who appends another and then writes it anew has
+ * not seen the first. */
+static void own_line_hides_no_other(void **state)
+{
+    const char *const scripts[] = {"w f x;rm f", "a f <1>", "a f <2>;w f <3>"};
+    char tree[4096];
+    (void)state;
+    world_begin(&world, 3);
+    play(&world, 0, "w f old");
+    for (uint32_t node = 1; node <= 3; node++)
+        machine_take(&world, node);
+    for (uint32_t node = 1; node <= 3; node++)
+        play(&world, node, scripts[node - 1]);
+    for (uint32_t node = 1; node <= 3; node++)
+        machine_return(&world, node, ROOM);
+    print_tree(&world.volume, tree, sizeof tree);
+    assert_non_null(strstr(tree, "<1>"));
+    assert_non_null(strstr(tree, "<3>"));
+    world_end(&world);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rows_follow),
+        cmocka_unit_test(goes_on_with_its_own),
+        cmocka_unit_test(others_touch_its_own),
+        cmocka_unit_test(may_not_come_back),
+        cmocka_unit_test(made_like_its_own),
+        cmocka_unit_test(copied_and_renamed),
+        cmocka_unit_test(large_directory_moves),
+        cmocka_unit_test(what_was_given_up),
+        cmocka_unit_test(away_for_too_long),
+        cmocka_unit_test(large_files_change_places),
+        cmocka_unit_test(batches_are_quick),
+        cmocka_unit_test(sets_are_quick),
+        cmocka_unit_test(lists_are_merged),
+        cmocka_unit_test(anything_goes),
+        cmocka_unit_test(comes_back_without_traces),
+        cmocka_unit_test(own_line_hides_no_other),
+    };
+    if (!mutant_options(argc, argv))
+        return 2;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
