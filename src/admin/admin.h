@@ -19,6 +19,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "admin/output.h"
 #include "node/home.h"
 
 enum exit_code {
@@ -79,7 +80,7 @@ struct option_range {
 bool option_number(const struct arguments *arguments, const struct option_range *range,
                    uint64_t *number);
 
-/* say.c: to people. */
+/* say.c: to people. Names are escaped (output.h), and hints completed (hint.h). */
 __attribute__((format(printf, 1, 2))) int complain(const char *format,
                                                    ...); /* returns EXIT_FAILED */
 /* "there is no command 'upp'; did you mean 'up'?": `what` is "command '", and `otherwise` comes
@@ -91,7 +92,6 @@ int complain_error(const struct store_error *error, enum err err);
 bool on_terminal(void); /* stdout is one, and colour is wanted (NO_COLOR) */
 void print_heading(const char *text);
 void print_wrapped(const char *indent, const char *sentence);    /* at 80 columns */
-void print_json(json_t *json);                                   /* consumes it */
 const char *print_bytes(uint64_t bytes, char *buf, size_t size); /* "3.2 GiB"; returns buf */
 
 /* table.c: aligned columns. Cells in the order of reading, then table_print, which empties it. */

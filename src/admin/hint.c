@@ -8,16 +8,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "admin/admin.h"
-#include "cli/cli.h"
-#include "core/base/assert.h"
+#include "admin/format.h"
+#include "core/metrics/shown.h"
 
 static struct {
     const char *option, *only; /* of this command; NULL: of all that have the option */
     char value[HOME_PATH_MAX]; /* empty: nothing is added */
 } told[] = {{"--home", NULL, ""}, {"--dir", "demo", ""}};
 static bool invites_here;
+static const struct command *known; /* NULL: no hint is completed */
+static char *const *command_line;
+
+void hint_begin(const struct command *commands, char *const *argv)
+{
+    known = commands;
+    command_line = argv;
+}
 
 const char *shell_word(const char *word)
 {
@@ -62,40 +71,88 @@ static void add_told(const char *word, size_t len, struct text *text)
 {
     char name[32];
     snprintf(name, sizeof name, "%.*s", (int)len, word);
-    const struct command *command = find_command(name);
+    const struct command *command = known;
+    while (command && command->name && strcmp(command->name, name) != 0)
+        command++;
+    if (!command || !command->name || is_elsewhere(name))
+        return;
     size_t line = strcspn(word, "\n");
-    for (size_t i = 0; command && !is_elsewhere(name) && i < sizeof told / sizeof *told; i++)
+    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
         if (told[i].value[0] && takes(command, told[i].option) &&
             (!told[i].only || strcmp(told[i].only, name) == 0) &&
             !memmem(word, line, told[i].option, strlen(told[i].option)))
             text_add(text, " %s %s", told[i].option, shell_word(told[i].value));
 }
 
-void hint_complete(const char *sentence, struct text *text)
+/* Are these words part of a name that the user gave: an argument, a home, the working directory? */
+static bool is_in_name(const char *words, size_t len)
+{
+    char cwd[HOME_PATH_MAX];
+    for (char *const *word = command_line; word && *word; word++)
+        if (memmem(*word, strlen(*word), words, len))
+            return true;
+    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
+        if (memmem(told[i].value, strlen(told[i].value), words, len))
+            return true;
+    return getcwd(cwd, sizeof cwd) && memmem(cwd, strlen(cwd), words, len);
+}
+
+static void complete(const char *sentence, bool has_names, struct text *text)
 {
     static const char program[] = "pactfs ";
-    const char *at;
-    while ((at = strstr(sentence, program))) {
+    const char *from = sentence, *at;
+    while ((at = strstr(from, program))) {
         const char *word = at + strlen(program);
         size_t len = strspn(word, "abcdefghijklmnopqrstuvwxyz-");
-        text_add_bytes(text, sentence, (size_t)(word + len - sentence));
-        add_told(word, len, text);
-        sentence = word + len;
+        bool in_name = has_names && ((at > sentence && !strchr(" ('", at[-1])) ||
+                                     is_in_name(at, strlen(program) + len));
+        text_add_bytes(text, from, (size_t)(word + len - from));
+        if (!in_name)
+            add_told(word, len, text);
+        from = word + len;
     }
-    text_add(text, "%s", sentence);
+    text_add(text, "%s", from);
+}
+
+void hint_complete(const char *words, struct text *text)
+{
+    complete(words, false, text);
+}
+
+void hint_received(const char *sentence, struct text *text)
+{
+    struct text escaped = {0};
+    text_add_shown(&escaped, bytes_from(sentence));
+    complete(text_string(&escaped), true, text);
+    text_free(&escaped);
+}
+
+void hint_format(struct text *text, const char *format, va_list arguments)
+{
+    if (strcmp(format, "%s") == 0)
+        hint_received(va_arg(arguments, const char *), text);
+    else
+        format_escaped(text, hint_complete, format, arguments);
+}
+
+void hint_print(char *buf, size_t size, const char *format, ...)
+{
+    struct text whole = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    format_escaped(&whole, hint_complete, format, arguments);
+    va_end(arguments);
+    snprintf(buf, size, "%s", text_string(&whole));
+    text_free(&whole);
 }
 
 void say_hint(const char *format, ...)
 {
     struct text whole = {0};
-    char *sentence = NULL;
     va_list arguments;
     va_start(arguments, format);
-    int len = vasprintf(&sentence, format, arguments);
+    format_escaped(&whole, hint_complete, format, arguments);
     va_end(arguments);
-    INVARIANT(len >= 0);
-    hint_complete(sentence, &whole);
     fputs(text_string(&whole), stdout);
     text_free(&whole);
-    free(sentence);
 }

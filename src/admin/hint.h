@@ -3,13 +3,23 @@
  * hint.h: commands in what is said to people, so that they do what they say when they are pasted.
  * Whatever names a path quotes it; where the command that runs was told another home (or the demo
  * another place) than the usual one, those that it names are told the same.
+ *
+ * Hints are completed in the program's own words, before names are inserted (format.h), so a file
+ * that is called "pactfs status" keeps its name.
  */
-#ifndef PACTFS_CLI_HINT_H
-#define PACTFS_CLI_HINT_H
+#ifndef PACTFS_ADMIN_HINT_H
+#define PACTFS_ADMIN_HINT_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 
 #include "core/base/text.h"
+
+struct command;
+
+/* The commands that hints may name, ended by one without a name, and the command line. Both have to
+ * stay valid. */
+void hint_begin(const struct command *commands, char *const *argv);
 
 /* The word for a shell: as it is, or in quotes. Valid until 8 more were asked for. */
 const char *shell_word(const char *word);
@@ -20,10 +30,18 @@ const char *shell_word(const char *word);
 void hint_home(const char *home, bool invites);
 void hint_demo(const char *dir);
 
-/* Adds the sentence with its commands completed. */
-void hint_complete(const char *sentence, struct text *text);
+/* Adds words of the program, which contain no names, with their commands completed. */
+void hint_complete(const char *words, struct text *text);
+/* Adds a sentence that a node or a library has made, escaped. Its names are in it already: what
+ * looks like a command inside of a path, or of a name that the user gave, is left as it is. */
+void hint_received(const char *sentence, struct text *text);
+/* As format_escaped, with hints completed. The format "%s" stands for a received sentence. */
+__attribute__((format(printf, 2, 0))) void hint_format(struct text *text, const char *format,
+                                                       va_list arguments);
 
-/* printf for sentences with commands. */
+/* snprintf and printf for sentences with commands. */
+__attribute__((format(printf, 3, 4))) void hint_print(char *buf, size_t size, const char *format,
+                                                      ...);
 __attribute__((format(printf, 1, 2))) void say_hint(const char *format, ...);
 
 #endif

@@ -16,15 +16,12 @@
 
 int complain(const char *format, ...)
 {
-    char text[2048];
     struct text whole = {0};
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
+    hint_format(&whole, format, arguments);
     va_end(arguments);
-    fflush(stdout);
-    hint_complete(text, &whole);
-    fprintf(stderr, "pactfs: %s\n", text_string(&whole));
+    output_error(text_string(&whole));
     text_free(&whole);
     return EXIT_FAILED;
 }
@@ -78,13 +75,6 @@ void print_wrapped(const char *indent, const char *sentence)
         word += strspn(word, " ");
     }
     putchar('\n');
-}
-
-void print_json(json_t *json)
-{
-    json_dumpf(json, stdout, JSON_INDENT(2));
-    putchar('\n');
-    json_decref(json);
 }
 
 const char *print_bytes(uint64_t bytes, char *buf, size_t size)

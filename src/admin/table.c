@@ -8,30 +8,29 @@
 #include <string.h>
 
 #include "admin/admin.h"
+#include "admin/format.h"
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 
 void table_cell(struct table *table, const char *format, ...)
 {
-    char text[512];
+    struct text text = {0};
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
+    format_escaped(&text, NULL, format, arguments);
     va_end(arguments);
     if (table->count == table->room) {
         table->room = table->room ? 2 * table->room : 64;
         table->cells = allocated(realloc(table->cells, table->room * sizeof *table->cells));
     }
-    table->cells[table->count] = allocated(strdup(text[0] ? text : "-"));
+    table->cells[table->count] = allocated(strdup(text.len ? text.data : "-"));
     table->count++;
+    text_free(&text);
 }
 
-/* Letters, not bytes: what continues a UTF-8 letter takes no column. */
 static unsigned width(const char *text)
 {
-    unsigned letters = 0;
-    for (; *text; text++)
-        letters += ((unsigned char)*text & 0xc0) != 0x80;
-    return letters;
+    return (unsigned)utf8_count(text);
 }
 
 static void print_row(const struct table *table, const char *const *row, const unsigned *widths)

@@ -8,6 +8,7 @@
 
 #include "check/checking.h"
 #include "core/base/assert.h"
+#include "core/metrics/shown.h"
 
 #define STEPS_DEFAULT UINT64_C(200000000)
 #define BYTES_DEFAULT (UINT64_C(2) << 30)
@@ -213,9 +214,12 @@ static void tell_edge(const struct history *history, const struct witness_edge *
 {
     text_add(text, "  %u %s %u", edge->from + 1, edge_words(edge->kind), edge->to + 1);
     if (edge->kind == EDGE_WW || edge->kind == EDGE_WR || edge->kind == EDGE_RW) {
-        text_add(text, " (%s", history_key_text(history, edge->key));
-        if (edge->value != VALUE_NONE)
-            text_add(text, ": %s", history_text(history, edge->value));
+        text_add(text, " (");
+        text_add_shown(text, bytes_from(history_key_text(history, edge->key)));
+        if (edge->value != VALUE_NONE) {
+            text_add(text, ": ");
+            text_add_shown(text, bytes_from(history_text(history, edge->value)));
+        }
         text_add(text, ")");
     }
     text_add(text, "\n");
@@ -226,9 +230,13 @@ void verdict_tell(const struct history *history, const struct verdict *verdict, 
     char line[1024];
     for (uint32_t i = 0; i < verdict->step_count; i++) {
         const struct witness_step *step = &verdict->steps[i];
-        text_add(text, "  %u. %s\n", i + 1, txn_print(history, step->txn, line, sizeof line));
-        if (step->note)
-            text_add(text, "     %s\n", step->note);
+        text_add(text, "  %u. ", i + 1);
+        text_add_shown(text, bytes_from(txn_print(history, step->txn, line, sizeof line)));
+        if (step->note) {
+            text_add(text, "\n     ");
+            text_add_shown(text, bytes_from(step->note));
+        }
+        text_add(text, "\n");
     }
     for (uint32_t i = 0; i < verdict->edge_count; i++)
         tell_edge(history, &verdict->edges[i], text);

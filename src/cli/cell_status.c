@@ -13,6 +13,7 @@
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/cell/machines/renewal.h"
 
 #define LOOK_MS 2000 /* a mount that runs answers within this time */
@@ -229,8 +230,8 @@ static int at_rest(const struct arguments *arguments, const struct cell_home *ho
 {
     const char *why = answer_text(answer, "error");
     if (option_given(arguments, "--json")) {
-        print_json(json_pack("{s:b, s:b, s:s, s:s, s:s, s:O, s:O}", "ok", 1, "running", 0, "home",
-                             home->path, "cell", home->file.name, "error", why, "mounts",
+        print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:O, s:O}", "ok", 1, "running", 0, "home",
+                             json_name(home->path), "cell", home->file.name, "error", why, "mounts",
                              own->mounts, "taken", own->taken));
         return EXIT_STOPPED;
     }

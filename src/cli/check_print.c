@@ -124,7 +124,8 @@ static void print_broken(const struct check *check, const struct finding *findin
         print_wrapped("  ", v->text);
     verdict_tell(check->file.history, v, &text);
     if (text.len)
-        printf("\n%s", text_string(&text));
+        putchar('\n');
+    output_lines(stdout, text_string(&text));
     print_counts(v);
     if (finding->picture)
         printf("  The picture: %s\n", finding->picture);

@@ -124,8 +124,10 @@ static int ask(struct applying *a, struct errand *errand, bool json)
     if (json)
         print_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", a->mount.volume, "answer",
                              json_name(answer)));
-    else if (len)
-        puts(answer);
+    else if (len) {
+        output_lines(stdout, answer);
+        putchar('\n');
+    }
     return EXIT_DONE;
 }
 

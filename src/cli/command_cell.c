@@ -19,6 +19,7 @@
 #include "core/discovery/srv.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/cell/machines/discovery.h"
 #include "node/cell/machines/renewal.h"
 #include "node/cell/machines/setup.h"
@@ -91,8 +92,8 @@ static int new_home(const struct arguments *arguments, const char *word, char ho
 
 static int made_json(const char *home, const struct setup_made *made)
 {
-    print_json(json_pack("{s:b, s:s, s:s, s:s, s:I, s:s, s:s}", "ok", 1, "home", home, "cell",
-                         made->cell, "role", cell_role_name(made->role), "node",
+    print_json(json_pack("{s:b, s:o, s:s, s:s, s:I, s:s, s:s}", "ok", 1, "home", json_name(home),
+                         "cell", made->cell, "role", cell_role_name(made->role), "node",
                          (json_int_t)made->node, "name", made->name, "address", made->listen));
     return EXIT_DONE;
 }
@@ -452,7 +453,7 @@ static int print_zone(const struct cell_home *home, const json_t *answer)
                                                answer_text(node, "address")};
     }
     srv_print(cell, nodes, count, SRV_ZONE, &lines);
-    fputs(text_string(&lines), stdout);
+    output_lines(stdout, text_string(&lines));
     text_free(&lines);
     return EXIT_DONE;
 }

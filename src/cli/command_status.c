@@ -14,6 +14,7 @@
 #include "cli/cli.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/explained.h"
 
 static const char *bytes(const json_t *object, const char *name, char *buf)
@@ -69,8 +70,8 @@ static int status_at_rest(const struct arguments *arguments, const char *home, e
 {
     bool volume = kind == HOME_VOLUME;
     if (option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:b, s:s, s:b}", "ok", 1, "running", 0, "home", home, "volume",
-                             volume));
+        print_json(json_pack("{s:b, s:b, s:o, s:b}", "ok", 1, "running", 0, "home", json_name(home),
+                             "volume", volume));
     else if (volume)
         printf("the volume in %s is not running. Start it with: pactfs up %s\n", home,
                shell_word(home));

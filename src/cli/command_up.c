@@ -18,6 +18,7 @@
 #include "cli/top/top.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/cell/cell.h"
 #include "node/cell/machines/setup.h"
 #include "node/cell/registry/last_member.h"
@@ -79,9 +80,9 @@ static void print_up(const struct up *up, const char *what, long pid)
     size_t i;
     json_t *line;
     if (option_given(up->arguments, "--json")) {
-        print_json(json_pack("{s:b, s:s, s:s, s:s, s:I, s:o}", "ok", 1, "state", what, "home",
-                             up->home, "mount", up->mount, "pid", (json_int_t)pid, "promise",
-                             lines));
+        print_json(json_pack("{s:b, s:s, s:o, s:o, s:I, s:o}", "ok", 1, "state", what, "home",
+                             json_name(up->home), "mount", json_name(up->mount), "pid",
+                             (json_int_t)pid, "promise", lines));
         return;
     }
     printf("PactFS is %s: %s (home %s, process %ld)\n", what, up->mount, up->home, pid);

@@ -294,7 +294,7 @@ static int do_list(const struct arguments *arguments, const struct cell_home *ho
 }
 
 /* Shows the volume again and again until it has all its copies. */
-static int watch(const struct cell_home *home, const char *name)
+static int watch(const struct cell_home *home, const char *name, bool json)
 {
     char last[128] = "", health[128];
     bool terminal = isatty(STDOUT_FILENO);
@@ -306,6 +306,8 @@ static int watch(const struct cell_home *home, const char *name)
             return code;
         }
         bool whole = volume_whole(answer);
+        if (whole && json)
+            return print_answer(answer);
         volume_health(answer, health, sizeof health);
         if (terminal)
             fputs("\033[H\033[J", stdout);
@@ -326,7 +328,7 @@ static int do_show(const struct arguments *arguments, const struct cell_home *ho
 {
     const char *name = arguments->words[1];
     if (option_given(arguments, "--watch"))
-        return watch(home, name);
+        return watch(home, name, option_given(arguments, "--json"));
     json_t *answer = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
     if (answer_ok(answer)) {
         json_t *taken = taken_find(home->path, answer_text(answer, "uuid"));

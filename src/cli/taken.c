@@ -152,10 +152,10 @@ static const char *state_words(const json_t *taken, char *buf, size_t size)
     else if (strcmp(state, "unmounted") == 0 && json_get_true(taken, "safe"))
         snprintf(buf, size, "not mounted; the cell has all that is in the copy");
     else if (strcmp(state, "unmounted") == 0)
-        snprintf(buf, size,
-                 "not mounted, and the copy %s changes that the cell has not. Mount it where the "
-                 "cell is in reach: pactfs mount %s DIR",
-                 answer_number(taken, "tentative") ? "has" : "may have", volume);
+        hint_print(buf, size,
+                   "not mounted, and the copy %s changes that the cell has not. Mount it where the "
+                   "cell is in reach: pactfs mount %s DIR",
+                   answer_number(taken, "tentative") ? "has" : "may have", volume);
     else if (json_get_true(taken, "safe"))
         snprintf(buf, size, "safe to unplug");
     else

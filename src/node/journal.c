@@ -18,6 +18,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/base/utf8.h"
+
 #define JOURNAL_MAX (4 << 20)
 
 static const struct {
@@ -55,15 +57,6 @@ static bool to_systemd(void)
     return *end == ':' && device == st.st_dev && strtoull(end + 1, &end, 10) == st.st_ino && !*end;
 }
 
-/* As many bytes of the line as a control character there has; 0: there is none. */
-static size_t control_bytes(const char *at)
-{
-    uint8_t first = (uint8_t)at[0], second = first ? (uint8_t)at[1] : 0;
-    if (first < 0x20 || first == 0x7f)
-        return 1;
-    return first == 0xc2 && second >= 0x80 && second < 0xa0 ? 2 : 0;
-}
-
 static void write_line(enum journal_level level, const char *text)
 {
     char out[2048], when[32], *at = out;
@@ -78,12 +71,12 @@ static void write_line(enum journal_level level, const char *text)
     else
         at += snprintf(out, sizeof out, "%s.%03ldZ pactfs: ", when, now.tv_nsec / 1000000);
     while (*text && at < end) {
-        size_t control = control_bytes(text);
-        for (size_t i = 0; i < control; i++)
-            at += snprintf(at, 5, "\\x%02x", (uint8_t)text[i]);
-        if (!control)
-            *at++ = *text;
-        text += control ? control : 1;
+        size_t len = utf8_printable(text, UTF8_MAX);
+        if (len)
+            at = mempcpy(at, text, len);
+        else
+            at += snprintf(at, 5, "\\x%02x", (uint8_t)*text);
+        text += len ? len : 1;
     }
     *at++ = '\n';
     ssize_t wrote = write(STDERR_FILENO, out, (size_t)(at - out));

@@ -11,7 +11,8 @@
 
 #define PRIORITY_NICE (-10)
 
-/* Where it may not be raised (it takes root), nothing happens. One that is raised already stays. */
+/* Where it may not be raised (it takes root), nothing happens. A nice value other than 0 stays:
+ * whoever started the process has chosen it. */
 void priority_raise(void);
 
 #endif

@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "core/metrics/shown.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/journal.h"
@@ -46,11 +47,14 @@ bool service_awaited(int ready_fd)
 
 void service_failed(int ready_fd, const char *sentence)
 {
+    struct text shown = {0};
+    text_add_shown(&shown, bytes_from(sentence));
     if (ready_fd < 0)
-        dprintf(STDERR_FILENO, "pactfs: %s\n", sentence);
+        dprintf(STDERR_FILENO, "pactfs: %s\n", text_string(&shown));
     else
         journal_error("%s", sentence);
-    service_answer(ready_fd, json_refusal(OK, sentence));
+    service_answer(ready_fd, json_refusal(OK, text_string(&shown)));
+    text_free(&shown);
 }
 
 json_t *service_in_use(const char *dir, const struct mount_closed *how)

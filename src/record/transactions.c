@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/metrics/shown.h"
 #include "record/client.h"
 
 #define SELF     "/proc/self/exe"
@@ -141,8 +142,12 @@ int record_inside(enum workload_kind kind, const char *const *dirs, unsigned cou
     for (unsigned i = 0; i < count; i++) {
         client.dirs[i] = open(dirs[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (client.dirs[i] < 0) {
-            fprintf(stderr, "pactfs: %s cannot be opened in the transaction: %s\n", dirs[i],
-                    strerror(errno));
+            const char *why = strerror(errno);
+            struct text dir = {0};
+            text_add_shown(&dir, bytes_from(dirs[i]));
+            fprintf(stderr, "pactfs: %s cannot be opened in the transaction: %s\n",
+                    text_string(&dir), why);
+            text_free(&dir);
             return EX_NOINPUT;
         }
     }

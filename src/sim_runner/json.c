@@ -3,18 +3,12 @@
  * json.c: what was run and what broke, for programs.
  */
 #include "io/json.h"
+#include "io/json_name.h"
 #include "sim_runner/sim.h"
 
 static void put(json_t *json, const char *key, json_t *value)
 {
     json_object_set_new(json, key, value);
-}
-
-/* Texts hold what a dying process said: bytes that are not UTF-8 are left out. */
-static json_t *text_json(const char *text)
-{
-    json_t *json = json_string(text);
-    return json ? json : json_string("(not text)");
 }
 
 static json_t *faults_json(const struct sums *sums)
@@ -41,7 +35,7 @@ static json_t *task_json(const struct task *task)
     char trace[20];
     json_t *json = json_object();
     snprintf(trace, sizeof trace, "%016llx", (unsigned long long)task->sums.trace);
-    put(json, "scenario", text_json(task->word));
+    put(json, "scenario", json_name(task->word));
     put_sums(json, &task->sums);
     put(json, "trace", json_string(trace));
     put(json, "faults", faults_json(&task->sums));
@@ -69,7 +63,7 @@ json_t *json_tasks(const struct tasks *tasks, uint64_t took_ns)
 
 static void set_json(void *ctx, const char *key, const char *value)
 {
-    put(ctx, key, text_json(value));
+    put(ctx, key, json_name(value));
 }
 
 json_t *json_failure(const struct task *task, const struct sim_options *options,
@@ -77,19 +71,19 @@ json_t *json_failure(const struct task *task, const struct sim_options *options,
 {
     json_t *json = json_object(), *set = json_object();
     struct text command = {0};
-    put(json, "scenario", text_json(task->word));
+    put(json, "scenario", json_name(task->word));
     put(json, "seed", json_number(task->failure->seed));
-    put(json, "promise", text_json(task->failure->promise));
-    put(json, "text", text_json(task->failure->text));
+    put(json, "promise", json_name(task->failure->promise));
+    put(json, "text", json_name(task->failure->text));
     replay_command(task, options, run, &command);
     scenario_differences(&task->file, &run->scenario, set_json, set);
-    put(json, "replay", text_json(text_string(&command)));
+    put(json, "replay", json_name(text_string(&command)));
     put(json, "replay_seed", json_number(run->failure.seed));
     put(json, "set", set);
     put(json, "shrink_tried", json_number(run->tried));
     put(json, "shrink_taken", json_number(run->taken));
     if (watched)
-        put(json, "transcript", text_json(text_string(&watched->transcript)));
+        put(json, "transcript", json_name(text_string(&watched->transcript)));
     text_free(&command);
     return json;
 }

@@ -307,8 +307,7 @@ static void take_result(struct slot *slot, bool died, struct job_done *done)
     struct text errors = {0};
     take_file(slot->worker.error_fd,
               &errors); /* of a run that was good: a sanitizer that goes on */
-    if (errors.len)
-        fprintf(stderr, "%s", errors.data);
+    output_lines(stderr, text_string(&errors));
     text_free(&errors);
 }
 

@@ -6,30 +6,16 @@
 #include <string.h>
 
 #include "check/draw/draw.h"
+#include "core/base/utf8.h"
 
 /* The next character's code and length; what is not UTF-8, or may not stand in XML 1.0 (2.2),
  * counts as U+FFFD. */
 static uint32_t next_code(const char *text, size_t *len)
 {
-    const uint8_t *at = (const uint8_t *)text;
-    uint32_t code = at[0];
-    size_t due = code < 0x80 ? 1 : code < 0xc2 ? 0 : code < 0xe0 ? 2 : code < 0xf0 ? 3 : 4;
-    if (code > 0xf4)
-        due = 0;
-    if (due > 1)
-        code &= 0x3fu >> (due - 1);
-    for (size_t i = 1; i < due; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
-            due = 0;
-            break;
-        }
-        code = code << 6 | (at[i] & 0x3f);
-    }
-    *len = due ? due : 1;
-    bool allowed = (code >= 0x20 && code != 0x7f && code < 0xd800) ||
-                   (code >= 0xe000 && code < 0xfffe) || (code >= 0x10000 && code < 0x110000);
-    bool overlong = (due == 3 && code < 0x800) || (due == 4 && code < 0x10000);
-    return due && allowed && !overlong ? code : 0xfffd;
+    uint32_t code = 0;
+    size_t found = utf8_decode(text, UTF8_MAX, &code);
+    *len = found ? found : 1;
+    return code < 0x20 || code == 0x7f || code == 0xfffe || code == 0xffff ? 0xfffd : code;
 }
 
 static int code_columns(uint32_t code)

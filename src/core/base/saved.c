@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 
 /* --- UTF-8 --- */
 
@@ -31,21 +32,11 @@ static size_t plain_utf8(struct saved *saved, const uint8_t *raw, size_t len, ui
 
 /* --- UTF-16 --- */
 
-static size_t put_utf8(uint8_t *out, uint32_t letter)
-{
-    size_t len = letter < 0x80 ? 1 : letter < 0x800 ? 2 : letter < 0x10000 ? 3 : 4;
-    static const uint8_t lead[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    for (size_t i = len; i-- > 1; letter >>= 6)
-        out[i] = (uint8_t)(0x80 | (letter & 0x3f));
-    out[0] = (uint8_t)(lead[len] | letter);
-    return len;
-}
-
 static size_t put_letter(struct saved *saved, uint32_t letter, uint8_t *out)
 {
     bool second = saved->returned && letter == '\n';
     saved->returned = letter == '\r';
-    return second ? 0 : put_utf8(out, letter == '\r' ? '\n' : letter);
+    return second ? 0 : utf8_encode(letter == '\r' ? '\n' : letter, out);
 }
 
 /* Halves of pairs that stand alone come out as such, which is no UTF-8 (S3). */

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 
 static void need(struct text *text, size_t more)
 {
@@ -45,22 +46,18 @@ void text_add_bytes(struct text *text, const void *data, size_t len)
     text->data[text->len] = 0;
 }
 
-/* Of ASCII, or of those that Unicode has beyond it. */
-static bool is_control(const char *at)
-{
-    unsigned char first = (unsigned char)at[0], second = first ? (unsigned char)at[1] : 0;
-    return first < 0x20 || first == 0x7f || (first == 0xc2 && second >= 0x80 && second < 0xa0);
-}
-
 /* $'...', in which a terminal meets nothing that it would obey. */
 static void add_escaped(struct text *text, const char *word)
 {
     text_add(text, "$'");
-    for (; *word; word++)
-        if (is_control(word) || *word == '\'' || *word == '\\')
-            text_add(text, "\\x%02x", (unsigned)(unsigned char)*word);
+    while (*word) {
+        size_t len = *word == '\'' || *word == '\\' ? 0 : utf8_printable(word, UTF8_MAX);
+        if (len)
+            text_add_bytes(text, word, len);
         else
-            text_add_bytes(text, word, 1);
+            text_add(text, "\\x%02x", (unsigned)(unsigned char)*word);
+        word += len ? len : 1;
+    }
     text_add(text, "'");
 }
 
@@ -72,8 +69,8 @@ void text_add_shell(struct text *text, const char *word)
         text_add_bytes(text, word, strlen(word));
         return;
     }
-    for (const char *at = word; *at; at++)
-        if (is_control(at)) {
+    for (size_t at = 0, len; word[at]; at += len)
+        if ((len = utf8_printable(word + at, UTF8_MAX)) == 0) {
             add_escaped(text, word);
             return;
         }

@@ -11,29 +11,12 @@
 #include <pactfs.pb-c.h>
 #include <string.h>
 
+#include "core/base/utf8.h"
 #include "core/fs/dir.h"
 #include "core/fs/snapshots.h"
 #include "core/txn/staged.h"
 
 /* --- names --- */
-
-/* The length of the UTF-8 letter at `at`; 0: there is none, or it is a control character. */
-static size_t letter(struct bytes name, size_t at)
-{
-    static const uint32_t least[] = {0, 0x20, 0xa0, 0x800, 0x10000};
-    uint8_t first = name.data[at];
-    size_t len = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    uint32_t code = len == 1 ? first : first & (0x7fu >> len);
-    if ((first >= 0x80 && first < 0xc0) || first >= 0xf8 || at + len > name.len)
-        return 0;
-    for (size_t i = 1; i < len; i++) {
-        if ((name.data[at + i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (name.data[at + i] & 0x3f);
-    }
-    bool good = code >= least[len] && code != 0x7f && code <= 0x10ffff && (code >> 11) != 0x1b;
-    return good ? len : 0;
-}
 
 /* As name_valid, or INVAL: it is no UTF-8, or has a control character. */
 static enum err valid(struct bytes name)
@@ -42,7 +25,7 @@ static enum err valid(struct bytes name)
     if (err != OK || name_is_dot(name) || name_is_up(name))
         return err != OK ? err : ERR_INVAL;
     for (size_t at = 0, len; at < name.len; at += len)
-        if ((len = letter(name, at)) == 0)
+        if ((len = utf8_printable(name.data + at, name.len - at)) == 0)
             return ERR_INVAL;
     return OK;
 }

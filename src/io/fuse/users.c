@@ -14,6 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/utf8.h"
+
 #define NAMED_MOST 5u /* the others are counted */
 #define PATH_SHOWN 120u
 
@@ -29,26 +31,10 @@ static bool is_on(const struct device *device, int folder, const char *name)
            st.stx_dev_major == device->major && st.stx_dev_minor == device->minor;
 }
 
-/* The bytes of a letter of well-formed UTF-8, 0: it is none, or not to be shown. */
-static size_t letter(const unsigned char *at)
-{
-    size_t count = at[0] >= 0xf0 ? 4 : at[0] >= 0xe0 ? 3 : 2;
-    if (at[0] < 0x80)
-        return at[0] >= ' ' && at[0] != 0x7f;
-    if (at[0] < 0xc2 || at[0] > 0xf4 || (at[0] == 0xe0 && at[1] < 0xa0) ||
-        (at[0] == 0xed && at[1] >= 0xa0) || (at[0] == 0xf0 && at[1] < 0x90) ||
-        (at[0] == 0xf4 && at[1] >= 0x90))
-        return 0;
-    for (size_t i = 1; i < count; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    return count;
-}
-
 void users_make_legible(char *text)
 {
     for (unsigned char *at = (unsigned char *)text; *at;) {
-        size_t bytes = letter(at);
+        size_t bytes = utf8_printable(at, UTF8_MAX);
         if (!bytes)
             *at = '?';
         at += bytes ? bytes : 1;

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 
 void scan_begin(struct scan *scan, struct bytes text)
 {
@@ -141,38 +142,6 @@ bool scan_name(struct scan *scan, struct bytes *name)
 
 /* --- strings --- */
 
-/* How long a UTF-8 sequence that begins so is (RFC 3629); 0: none begins so. */
-static size_t utf8_due(uint8_t lead)
-{
-    return lead < 0x80   ? 1
-           : lead < 0xc2 ? 0
-           : lead < 0xe0 ? 2
-           : lead < 0xf0 ? 3
-           : lead < 0xf5 ? 4
-                         : 0;
-}
-
-/* The length of the UTF-8 sequence at `at`, or 0 when it is none. */
-static size_t utf8_length(const uint8_t *at, const uint8_t *end)
-{
-    uint8_t lead = *at, low = 0x80, high = 0xbf;
-    size_t len = utf8_due(lead);
-    if (len == 0 || (size_t)(end - at) < len)
-        return 0;
-    if (lead == 0xe0)
-        low = 0xa0;
-    else if (lead == 0xed)
-        high = 0x9f; /* no surrogates */
-    else if (lead == 0xf0)
-        low = 0x90;
-    else if (lead == 0xf4)
-        high = 0x8f;
-    for (size_t i = 1; i < len; i++, low = 0x80, high = 0xbf)
-        if (at[i] < low || at[i] > high)
-            return 0;
-    return len;
-}
-
 static bool hex4(struct scan *scan, uint32_t *code)
 {
     *code = 0;
@@ -190,30 +159,6 @@ static bool hex4(struct scan *scan, uint32_t *code)
         scan->at++;
     }
     return true;
-}
-
-static size_t put_utf8(uint8_t *out, uint32_t code)
-{
-    if (code < 0x80) {
-        out[0] = (uint8_t)code;
-        return 1;
-    }
-    if (code < 0x800) {
-        out[0] = (uint8_t)(0xc0 | code >> 6);
-        out[1] = (uint8_t)(0x80 | (code & 0x3f));
-        return 2;
-    }
-    if (code < 0x10000) {
-        out[0] = (uint8_t)(0xe0 | code >> 12);
-        out[1] = (uint8_t)(0x80 | (code >> 6 & 0x3f));
-        out[2] = (uint8_t)(0x80 | (code & 0x3f));
-        return 3;
-    }
-    out[0] = (uint8_t)(0xf0 | code >> 18);
-    out[1] = (uint8_t)(0x80 | (code >> 12 & 0x3f));
-    out[2] = (uint8_t)(0x80 | (code >> 6 & 0x3f));
-    out[3] = (uint8_t)(0x80 | (code & 0x3f));
-    return 4;
 }
 
 /* Behind "\u": one code point, perhaps as a pair of surrogates. */
@@ -261,7 +206,7 @@ static bool escape(struct scan *scan, uint8_t *out, size_t *len)
     scan->at++;
     if (!unicode_escape(scan, &code))
         return false;
-    *len = put_utf8(out, code);
+    *len = utf8_encode(code, out);
     return true;
 }
 
@@ -285,8 +230,8 @@ static bool string_slowly(struct scan *scan, const uint8_t *from, struct bytes *
             if (!escape(scan, scan->unescaped + used, &len))
                 return false;
         } else {
-            len = utf8_length(scan->at, scan->end);
-            bool cut = (size_t)(scan->end - scan->at) < utf8_due(*scan->at);
+            len = utf8_decode(scan->at, (size_t)(scan->end - scan->at), NULL);
+            bool cut = (size_t)(scan->end - scan->at) < utf8_expected(*scan->at);
             if (*scan->at < 0x20)
                 return scan_problem(scan, scan->at, "a control character; write it as \\uXXXX");
             if (len == 0)

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 #include "io/history/history_file.h"
 
 struct writer {
@@ -29,25 +30,11 @@ struct writer {
 
 /* --- values --- */
 
-/* The length of well-formed UTF-8 at `text`, roughly: what is not, is written as U+FFFD. */
-static size_t sequence(const unsigned char *text)
-{
-    size_t len = *text < 0x80 ? 1 : *text < 0xc2 ? 0 : *text < 0xe0 ? 2 : *text < 0xf0 ? 3 : 4;
-    if (*text > 0xf4)
-        return 0;
-    for (size_t i = 1; i < len; i++)
-        if ((text[i] & 0xc0) != 0x80)
-            return 0;
-    bool overlong = (*text == 0xe0 && text[1] < 0xa0) || (*text == 0xf0 && text[1] < 0x90);
-    bool beyond = (*text == 0xed && text[1] > 0x9f) || (*text == 0xf4 && text[1] > 0x8f);
-    return overlong || beyond ? 0 : len;
-}
-
 static void put_string(FILE *out, const char *text)
 {
     putc('"', out);
     for (const unsigned char *at = (const unsigned char *)text; *at;) {
-        size_t len = sequence(at);
+        size_t len = utf8_decode(at, UTF8_MAX, NULL);
         if (*at == '"' || *at == '\\')
             fprintf(out, "\\%c", *at);
         else if (*at < 0x20 || *at == 0x7f)

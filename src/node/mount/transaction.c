@@ -23,6 +23,7 @@
 #include "core/base/assert.h"
 #include "core/client/transaction/editions.h"
 #include "core/client/transaction/joint.h"
+#include "core/metrics/shown.h"
 #include "node/mount/mounting_private.h"
 
 #define GRACE_MS 5000u /* between SIGTERM and SIGKILL */
@@ -49,6 +50,14 @@ static struct mounting_end *end_of(const struct mounting *mounting)
 
 /* --- the command --- */
 
+static void say_failure(const char *name, const char *what, int number)
+{
+    struct text shown = {0};
+    text_add_shown(&shown, bytes_from(name));
+    dprintf(STDERR_FILENO, "pactfs: %s %s: %s\n", text_string(&shown), what, strerror(number));
+    text_free(&shown);
+}
+
 _Noreturn static void become(const struct mounting_transaction *transaction)
 {
     static const int usual[] = {SIGPIPE, SIGHUP, SIGINT, SIGTERM, SIGQUIT, SIGCHLD, SIGALRM};
@@ -61,14 +70,12 @@ _Noreturn static void become(const struct mounting_transaction *transaction)
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     dup2(transaction->stderr_fd, STDERR_FILENO);
     if (chdir(transaction->cwd) != 0) {
-        dprintf(STDERR_FILENO, "pactfs: %s is not there in the transaction: %s\n", transaction->cwd,
-                strerror(errno));
+        say_failure(transaction->cwd, "is not there in the transaction", errno);
         _exit(126);
     }
     execvp(transaction->command[0], transaction->command);
     int number = errno;
-    dprintf(STDERR_FILENO, "pactfs: %s cannot be run: %s\n", transaction->command[0],
-            strerror(number));
+    say_failure(transaction->command[0], "cannot be run", number);
     _exit(number == ENOENT ? 127 : 126);
 }
 

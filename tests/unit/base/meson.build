@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: MIT
 test('base', executable('base_test', 'base_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('saved', executable('saved_test', 'saved_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
+test('utf8', executable('utf8_test', 'utf8_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')

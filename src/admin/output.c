@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * output.c: see output.h.
+ */
+#include "admin/output.h"
+
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "admin/admin.h"
+#include "admin/format.h"
+#include "core/base/assert.h"
+#include "core/base/utf8.h"
+#include "core/metrics/shown.h"
+
+#define KEPT_MAX (64u << 10) /* bytes of errors, and of held-back output, in a document */
+#define ASIDE_FD 64          /* above what --ready-fd is likely to name */
+
+static struct {
+    FILE *document; /* the real standard output, with --json; else NULL */
+    bool printed, lost;
+    struct text errors;
+} output;
+
+int output_vprint(FILE *stream, const char *format, va_list arguments)
+{
+    struct text text = {0};
+    if (stream != stdout && stream != stderr)
+        return (vfprintf)(stream, format, arguments);
+    format_escaped(&text, NULL, format, arguments);
+    int len = fputs(text_string(&text), stream) < 0 ? -1 : (int)text.len;
+    text_free(&text);
+    return len;
+}
+
+int output_print(FILE *stream, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    int len = output_vprint(stream, format, arguments);
+    va_end(arguments);
+    return len;
+}
+
+static void add_lines(struct text *out, const char *text)
+{
+    while (*text) {
+        size_t len = strcspn(text, "\n"), end = text[len] == '\n';
+        text_add_shown(out, (struct bytes){(const uint8_t *)text, len});
+        text_add_bytes(out, "\n", end);
+        text += len + end;
+    }
+}
+
+void output_lines(FILE *stream, const char *text)
+{
+    struct text escaped = {0};
+    add_lines(&escaped, text);
+    fputs(text_string(&escaped), stream);
+    text_free(&escaped);
+}
+
+void output_error(const char *sentence)
+{
+    fflush(stdout);
+    (fprintf)(stderr, "pactfs: %s\n", sentence);
+    if (output.errors.len < KEPT_MAX)
+        text_add(&output.errors, "%s%s", output.errors.len ? "\n" : "", sentence);
+}
+
+/* jansson escapes the control characters below U+0020, but neither DEL nor those from U+0080. */
+static void write_document(const char *text, FILE *stream)
+{
+    while (*text) {
+        uint32_t code = 0;
+        size_t len = utf8_decode(text, UTF8_MAX, &code);
+        INVARIANT(len > 0);
+        if (code >= 0x7f && code < 0xa0)
+            fprintf(stream, "\\u%04x", code);
+        else
+            fwrite(text, 1, len, stream);
+        text += len;
+    }
+    fputc('\n', stream);
+    fflush(stream);
+}
+
+void print_json(json_t *json)
+{
+    char *text = json ? json_dumps(json, JSON_INDENT(2)) : NULL;
+    if (!text) {
+        output_error("the result cannot be written as JSON, because a name in it is not valid "
+                     "UTF-8; leave --json out to see it");
+        output.lost = true;
+    } else if (!output.document || !output.printed) {
+        write_document(text, output.document ? output.document : stdout);
+        output.printed = true;
+    }
+    free(text);
+    json_decref(json);
+}
+
+void output_json_begin(void)
+{
+    int real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, ASIDE_FD);
+    if (real < 0)
+        real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    if (real < 0)
+        return;
+    int held = memfd_create("output", MFD_CLOEXEC);
+    output.document = allocated(fdopen(real, "w"));
+    dup2(held >= 0 ? held : STDERR_FILENO, STDOUT_FILENO);
+    if (held >= 0)
+        close(held);
+}
+
+static void add_text(json_t *json, const char *name, const char *text)
+{
+    struct text escaped = {0};
+    add_lines(&escaped, text);
+    json_object_set_new(json, name, json_string(text_string(&escaped)));
+    text_free(&escaped);
+}
+
+static json_t *outcome(int code)
+{
+    json_t *json = json_pack("{s:b}", "ok", code == EXIT_DONE);
+    char *held = allocated(calloc(1, KEPT_MAX + 1));
+    fflush(stdout);
+    bool any = pread(STDOUT_FILENO, held, KEPT_MAX, 0) > 0;
+    if (code != EXIT_DONE)
+        add_text(json, "error", output.errors.len ? output.errors.data : "the command failed");
+    json_object_set_new(json, "exit_code", json_integer(code));
+    if (any)
+        add_text(json, "output", held);
+    free(held);
+    return json;
+}
+
+int output_json_end(int code)
+{
+    if (!output.document)
+        return code;
+    if (output.lost && code == EXIT_DONE)
+        code = EXIT_FAILED;
+    if (!output.printed)
+        print_json(outcome(code));
+    if (ferror(output.document) && code == EXIT_DONE) {
+        output_error("standard output cannot be written");
+        code = EXIT_FAILED;
+    }
+    return code;
+}
