@@ -12,3 +12,4 @@ test('cli_install', python, suite: 'cli', args: [files('install_test.py'), meson
 state_tool = executable('state_tool', 'state_tool.c', objects: pactfs.extract_all_objects(recursive: false), dependencies: cli_deps,
   link_args: '-Wl,--defsym=main=state_tool', build_by_default: false)
 test('cli_dashboard', python, suite: 'cli', args: [files('dashboard_test.py'), state_tool])
+test('cli_search_domain', python, suite: ['cli', 'quick'], args: files('search_domain_test.py'), depends: pactfs, env: cli_env, timeout: 120)

@@ -10,6 +10,7 @@
 #include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,11 +21,14 @@
 
 #define AGAIN_MS 400 /* for a name server's first chance; twice as long each time after that */
 #define TRIES    3
-#define DOMAINS  3 /* that are searched */
+#define DOMAINS  3  /* that are searched */
+#define SOCKETS  16 /* two for each name server */
 
 struct finding {
     const struct dns_question *question;
     ares_channel channel;
+    struct pollfd sockets[SOCKETS]; /* that c-ares waits for */
+    nfds_t socket_count;
     struct srv records[DNS_RECORDS];
     int count;
     uint32_t under_way;
@@ -123,57 +127,83 @@ static void records_found(void *ctx, int status, int timeouts, unsigned char *an
         look_up(finding, &finding->records[i]);
 }
 
+#if ARES_VERSION >= 0x011c00 /* 1.28 deprecates ares_query, and hands over parsed answers */
+static void parsed_found(void *ctx, ares_status_t status, size_t timeouts,
+                         const ares_dns_record_t *parsed)
+{
+    unsigned char *answer = NULL;
+    size_t len = 0;
+    if (status == ARES_SUCCESS)
+        status = ares_dns_write(parsed, &answer, &len);
+    records_found(ctx, (int)status, (int)timeouts, answer, (int)len);
+    ares_free_string(answer);
+}
+
+static void ask(struct finding *finding, const char *name)
+{
+    finding->under_way++;
+    ares_query_dnsrec(finding->channel, name, ARES_CLASS_IN, ARES_REC_TYPE_SRV, parsed_found,
+                      finding, NULL);
+}
+#else
 static void ask(struct finding *finding, const char *name)
 {
     finding->under_way++;
     ares_query(finding->channel, name, ns_c_in, ns_t_srv, records_found, finding);
 }
+#endif
 
-/* In each domain that this machine searches for short names. */
+/* In each domain that this machine searches for short names. The C library knows them; later
+ * versions of c-ares tell only the domains that their caller has set. */
 static void ask_domains(struct finding *finding)
 {
-    struct ares_options own = {0};
+    struct __res_state resolver = {0};
     char name[2 * SRV_HOST_MAX];
-    int mask = 0;
     fail(finding, ARES_ENOTFOUND); /* unless somebody is found */
     snprintf(finding->why, sizeof finding->why, "not asked: this machine searches no domain");
-    if (ares_save_options(finding->channel, &own, &mask) != ARES_SUCCESS)
+    if (res_ninit(&resolver) != 0)
         return;
-    for (int i = 0; (mask & ARES_OPT_DOMAINS) && i < own.ndomains && i < DOMAINS; i++) {
-        snprintf(name, sizeof name, "%.255s.%.250s", finding->question->name, own.domains[i]);
+    for (int i = 0; i < DOMAINS && resolver.dnsrch[i]; i++) {
+        snprintf(name, sizeof name, "%.255s.%.250s", finding->question->name, resolver.dnsrch[i]);
         ask(finding, name);
     }
-    ares_destroy_options(&own);
+    res_nclose(&resolver);
 }
 
 /* --- its loop --- */
 
+/* A socket beyond SOCKETS is not watched: its question times out, and goes to the next server. */
+static void socket_changed(void *ctx, ares_socket_t fd, int readable, int writable)
+{
+    struct finding *finding = ctx;
+    for (nfds_t i = 0; i < finding->socket_count; i++)
+        if (finding->sockets[i].fd == fd)
+            finding->sockets[i] = finding->sockets[--finding->socket_count];
+    short events = (short)((readable ? POLLIN : 0) | (writable ? POLLOUT : 0));
+    if (events && finding->socket_count < SOCKETS)
+        finding->sockets[finding->socket_count++] = (struct pollfd){.fd = fd, .events = events};
+}
+
 /* False: it was stopped, or has no more time. */
 static bool wait_for_one(struct finding *finding, uint64_t end_ms)
 {
-    ares_socket_t sockets[ARES_GETSOCK_MAXNUM];
-    struct pollfd polled[ARES_GETSOCK_MAXNUM + 1];
+    struct pollfd polled[SOCKETS + 1];
     struct timeval most = {.tv_sec = 1}, next;
     uint64_t now = now_ms();
     if (now >= end_ms)
         return false;
-    int mask = ares_getsock(finding->channel, sockets, ARES_GETSOCK_MAXNUM), count = 0;
-    for (int i = 0; i < ARES_GETSOCK_MAXNUM; i++)
-        if (ARES_GETSOCK_READABLE(mask, i) || ARES_GETSOCK_WRITABLE(mask, i))
-            polled[count++] =
-                (struct pollfd){.fd = sockets[i],
-                                .events = (short)((ARES_GETSOCK_READABLE(mask, i) ? POLLIN : 0) |
-                                                  (ARES_GETSOCK_WRITABLE(mask, i) ? POLLOUT : 0))};
+    nfds_t count = finding->socket_count;
+    memcpy(polled, finding->sockets, count * sizeof *polled);
     polled[count] = (struct pollfd){.fd = finding->question->stop, .events = POLLIN};
     ares_timeout(finding->channel, &most, &next);
     uint64_t wait = (uint64_t)next.tv_sec * 1000 + (uint64_t)next.tv_usec / 1000 + 1;
     if (wait > end_ms - now)
         wait = end_ms - now;
-    if (poll(polled, (nfds_t)count + 1, (int)wait) < 0)
+    if (poll(polled, count + 1, (int)wait) < 0)
         return true; /* interrupted: as if nothing had happened */
     if (polled[count].revents)
         return false;
-    for (int i = 0; i < count; i++)
+    for (nfds_t i = 0; i < count; i++)
         if (polled[i].revents)
             ares_process_fd(finding->channel,
                             polled[i].revents & ~POLLOUT ? polled[i].fd : ARES_SOCKET_BAD,
@@ -190,13 +220,16 @@ static void begin(void)
 enum err dns_find(const struct dns_question *question, struct store_error *error)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct ares_options options = {.timeout = AGAIN_MS, .tries = TRIES};
     uint64_t end_ms = now_ms() + question->within_ms;
     pthread_once(&once, begin);
     struct finding *finding = zalloc(sizeof *finding);
     finding->question = question;
-    int status =
-        ares_init_options(&finding->channel, &options, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES);
+    struct ares_options options = {.timeout = AGAIN_MS,
+                                   .tries = TRIES,
+                                   .sock_state_cb = socket_changed,
+                                   .sock_state_cb_data = finding};
+    int status = ares_init_options(&finding->channel, &options,
+                                   ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_SOCK_STATE_CB);
     if (status != ARES_SUCCESS) {
         free(finding);
         return err_say(error, ERR_IO, "DNS cannot be asked: %s", ares_strerror(status));
