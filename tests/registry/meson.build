@@ -6,3 +6,4 @@ foreach name, sources : {'etcd': ['etcd_test.c', 'suite.c'], 'grow': ['grow_test
     executable(name + '_test', sources, etcd_tools, dependencies: [etcd_dep, tls_dep, cmocka]),
     suite: 'registry', timeout: 180)
 endforeach
+test('registry_version', executable('version_test', 'version_test.c', dependencies: [etcd_dep, cmocka]), suite: ['registry', 'quick'])

@@ -242,15 +242,43 @@ static void on_log(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 
 /* A peer connects from whatever address its kernel chooses, or a gateway puts in its place: who it
  * is, its certificate proves (add_tls), so etcd is not to look for the address there. The option is
- * called otherwise since etcd 3.6, and a variable that a version does not know does no harm. */
+ * called otherwise since etcd 3.6, which refuses to start when it is given under both names. */
 static char any_source_34[] = "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
 static char any_source_36[] = "ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
+
+/* Is `program` etcd 3.6 or later, by its "etcd Version: 3.6.4"? The child asks before each start:
+ * the loop must not wait for it, and etcd may be upgraded while a node runs. */
+static bool knows_new_option(const char *program, char *const *environment)
+{
+    static char name[] = "etcd", option[] = "--version";
+    char *const arguments[] = {name, option, NULL};
+    char said[256] = "";
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return false;
+    pid_t pid = _Fork(); /* libuv's handler of fork would close these descriptors as its own */
+    if (pid == 0) {
+        dup2(ends[1], 1);
+        execve(program, arguments, environment);
+        _exit(127);
+    }
+    close(ends[1]);
+    size_t used = 0;
+    for (ssize_t got; (got = read(ends[0], said + used, sizeof said - 1 - used)) > 0;)
+        used += (size_t)got;
+    close(ends[0]);
+    if (pid > 0)
+        waitpid(pid, NULL, 0);
+    char *dot = said + strcspn(said, "0123456789");
+    long major = strtol(dot, &dot, 10), minor = *dot == '.' ? strtol(dot + 1, NULL, 10) : 0;
+    return major > 3 || (major == 3 && minor >= 6);
+}
 
 /* Between fork and exec: only what is safe there. */
 static _Noreturn void become(const struct etcd_child *child, pid_t parent)
 {
     static char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", memory[] = "GOGC=50";
-    char *environment[] = {path, memory, any_source_34, any_source_36, NULL};
+    char *environment[] = {path, memory, NULL, NULL};
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t none;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -266,6 +294,7 @@ static _Noreturn void become(const struct etcd_child *child, pid_t parent)
     dup2(child->pipe_end, 1);
     dup2(child->pipe_end, 2);
     close_range(3, ~0u, 0);
+    environment[2] = knows_new_option(child->program, environment) ? any_source_36 : any_source_34;
     execve(child->program, child->arguments, environment);
     _exit(127);
 }
