@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test guest sim determinism bench fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all chaos guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -23,12 +23,20 @@ demo: all ## three nodes on this machine, a volume with three copies, mounted at
 stop: ## unmount and stop what `make run` started
 	@if [ -x $(PACTFS) ]; then $(PACTFS) down --force "$(HOME_DIR)"; else echo "nothing is built, so nothing runs"; fi
 
-test: ## build (plain and with sanitizers) and run every test; ends with "N passed, N failed"
+test: ## the quick tests, in minutes; ends with "N passed, N failed"
 	@scripts/deps build test
+	@scripts/test --quick
+
+test-all: ## every test, also under the sanitizers, in about half an hour
+	@scripts/deps build test all
 	@scripts/test
 
+chaos: all ## real cells of every preset under faults; CHAOS=--help lists the options
+	@scripts/deps build test all
+	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
+
 guest: ## mounts at boot, with systemd and autofs, on a machine of their own under QEMU
-	@scripts/deps build test guest
+	@scripts/deps build test all guest
 	@scripts/build $(BUILD) product
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
 
@@ -54,14 +62,14 @@ determinism: ## the same seeds give the same runs, from both compilers
 	@tests/sim/determinism.py $(PACTFS) .
 
 soak: ## the long versions of all tests; with HOURS=n the scenarios for so long, and every mark
-	@scripts/deps build test
+	@scripts/deps build test all
 	@if [ -n "$(HOURS)" ]; then scripts/soak $(HOURS); else scripts/test --soak; fi
 
-sanitize: ## unit and fuzz tests under AddressSanitizer and UBSan only
-	@scripts/deps build test
+sanitize: ## unit and fuzz tests and one real cell, under AddressSanitizer and UBSan
+	@scripts/deps build test all
 	@scripts/test --only sanitize
 
-lint: ## style, purity, clang-tidy and cppcheck
+lint: ## style, purity, the usual linters and cppcheck
 	@scripts/deps build test lint
 	@scripts/lint
 
@@ -82,11 +90,11 @@ deb: ## packages for Debian, in deb/
 	@scripts/deb
 
 deps: ## install every Debian package that any target needs
-	@scripts/deps build test bench fuzz lint
+	@scripts/deps build test all bench fuzz lint
 
 clean: ## remove what was built; volumes (.pactfs, mnt) stay
 	@if [ -x $(PACTFS) ] && [ -d "$(HOME_DIR)" ]; then $(PACTFS) down --force "$(HOME_DIR)"; fi
 	rm -rf $(BUILD) build-asan build-fuzz
 
 help: ## this list
-	@sed -n 's/^\([a-z]*\):[^#]*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 18
+	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 18

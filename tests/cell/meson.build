@@ -14,3 +14,7 @@ foreach name : ['cell', 'away', 'boot', 'mount', 'leaving', 'locks', 'scrub', 'r
   test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), depends: [cell_tool, crowd_tool, library_tool, pactfs, pactfs_next, fsx_exe, posix_exe], env: cell_env, timeout: name == 'twins' ? 18000 : 300,
     is_parallel: name != 'crowd', priority: name != 'crowd' ? 0 : -1)
 endforeach
+if get_option('b_sanitize') != 'none'
+  test('sanitized_cell', python, suite: 'sanitized', args: files('../tools/sanitized.py', 'mount_test.py'), depends: [cell_tool, pactfs],
+    env: cell_env, timeout: 300, is_parallel: false, priority: -1)
+endif

@@ -4,4 +4,6 @@ if is_variable('pactfs')
     test('cluster_' + name, python, suite: 'cluster', args: files(name + '_test.py'), depends: pactfs,
       env: environment({'PACTFS': pactfs.full_path()}), timeout: 300, is_parallel: false, priority: -1)
   endforeach
+  test('cluster_quick_failover', python, suite: ['cluster', 'quick'], args: files('quick_failover_test.py'), depends: pactfs,
+    env: environment({'PACTFS': pactfs.full_path()}), timeout: 120, is_parallel: false, priority: -1)
 endif

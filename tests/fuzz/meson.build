@@ -22,6 +22,7 @@ fuzz_targets = {
 foreach name, about : fuzz_targets
   exe = executable(name + '_fuzz', name + '.c', 'driver.c', dependencies: about[0])
   test('fuzz ' + name, exe, suite: 'fuzz', timeout: 300, args: ['--runs', about[1], '--seed', '1'])
+  test('corpus ' + name, exe, suite: 'corpus', args: ['--runs', '200', '--seed', '1'])
   if get_option('fuzz')
     executable(name + '_libfuzzer', name + '.c', dependencies: about[0],
       c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')

@@ -3,3 +3,10 @@ test('style', python, suite: 'lint', args: [files('lint.py'), meson.project_sour
 test('lint_test', python, suite: 'lint', args: files('lint_test.py'))
 # Second tries and the last lines of scripts/test.
 test('runner_test', python, suite: 'lint', args: files('runner_test.py'))
+test('deps_test', python, suite: 'lint', args: files('deps_test.py'))
+# The usual linters, on the files that exempt.txt does not list. clang-tidy needs the generated headers.
+foreach tool : ['clang-tidy', 'shellcheck', 'pyflakes', 'mypy']
+  test(tool, python, suite: 'lint', depends: pactfs, timeout: 300, priority: 1,
+    args: [files('linters.py'), tool, meson.project_source_root(), meson.project_build_root()])
+endforeach
+test('linters_test', python, suite: 'lint', args: files('linters_test.py'), timeout: 120)

@@ -72,6 +72,25 @@ class Runner(unittest.TestCase):
             code, lines = self.run_all(build)
             self.assertEqual((code, lines[-1], build.alone), (1, '0 passed, 1 failed', []))
 
+    def test_skipped_cases_do_not_pass(self):
+        """unittest and cmocka exit with 0 when they skip."""
+        for said, last in (('Ran 2 tests in 1s\n\nOK (skipped=2)', '1 passed'), ('Ran 0 tests in 1s\n\nOK (skipped=1)', '1 passed'),
+                           ('[==========] 1 test(s) run.\n[  SKIPPED ] 1 test(s), listed below:', '1 passed'),
+                           ('Ran 3 tests in 1s\n\nOK (skipped=2)', '2 passed')):
+            build = Pretended(unit__a=['OK'])
+            build.run = lambda _: [build.result('unit/a'), {'name': 'pactfs:cli+quick / b', 'result': 'OK', 'duration': 1, 'stderr': said}]
+            lines = self.run_all(build)[1]
+            self.assertEqual(lines[-1], last + ', 0 failed')
+            self.assertTrue(lines[-2].startswith('skipped: '), lines)
+
+    def test_without_root(self):
+        runner = load()
+        runner.why_no_mounts = lambda: 'they need root'
+        build = runner.Build('pretended', [], bool, 1)
+        build.tests = lambda: [('a', {'unit'}, []), ('b', {'posix', 'quick'}, [])]
+        build.run_names = lambda names, _: [{'name': f'pactfs:unit / {name}', 'result': 'OK'} for name in names]
+        self.assertEqual([runner.verdict(result) for result in build.run([])], ['ok', 'SKIP'])
+
     def test_needed(self):
         """A build for some suites makes what their tests need, and nothing else."""
         runner = load()
