@@ -19,12 +19,12 @@ static struct {
     char value[HOME_PATH_MAX]; /* empty: nothing is added */
 } told[] = {{"--home", NULL, ""}, {"--dir", "demo", ""}};
 static bool invites_here;
-static const struct command *known; /* NULL: no hint is completed */
+static const struct command *(*find_named)(const char *name); /* NULL: no hint is completed */
 static char *const *command_line;
 
-void hint_begin(const struct command *commands, char *const *argv)
+void hint_begin(const struct command *(*find)(const char *name), char *const *argv)
 {
-    known = commands;
+    find_named = find;
     command_line = argv;
 }
 
@@ -71,10 +71,8 @@ static void add_told(const char *word, size_t len, struct text *text)
 {
     char name[32];
     snprintf(name, sizeof name, "%.*s", (int)len, word);
-    const struct command *command = known;
-    while (command && command->name && strcmp(command->name, name) != 0)
-        command++;
-    if (!command || !command->name || is_elsewhere(name))
+    const struct command *command = find_named ? find_named(name) : NULL;
+    if (!command || is_elsewhere(name))
         return;
     size_t line = strcspn(word, "\n");
     for (size_t i = 0; i < sizeof told / sizeof *told; i++)

@@ -17,9 +17,8 @@
 
 struct command;
 
-/* The commands that hints may name, ended by one without a name, and the command line. Both have to
- * stay valid. */
-void hint_begin(const struct command *commands, char *const *argv);
+/* `find` gives the command of a name, or NULL. The command line has to stay valid. */
+void hint_begin(const struct command *(*find)(const char *name), char *const *argv);
 
 /* The word for a shell: as it is, or in quotes. Valid until 8 more were asked for. */
 const char *shell_word(const char *word);

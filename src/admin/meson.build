@@ -5,10 +5,12 @@ cli_sources += files(
   'format.c',
   'group.c',
   'hint.c',
+  'mount_volume.c',
   'mounts.c',
   'output.c',
   'places.c',
   'say.c',
+  'snapshot.c',
   'start.c',
   'table.c',
 )

@@ -4,9 +4,9 @@
  *
  * Invariants
  *   O1  Names and other data are escaped (format.h) in all that a command prints with printf,
- *       fprintf, vprintf, vfprintf or puts. This header redirects these five, and admin.h includes
- *       it, so that no call can forget. fputs and fwrite stay verbatim: they are for a file's
- *       contents and for formats that have their own quoting.
+ *       fprintf, vprintf, vfprintf or puts. This header redirects these five, and the build
+ *       includes it in every file of the program, so that no call can forget. fputs and fwrite
+ *       stay verbatim: they are for a file's contents and for formats with their own quoting.
  *   O2  Between output_json_begin and output_json_end, standard output receives one JSON document
  *       and nothing else.
  */

@@ -74,7 +74,8 @@ bool space_map_cell(const struct space_cell *cell)
     char name[RECORD_NAME_MAX + 8];
     for (uint32_t i = 0; i < cell->count; i++)
         if (cell->volumes[i]->listed)
-            text_add(&text, "%s -fstype=pactfs,wait=0 :%s/%s\n", cell->volumes[i]->name, cell->name,
+            text_add(&text, "%s -fstype=pactfs,wait=0%s%s :%s/%s\n", cell->volumes[i]->name,
+                     cell->space->flags[0] ? "," : "", cell->space->flags, cell->name,
                      cell->volumes[i]->name);
     snprintf(name, sizeof name, "cell.%s", cell->name);
     bool news = write_map(name, &text);

@@ -20,6 +20,7 @@
 #include <pthread.h>
 
 #include "admin/cell_client.h"
+#include "admin/mounts.h"
 
 #define SPACE_CELLS_MAX 16u
 #define SPACE_WAIT_MS   1700u  /* for a cell that does not answer; 2 s with the way there */
@@ -77,6 +78,7 @@ struct space {
     pthread_mutex_t lock; /* of all that follows */
     char dir[HOME_PATH_MAX];
     bool allow_other;
+    char flags[MOUNT_FLAGS_MAX];              /* of mount(8), for every volume */
     bool maps;                                /* autofs mounts: see maps.c */
     struct space_cell cells[SPACE_CELLS_MAX]; /* the first is this machine's own */
     uint32_t cell_count;

@@ -192,6 +192,7 @@ static void *live(void *ctx)
     struct mount_start start = {.home = volume->cell->home,
                                 .volume = volume->name,
                                 .dir = entry.dir,
+                                .flags = space->flags,
                                 .allow_other = space->allow_other};
     json_t *answer = mounts_start(&start, &pid);
     entry.pid = pid;

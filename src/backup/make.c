@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/snapshot.h"
 #include "backup/backup.h"
 #include "backup/save.h"
-#include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "io/json.h"
 #include "io/json_name.h"

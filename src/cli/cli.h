@@ -7,8 +7,12 @@
 
 #include "admin/admin.h"
 
-/* commands.c: all of them, ended by one without a name. */
-extern const struct command commands[];
+/* commands/: all of them, with their options and help. */
+struct command_group {
+    const char *heading;            /* or NULL */
+    const struct command *commands; /* ended by one without a name */
+};
+extern const struct command_group command_groups[]; /* ended by one without commands */
 const struct command *find_command(const char *name);
 extern const struct command complete_command;   /* for shells: not among them */
 void print_help(const struct command *command); /* help.c; NULL: of the whole */

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 
 #include "admin/hint.h"
+#include "admin/snapshot.h"
 #include "cli/cli.h"
-#include "cli/snapshot.h"
 #include "core/base/saved.h"
 #include "core/rule/request.h"
 #include "io/json_name.h"

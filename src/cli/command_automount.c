@@ -110,6 +110,7 @@ static struct space *space_new(const struct arguments *arguments)
     struct space *space = zalloc(sizeof *space);
     pthread_mutex_init(&space->lock, NULL);
     space->allow_other = option_given(arguments, "--allow-other");
+    mount_flags_given(arguments, space->flags);
     space->tree = -1;
     return space;
 }
@@ -119,15 +120,17 @@ static struct space *space_new(const struct arguments *arguments)
 /* Apart: whoever restarts the service that ran this command must not end all volumes with it. */
 static int start(const struct arguments *arguments, const struct space *space)
 {
-    const char *words[2 * SPACE_CELLS_MAX + 5] = {"names"};
+    const char *words[2 * SPACE_CELLS_MAX + 8] = {"names"};
+    static const char *const passed_on[] = {"--allow-other", "--nosuid", "--nodev", "--noexec"};
     struct background process = {.words = words, .timeout_ms = START_MS, .apart = true};
     unsigned count = 1;
     for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {
         words[count++] = "--home";
         words[count++] = space->cells[i].home;
     }
-    if (space->allow_other)
-        words[count++] = "--allow-other";
+    for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)
+        if (option_given(arguments, passed_on[i]))
+            words[count++] = passed_on[i];
     words[count++] = "--";
     words[count++] = space->dir;
     json_t *answer = start_process(&process);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
 #include "io/fuse/mount.h"
@@ -84,8 +85,18 @@ int command_down(const struct arguments *arguments)
 
 json_t *ask_mount(const struct arguments *arguments, struct client *client, const char *dir)
 {
-    json_t *question = json_pack("{s:s, s:s, s:b}", "request", "mount", "dir", dir, "allow_other",
-                                 option_given(arguments, "--allow-other"));
+    char flags[MOUNT_FLAGS_MAX];
+    mount_flags_given(arguments, flags);
+    json_t *status = flags[0] ? client_ask(client, "status", ANSWER_MS) : NULL;
+    bool ignores_flags = answer_ok(status) && !json_object_get(status, "mount_state");
+    json_decref(status);
+    if (ignores_flags)
+        return json_refusal(ERR_NOTSUP,
+                            "the volume's process is of version 0.1, which has no mount "
+                            "flags; stop it with pactfs down, and start it again");
+    json_t *question =
+        json_pack("{s:s, s:s, s:b, s:s}", "request", "mount", "dir", dir, "allow_other",
+                  option_given(arguments, "--allow-other"), "flags", flags);
     return client_send(client, question) ? client_read(client, ANSWER_MS) : NULL;
 }
 

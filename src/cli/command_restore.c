@@ -21,9 +21,9 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/snapshot.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
-#include "cli/snapshot.h"
 #include "core/client/snapshots.h"
 #include "core/fs/quota.h"
 

@@ -9,8 +9,8 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/snapshot.h"
 #include "cli/cli.h"
-#include "cli/snapshot.h"
 #include "core/registry/records.h"
 #include "io/json.h"
 #include "node/client/errand.h"
@@ -19,49 +19,7 @@
 #define BUSY_TRIES 40u /* a large transaction is over by then */
 #define BUSY_NS    250000000
 
-struct snapshot_found {
-    uint64_t ns;    /* since 1970 */
-    uint64_t state; /* names it, as of moment_begin_state */
-    uint32_t uid;
-    bool scheduled;
-};
-
-/* --- asking --- */
-
-struct errand *snapshot_errand(const struct cell_home *home, const char *volume)
-{
-    struct store_error error = {""};
-    struct errand *errand = NULL;
-    if (!record_name_sound(volume))
-        complain("'%s' cannot be the name of a volume; pactfs volume list says which there are",
-                 volume);
-    else if (!(errand = errand_open(home->path, volume, &error)))
-        complain("%s", error.text);
-    return errand;
-}
-
-static struct fs_op *ask_list(struct errand *errand, enum fs_code code, const char *name)
-{
-    struct fs_op *op = &errand_request(errand)->op;
-    op->code = code;
-    op->ino = FS_SNAPSHOTS_INO;
-    if (name)
-        op->name = (struct bytes){(const uint8_t *)name, strlen(name)};
-    return op;
-}
-
-/* NOENT: the volume has none of this name. STALE: its primary is of an earlier version. */
-static enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_found *out)
-{
-    ask_list(errand, FS_LOOKUP, name);
-    enum err err = errand_do(errand);
-    const struct fs_attr *attr = &errand_result(errand)->attr;
-    *out = (struct snapshot_found){.ns = (uint64_t)attr->btime,
-                                   .state = attr->ino,
-                                   .uid = attr->uid,
-                                   .scheduled = (attr->flags & FS_ATTR_SCHEDULED) != 0};
-    return err;
-}
+/* --- errors --- */
 
 static int refused(const char *volume, const char *name, enum err err)
 {
@@ -107,33 +65,6 @@ static int refused(const char *volume, const char *name, enum err err)
     }
 }
 
-int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start)
-{
-    struct snapshot_found found;
-    uint64_t now = time_now();
-    if (!text)
-        return EXIT_DONE;
-    struct errand *errand = snapshot_errand(home, start->volume);
-    if (!errand)
-        return EXIT_FAILED;
-    enum err err = snapshot_find(errand, text, &found);
-    errand_close(errand);
-    if (err == OK) { /* its primary's clock may be ahead of the one here */
-        start->at_ns = found.ns;
-        start->state = found.state;
-        start->snapshot = text;
-        return EXIT_DONE;
-    }
-    if (!time_parse(text, now, &start->at_ns)) {
-        complain("the volume '%s' has no snapshot %s (pactfs snapshot list %s), and that is no "
-                 "moment: write one like '2026-12-21 09:30' (this machine's time), "
-                 "2026-12-21T09:30:00Z or '10m ago'",
-                 start->volume, shell_word(text), start->volume);
-        return EXIT_USAGE;
-    }
-    return start->at_ns > now ? complain("'%s' is in the future", text) : EXIT_DONE;
-}
-
 /* --- as JSON --- */
 
 static json_t *described(const char *name, const struct snapshot_found *found)
@@ -159,7 +90,7 @@ static enum err change(struct errand *errand, enum fs_code code, const char *nam
         const struct timespec rest = {.tv_nsec = BUSY_NS};
         if (i)
             nanosleep(&rest, NULL);
-        ask_list(errand, code, name);
+        snapshot_ask(errand, code, name);
         err = errand_do(errand);
     }
     return err;
@@ -212,7 +143,7 @@ static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], 
     bool end = false;
     enum err err = OK;
     for (*count = 0; !end && !err && *count < FS_SNAPSHOTS_MAX;) {
-        struct fs_op *op = ask_list(errand, FS_READDIR, NULL);
+        struct fs_op *op = snapshot_ask(errand, FS_READDIR, NULL);
         op->offset = behind;
         op->length = FS_SNAPSHOTS_MAX;
         err = errand_do(errand);
@@ -238,7 +169,7 @@ static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], 
 /* What they hold beside what the volume has now, about; 0: nothing, or it is not known. */
 static uint64_t bytes_held(struct errand *errand)
 {
-    ask_list(errand, FS_GETATTR, NULL);
+    snapshot_ask(errand, FS_GETATTR, NULL);
     return errand_do(errand) == OK ? errand_result(errand)->attr.size : 0;
 }
 

@@ -10,9 +10,9 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/snapshot.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
-#include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "io/json_name.h"

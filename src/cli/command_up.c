@@ -10,10 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
 #include "io/fuse/mount.h"
@@ -94,6 +96,15 @@ static void print_up(const struct up *up, const char *what, long pid)
     print_next(up);
 }
 
+static bool lacks_flags(const struct arguments *arguments, const char *mount)
+{
+    struct statvfs st;
+    unsigned long wanted = (option_given(arguments, "--nosuid") ? ST_NOSUID : 0) |
+                           (option_given(arguments, "--nodev") ? ST_NODEV : 0) |
+                           (option_given(arguments, "--noexec") ? ST_NOEXEC : 0);
+    return wanted && (statvfs(mount, &st) != 0 || (st.f_flag & wanted) != wanted);
+}
+
 /* A node runs there: mounted as wanted, or it can be. */
 static int join_running(struct up *up, struct client *client)
 {
@@ -112,6 +123,10 @@ static int join_running(struct up *up, struct client *client)
         code = complain("the volume is mounted at %s already, for one user alone. To open it to "
                         "others: pactfs umount %s, then pactfs mount --allow-other %s %s",
                         mount, shell_word(up->home), shell_word(mount), shell_word(up->home));
+    } else if (mount && lacks_flags(up->arguments, mount)) {
+        code = complain("the volume is mounted at %s already, without these flags. Unmount it "
+                        "first: pactfs umount %s",
+                        mount, shell_word(up->home));
     } else if (mount) {
         snprintf(up->mount, sizeof up->mount, "%s", mount);
         print_up(up, "running already", pid);
@@ -133,13 +148,14 @@ static int join_running(struct up *up, struct client *client)
 /* Starts the node; its one line, or NULL when it died without. */
 static json_t *start_node(const struct up *up)
 {
-    const char *words[12] = {"serve", "--mount", up->mount};
+    const char *words[16] = {"serve", "--mount", up->mount};
+    static const char *const passed_on[] = {"--allow-other", "--rebuild-index", "--nosuid",
+                                            "--nodev", "--noexec"};
     const char *cache = option_value(up->arguments, "--cache");
     unsigned count = 3;
-    if (option_given(up->arguments, "--allow-other"))
-        words[count++] = "--allow-other";
-    if (option_given(up->arguments, "--rebuild-index"))
-        words[count++] = "--rebuild-index";
+    for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)
+        if (option_given(up->arguments, passed_on[i]))
+            words[count++] = passed_on[i];
     if (cache) {
         words[count++] = "--cache";
         words[count++] = cache;
@@ -290,10 +306,12 @@ int command_serve(const struct arguments *arguments)
 {
     prctl(PR_SET_NAME, "pactfs"); /* as up starts it, the kernel would call it "exe" */
     struct store_error error = {""};
-    char home[HOME_PATH_MAX], mount[HOME_PATH_MAX];
+    char home[HOME_PATH_MAX], mount[HOME_PATH_MAX], flags[MOUNT_FLAGS_MAX];
+    mount_flags_given(arguments, flags);
     const char *where = option_value(arguments, "--mount");
     const char *ready = option_value(arguments, "--ready-fd");
     struct node_options options = {.home = home,
+                                   .flags = flags,
                                    .ready_fd = -1,
                                    .background = ready != NULL,
                                    .allow_other = option_given(arguments, "--allow-other"),

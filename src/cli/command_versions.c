@@ -16,8 +16,8 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/snapshot.h"
 #include "cli/cli.h"
-#include "cli/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/fs/closed.h"

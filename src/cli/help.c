@@ -8,21 +8,14 @@
 #include "cli/cli.h"
 #include "core/contract/keys.h"
 
-/* Headings, each before one command. */
-static const struct {
-    const char *command, *heading;
-} groups[] = {
-    {"up", "Volumes:"},
-    {"init", "\nCells of several machines:"},
-    {"sim", "\nPromises, tried and judged:"},
-    {"help", ""},
-};
-
-static void print_group(const char *name)
+static void print_group(const struct command_group *group)
 {
-    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
-        if (strcmp(groups[i].command, name) == 0)
-            printf("%s\n", groups[i].heading);
+    putchar('\n');
+    if (group->heading)
+        puts(group->heading);
+    for (const struct command *c = group->commands; c->name; c++)
+        if (c->summary)
+            printf("  pactfs %-13s %s\n", c->name, c->summary);
 }
 
 /* The keys of a contract, from the parser. */
@@ -63,16 +56,13 @@ void print_help(const struct command *command)
             printf("docs/ is in %s/doc/pactfs, and in the sources.\n", PACTFS_DATADIR);
         return;
     }
-    printf("PactFS: a file system whose volumes say what they promise.\n\n");
-    for (const struct command *c = commands; c->name; c++) {
-        print_group(c->name);
-        if (c->summary)
-            printf("  pactfs %-13s %s\n", c->name, c->summary);
-    }
-    printf("\n  pactfs COMMAND --help   about one command, with examples\n"
+    printf("PactFS: a distributed file system in which each volume declares its guarantees.\n");
+    for (const struct command_group *group = command_groups; group->commands; group++)
+        print_group(group);
+    printf("\n  pactfs COMMAND --help   help on one command, with examples\n"
            "  pactfs --version\n\n"
-           "exit codes: 0 done, 1 could not be done, 2 not understood, 3 not running,\n"
-           "            4 scrub found damage, 5 a promise is broken, 6 not decided\n");
+           "exit codes: 0 done, 1 failed, 2 usage error, 3 not running,\n"
+           "            4 damage was found, 5 a guarantee is violated, 6 undecided\n");
 }
 
 int command_help(const struct arguments *arguments)

@@ -15,9 +15,10 @@ static int unknown_command(const char *name)
 {
     const char *names[COMMANDS_MAX + 1];
     unsigned count = 0;
-    for (const struct command *c = commands; c->name && count < COMMANDS_MAX; c++)
-        if (c->summary)
-            names[count++] = c->name;
+    for (const struct command_group *group = command_groups; group->commands; group++)
+        for (const struct command *c = group->commands; c->name && count < COMMANDS_MAX; c++)
+            if (c->summary)
+                names[count++] = c->name;
     names[count] = NULL;
     return complain_unknown("command '", name, names, "see: pactfs --help");
 }
@@ -78,7 +79,7 @@ static int run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    hint_begin(commands, argv);
+    hint_begin(find_command, argv);
     if (argc > 0 && is_mount_helper(argv[0]))
         return mount_helper(argc, argv);
     if (argc < 2) {

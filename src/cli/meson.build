@@ -27,7 +27,6 @@ cli_sources += files(
   'command_volume.c',
   'command_web.c',
   'command_where.c',
-  'commands.c',
   'dir_path.c',
   'help.c',
   'inode_paths.c',
@@ -42,10 +41,12 @@ cli_sources += files(
   'volume_print.c',
   'volume_rescue.c',
 )
+subdir('commands')
 subdir('conflicts')
 subdir('demo')
 subdir('top')
-cli_args = ['-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
+# Every file of the program prints through admin/output.h, whatever it includes.
+cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   '-DPACTFS_DATADIR="@0@"'.format(get_option('prefix') / get_option('datadir'))]
 cli_io_deps = [archive_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep]
 cli_deps = [sim_dep] + cli_io_deps

@@ -10,7 +10,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
-#include "cli/snapshot.h"
+#include "admin/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "io/json_name.h"

@@ -18,7 +18,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
-#include "cli/snapshot.h"
+#include "admin/snapshot.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 #include "mount_helper/joined.h"
@@ -288,9 +288,21 @@ static int mount_of_home(struct asked *asked)
 
 /* --- what is mounted --- */
 
+/* A remount replaces all flags, but a guest's mount has to stay nosuid and nodev. */
+static unsigned long flags_kept(const char *where)
+{
+    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX];
+    struct store_error error;
+    bool known = resolve_path(where, dir, &error) == OK && mounts_home_of(dir, path);
+    struct cell_home *home = known ? cell_home_at(path) : NULL;
+    bool guest = home && home->file.role == ROLE_GUEST;
+    free(home);
+    return guest ? MS_NOSUID | MS_NODEV : 0;
+}
+
 static int remount(const struct asked *asked)
 {
-    unsigned long flags = asked_kernel_flags(asked);
+    unsigned long flags = asked_kernel_flags(asked) | flags_kept(asked->dir);
     if (asked->fake || mount(NULL, asked->dir, NULL, MS_REMOUNT | flags, NULL) == 0)
         return EXIT_DONE;
     if (errno == EINVAL)

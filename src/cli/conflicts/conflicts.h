@@ -13,8 +13,8 @@
 #ifndef PACTFS_CLI_CONFLICTS_CONFLICTS_H
 #define PACTFS_CLI_CONFLICTS_CONFLICTS_H
 
+#include "admin/snapshot.h"
 #include "cli/dir_path.h"
-#include "cli/snapshot.h"
 #include "core/merge/merge.h"
 
 struct conflict {

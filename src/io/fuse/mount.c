@@ -327,6 +327,8 @@ static struct fuse_session *new_session(const struct mount_options *options, str
              options->allow_other ? ",allow_other" : "", root ? ",dev,suid" : "");
     if (options->flags && options->flags[0])
         text_add(&text, ",%s", options->flags);
+    if (options->untrusted)
+        text_add(&text, ",nosuid,nodev"); /* the last word counts */
     char *argv[] = {(char *)"pactfs", (char *)"-o", (char *)(uintptr_t)text_string(&text), NULL};
     struct fuse_args args = FUSE_ARGS_INIT(3, argv);
     struct fuse_session *session = fuse_session_new(&args, &mount_ops, sizeof mount_ops, mount);

@@ -30,6 +30,7 @@ struct mount_options {
                               allows it */
     bool through_pages; /* shared: as on kernels before 6.6, see shared.c; for tests */
     bool read_only;     /* the kernel refuses all changes: EROFS; locks are among its programs */
+    bool untrusted;     /* nosuid and nodev, whatever `flags` says: the files are a stranger's */
     bool over;          /* `dir` may be a mount point, or hold something: that is covered */
     bool hides;         /* `dir` may hold something, as with other file systems */
     const char

@@ -127,7 +127,8 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
             mount_dir(node->mount), mount_dir(node->mount));
     struct mount_options options = {.dir = order->dir,
                                     .fsname = order->source,
-                                    .flags = order->flags,
+                                    .flags = order->flags && order->flags[0] ? order->flags
+                                                                             : node->flags,
                                     .hides = order->source != NULL,
                                     .allow_other = others,
                                     .activity = &node->activity,
@@ -372,6 +373,7 @@ int node_run(const struct node_options *options)
     node->home.fd = node->home.lock_fd = -1;
     node->background = options->background;
     node->allow_other = options->allow_other;
+    node->flags = options->flags;
     node->cache = options->cache ? options->cache : NODE_CACHE;
     node->activity.name = program_name;
     logging_watch(&node->activity, program_slow, node);

@@ -48,6 +48,7 @@ struct node {
     bool stops_then; /* the latter, and when it succeeds the node ends */
     bool made_volume;
     bool background;
+    const char *flags;  /* of mounts that name none */
     bool allow_other;   /* of every mount */
     bool others;        /* may use the one that there is, or was last */
     bool lost;          /* what programs wrote last, as far as is known */

@@ -294,6 +294,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .share = connection->contract.share,
                                   .spin_us = UINT32_MAX,
                                   .allow_other = geteuid() == 0,
+                                  .untrusted = connection->guest,
                                   .space = space,
                                   .stalled = stalled,
                                   .give_up = give_up,

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mount_volume.c: mounts a volume of a cell, for pactfs mount and for mount(8). See mounts.h.
+ */
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin/mounts.h"
+#include "core/base/line.h"
+#include "io/fuse/mount.h"
+#include "io/fuse/mounted.h"
+#include "node/mount/time_text.h"
+
+#define LOOK_MS    100u   /* between two looks at a mount that begins or ends */
+#define SILENT_MS  1000u  /* so long nothing is said of that */
+#define OUTCOME_MS 50000u /* and it takes no longer, beside the time for a cell that starts */
+
+int choose_moment(const char *text, uint64_t *at_ns)
+{
+    uint64_t now = time_now();
+    *at_ns = 0;
+    if (!text)
+        return EXIT_DONE;
+    if (!time_parse(text, now, at_ns)) {
+        complain("'%s' is no moment; write it like '2026-12-21 09:30' (this machine's time), "
+                 "2026-12-21T09:30:00Z or '10m ago'",
+                 text);
+        return EXIT_USAGE;
+    }
+    return *at_ns > now ? complain("'%s' is in the future", text) : EXIT_DONE;
+}
+
+static bool is_wanted(const struct mount_start *start, const struct mount_entry *entry)
+{
+    return start->source && strcmp(start->volume, entry->volume) == 0 &&
+           !start->at_ns == !entry->at[0] && start->committed == entry->committed;
+}
+
+/* What there is at the directory, of this home. What has been unmounted and only writes back is in
+ * nobody's way. */
+static enum mount_state look(const struct mount_start *start, struct mount_entry *entry)
+{
+    if (!mounts_find(start->home, start->dir, entry))
+        return MOUNT_DEAD;
+    enum mount_state state = mounts_state(start->home, entry);
+    return state == MOUNT_ENDING && !mount_is_point(start->dir) ? MOUNT_DEAD : state;
+}
+
+/* The same once it is no longer about to change, or has taken too long for that. */
+static enum mount_state await_outcome(const struct mount_start *start, struct mount_entry *entry)
+{
+    enum mount_state state = look(start, entry);
+    uint64_t looks = (OUTCOME_MS + start->wait_s * UINT64_C(1000)) / LOOK_MS;
+    for (uint64_t i = 0; i < looks && (state == MOUNT_STARTING || state == MOUNT_ENDING); i++) {
+        if (i == SILENT_MS / LOOK_MS)
+            complain("waiting: another process is %s '%s' at %s",
+                     state == MOUNT_STARTING ? "mounting" : "unmounting", entry->volume,
+                     start->dir);
+        poll(NULL, 0, LOOK_MS);
+        state = look(start, entry);
+    }
+    return state;
+}
+
+/* What was asked for is there; or something else is in the way. */
+static int mounted_already(const struct mount_start *start, const struct mount_entry *entry,
+                           enum mount_state state)
+{
+    if (state != MOUNT_MOUNTED)
+        return complain("another process is still %s '%s' at %s; try again later",
+                        state == MOUNT_STARTING ? "mounting" : "unmounting", entry->volume,
+                        start->dir);
+    return is_wanted(start, entry)
+               ? EXIT_DONE
+               : complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
+}
+
+/* Two began at the same time, and the other was faster. */
+static bool was_overtaken(const struct mount_start *start)
+{
+    struct mount_entry entry;
+    return start->source && await_outcome(start, &entry) == MOUNT_MOUNTED &&
+           is_wanted(start, &entry);
+}
+
+static int start_mount(const struct mount_start *start, bool quiet)
+{
+    int code = EXIT_DONE;
+    json_t *answer = mounts_start(start, NULL);
+    if (answer_ok(answer) && !quiet)
+        printf("volume '%s' is mounted at %s%s\n", start->volume, start->dir,
+               start->at_ns       ? ", as it was then, to be read"
+               : start->committed ? ", with what is committed, to be read"
+                                  : "");
+    else if (answer && !answer_ok(answer))
+        code = was_overtaken(start) ? EXIT_DONE : complain_answer(answer);
+    else if (!answer)
+        code = complain("the mount's process ended before it was usable; its log is in %s/mounts",
+                        start->home);
+    json_decref(answer);
+    return code;
+}
+
+int mount_volume(struct mount_start *start, const char *where, bool quiet)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error = {""};
+    struct mount_entry entry;
+    bool made = false;
+    if (resolve_path(where, dir, &error) != OK)
+        return complain("%s", error.text);
+    start->dir = dir;
+    start->apart = start->source != NULL; /* services of their own end what they have begun */
+    enum mount_state state = await_outcome(start, &entry);
+    if (state != MOUNT_DEAD)
+        return mounted_already(start, &entry, state);
+    if (path_inside(start->home, dir))
+        return complain("the home %s lies inside %s and would be hidden by it", start->home, dir);
+    int code = start->source ? EXIT_DONE : make_mount_point(dir, &made);
+    if (code == EXIT_DONE)
+        code = start_mount(start, quiet);
+    if (code != EXIT_DONE && made)
+        rmdir(dir);
+    return code;
+}
+
+void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX])
+{
+    static const char *const options[] = {"--nosuid", "--nodev", "--noexec"};
+    struct line line = {.buf = flags, .size = MOUNT_FLAGS_MAX};
+    flags[0] = 0;
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (option_given(arguments, options[i]))
+            line_add(&line, "%s%s", line.len ? "," : "", options[i] + 2);
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * snapshot.c: see snapshot.h.
+ */
+#include "admin/snapshot.h"
+
+#include <string.h>
+
+#include "admin/hint.h"
+#include "core/registry/records.h"
+#include "node/mount/time_text.h"
+
+struct errand *snapshot_errand(const struct cell_home *home, const char *volume)
+{
+    struct store_error error = {""};
+    struct errand *errand = NULL;
+    if (!record_name_sound(volume))
+        complain("'%s' cannot be the name of a volume; pactfs volume list says which there are",
+                 volume);
+    else if (!(errand = errand_open(home->path, volume, &error)))
+        complain("%s", error.text);
+    return errand;
+}
+
+struct fs_op *snapshot_ask(struct errand *errand, enum fs_code code, const char *name)
+{
+    struct fs_op *op = &errand_request(errand)->op;
+    op->code = code;
+    op->ino = FS_SNAPSHOTS_INO;
+    if (name)
+        op->name = (struct bytes){(const uint8_t *)name, strlen(name)};
+    return op;
+}
+
+enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_found *out)
+{
+    snapshot_ask(errand, FS_LOOKUP, name);
+    enum err err = errand_do(errand);
+    const struct fs_attr *attr = &errand_result(errand)->attr;
+    *out = (struct snapshot_found){.ns = (uint64_t)attr->btime,
+                                   .state = attr->ino,
+                                   .uid = attr->uid,
+                                   .scheduled = (attr->flags & FS_ATTR_SCHEDULED) != 0};
+    return err;
+}
+
+int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start)
+{
+    struct snapshot_found found;
+    uint64_t now = time_now();
+    if (!text)
+        return EXIT_DONE;
+    struct errand *errand = snapshot_errand(home, start->volume);
+    if (!errand)
+        return EXIT_FAILED;
+    enum err err = snapshot_find(errand, text, &found);
+    errand_close(errand);
+    if (err == OK) { /* its primary's clock may be ahead of the one here */
+        start->at_ns = found.ns;
+        start->state = found.state;
+        start->snapshot = text;
+        return EXIT_DONE;
+    }
+    if (!time_parse(text, now, &start->at_ns)) {
+        complain("the volume '%s' has no snapshot %s (pactfs snapshot list %s), and that is no "
+                 "moment: write one like '2026-12-21 09:30' (this machine's time), "
+                 "2026-12-21T09:30:00Z or '10m ago'",
+                 start->volume, shell_word(text), start->volume);
+        return EXIT_USAGE;
+    }
+    return start->at_ns > now ? complain("'%s' is in the future", text) : EXIT_DONE;
+}

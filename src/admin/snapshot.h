@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * snapshot.h: snapshots of a cell's volumes, for the commands that name one.
+ */
+#ifndef PACTFS_ADMIN_SNAPSHOT_H
+#define PACTFS_ADMIN_SNAPSHOT_H
+
+#include "admin/cell_client.h"
+#include "admin/mounts.h"
+#include "core/fs/snapshots.h"
+#include "node/client/errand.h"
+
+struct snapshot_found {
+    uint64_t ns;    /* since 1970 */
+    uint64_t state; /* names it, as of moment_begin_state */
+    uint32_t uid;
+    bool scheduled;
+};
+
+/* A session with the volume, or NULL after saying why there is none. */
+struct errand *snapshot_errand(const struct cell_home *home, const char *volume);
+/* Fills the errand's request with an operation on the list of snapshots. `name` may be NULL. */
+struct fs_op *snapshot_ask(struct errand *errand, enum fs_code code, const char *name);
+/* NOENT: the volume has none of this name. STALE: its primary is of an earlier version. */
+enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_found *out);
+/* What --at says: the name of a snapshot of start->volume, or else a time. Sets at_ns, and for a
+ * snapshot also state and snapshot. EXIT_DONE, or another code after saying what is wrong. `text`
+ * NULL: as it is. */
+int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start);
+
+#endif

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cell.c: options and help of the commands for cells of several machines.
+ */
+#include "admin/cell_client.h"
+#include "automount/commands.h"
+#include "cli/commands/private.h"
+#include "dashboard/web.h"
+
+static const struct option for_names[] = {
+    HOME_OPTION, {"--ready-fd", "3"}, {"--autofs", NULL}, ALLOW_OTHER, MOUNT_FLAGS, HELP, END};
+static const struct option for_agent[] = {HOME_OPTION,
+                                          {"--ready-fd", "3"},
+                                          {"--at", "@1766309400"},
+                                          {"--state", "7234803386777600001"},
+                                          {"--snapshot", "before-upgrade"},
+                                          {"--committed", NULL},
+                                          {"--source", "lab/work"},
+                                          {"--flags", "ro,nosuid"},
+                                          {"--wait", "80"},
+                                          ALLOW_OTHER,
+                                          LOG,
+                                          SLOW,
+                                          HELP,
+                                          END};
+static const struct option for_init[] = {{"--listen", "10.0.0.1:4700"},
+                                         {"--name", "alpha"},
+                                         {"--cell", "lab"},
+                                         {"--etcd", "https://10.0.0.9:2379"},
+                                         {"--etcd-tls", "/etc/etcd/client"},
+                                         {"--no-start", NULL},
+                                         HOME_OPTION,
+                                         JSON,
+                                         HELP,
+                                         END};
+static const struct option for_join[] = {{"--listen", "10.0.0.2:4700"},
+                                         {"--name", "beta"},
+                                         {"--no-start", NULL},
+                                         HOME_OPTION,
+                                         JSON,
+                                         HELP,
+                                         END};
+static const struct option for_invite[] = {{"--client", NULL},
+                                           {"--administrator", NULL},
+                                           {"--guest", NULL},
+                                           {"--minutes", "30"},
+                                           {"--days", "90"},
+                                           {"--name", "course"},
+                                           {"--uid", "1000"},
+                                           HOME_OPTION,
+                                           JSON,
+                                           HELP,
+                                           END};
+static const struct option for_volume[] = {{"--contract", "strong"},
+                                           {"--on", "1,2,3"},
+                                           {"--node", "beta"},
+                                           {"--yes", NULL},
+                                           {"--watch", NULL},
+                                           HOME_OPTION,
+                                           JSON,
+                                           HELP,
+                                           END};
+static const struct option for_where[] = {{"--trace", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_nodes[] = {{"--zone", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_web[] = {{"--listen", "10.0.0.1:4780"},
+                                        {"--certificate", "web.pem"},
+                                        {"--token", "token"},
+                                        {"--revoke", NULL},
+                                        {"--foreground", NULL},
+                                        {"--ready-fd", "3"},
+                                        HOME_OPTION,
+                                        JSON,
+                                        HELP,
+                                        END};
+static const struct option for_certificates[] = {
+    {"--revoke", "1f3a"}, {"--guests", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_demo[] = {{"--contract", "strong"},
+                                         {"--nodes", "5"},
+                                         {"--mounts", "2"},
+                                         {"--deaf", NULL},
+                                         {"--mute", NULL},
+                                         {"--dir", "~/demo-homes"},
+                                         {"--mount", "./demo"},
+                                         {"--keep", NULL},
+                                         JSON,
+                                         HELP,
+                                         END};
+
+const struct command cell_commands[] = {
+    {"init",
+     "init [HOME] --listen ADDR[:PORT] [--name NODE] [--cell NAME] [--no-start] [--json]\n"
+     "            [--etcd URL[,URL]... [--etcd-tls DIR]]",
+     "create a cell, with this machine as its first node",
+     "ADDR is where the other machines reach this one (port 4700 by default). Creates the\n"
+     "cell's certificate authority in HOME and starts the node. With --etcd the cell keeps its\n"
+     "registry in that etcd; otherwise it runs its own. DIR holds ca.crt, client.crt and\n"
+     "client.key for that etcd.\n" DEFAULTS "\n"
+     "\n"
+     "  pactfs init --listen 10.0.0.1\n"
+     "  pactfs init /srv/cell --listen 10.0.0.1:4700 --name alpha --cell lab\n"
+     "  pactfs init --listen 10.0.0.1 --etcd https://10.0.0.9:2379 --etcd-tls /etc/etcd/client",
+     for_init, 0, 1, command_init},
+    {"invite",
+     "invite [--client|--administrator] [--minutes N|--days N] [--uid N] [--home HOME] [--json]\n"
+     "       invite --guest [--days N] [--name NAME] [--home HOME] [--json]",
+     "print a code that lets a machine join",
+     "The code works once, for 30 minutes by default. Without an option the machine becomes a\n"
+     "node. --client: it may mount volumes; --uid: and act as that user only (otherwise the\n"
+     "cell trusts its kernel's user IDs); --administrator: it may mount and administer.\n"
+     "--guest: a code that may be published, valid for any number of machines and by default\n"
+     "for a year. Guests can only read, and only volumes with guests = read in their contract.\n"
+     "NAME is the code's name in pactfs certificates; revoking it there locks out all of its\n"
+     "guests.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs invite\n"
+     "  pactfs invite --client --uid 1000\n"
+     "  pactfs invite --guest --days 90 --name course",
+     for_invite, 0, 0, command_invite},
+    {"join", "join CODE|- [HOME] [--listen ADDR[:PORT]] [--name NAME] [--no-start] [--json]",
+     "add this machine to a cell",
+     "CODE is what pactfs invite printed; - reads it from standard input. A node needs\n"
+     "--listen. An interrupted join can be repeated with the same code.\n" DEFAULTS "\n"
+     "\n"
+     "  pactfs join PF04G... --listen 10.0.0.2\n"
+     "  pactfs join PF04G... ~/client",
+     for_join, 1, 2, command_join},
+    {"nodes", "nodes [HOST[:PORT]] [--zone] [--home HOME] [--json]", "list the nodes of the cell",
+     "HOST: asks the node there, and remembers its answer. Use it on a machine that was away\n"
+     "while all nodes that it knew were replaced. --zone: prints DNS records for the "
+     "nodes.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs nodes\n"
+     "  pactfs nodes 10.0.0.4\n"
+     "  pactfs nodes --zone --home /srv/cell >> db.lab.example.org",
+     for_nodes, 0, 1, command_nodes},
+    {"where", "where [CELL/]VOLUME|UUID [--trace] [--home HOME] [--json]",
+     "where a volume is, and how it was found",
+     "Prints its cell, the nodes that have replicas, and their addresses. CELL is the name of a\n"
+     "cell that this machine has joined, in any spelling; by default that of the home.\n"
+     "--trace: each lookup, with its answer, its latency, and whether it was accepted.\n" CELL_HOME
+     "\n"
+     "\n"
+     "  pactfs where work\n"
+     "  pactfs where lab.example.org/work --trace",
+     for_where, 1, 1, command_where},
+    {"leave", "leave [NODE] [--home HOME] [--json]", "remove a node from the cell",
+     "Moves its replicas to other nodes first, then revokes its certificate. NODE defaults to\n"
+     "this machine.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs leave gamma",
+     for_cell, 0, 1, command_leave},
+    {"volume",
+     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...] [KEY=VALUE]...\n"
+     "       volume list\n"
+     "       volume show NAME [--watch]\n"
+     "       volume set NAME [--on NODE,NODE...|any] [KEY=VALUE]...\n"
+     "       volume delete NAME [--yes]\n"
+     "       volume restore NAME\n"
+     "       volume move NAME NODE\n"
+     "       volume rescue NAME [--node NODE] [--yes]",
+     "create, list, show, change and delete volumes of the cell",
+     "create: the contract is a preset (strong by default) or a file of KEY = VALUE lines\n"
+     "(pactfs(5)); KEY=VALUE words override single keys. --on: places the replicas on these\n"
+     "nodes only. show --watch: waits until all replicas are complete. delete asks first;\n"
+     "restore undoes it within a day. move: makes NODE's replica the primary. rescue: when the\n"
+     "up-to-date replicas are permanently lost, continues with the newest other one, or with\n"
+     "NODE's; it says what is lost, and asks first. --json works with all of them.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs volume create work\n"
+     "  pactfs volume create scratch replicas=2 failover=1s\n"
+     "  pactfs volume create archive --contract ./archive.contract --on alpha,beta\n"
+     "  pactfs volume set work replicas=5\n"
+     "  pactfs volume show work --watch\n"
+     "  pactfs volume rescue work --node beta",
+     for_volume, 1, WORDS_MAX - 1, command_volume},
+    {"agree", "agree VOLUME [--home HOME] [--json]",
+     "compare the replicas' digests by Byzantine agreement",
+     "The replicas exchange digests of the same state of the volume, then relay what they have\n"
+     "received. This identifies a faulty replica that sends different digests to different\n"
+     "peers (equivocation): one of four replicas, or two of seven. The volume stays in use.\n"
+     "Exit code 4: a replica equivocated, or differs from the majority.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs agree work",
+     for_cell, 1, 1, command_agree},
+    {"certificates", "certificates [--revoke SERIAL|--guests] [--home HOME] [--json]",
+     "list and revoke the certificates of the cell",
+     "--revoke: all nodes refuse that certificate from now on. The serial of a guest code revokes\n"
+     "all guests that joined with it. --guests: lists the guests that are connected "
+     "now.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs certificates\n"
+     "  pactfs certificates --revoke 1f3a",
+     for_certificates, 0, 0, command_certificates},
+    {"web",
+     "web [--listen ADDR:PORT] [--certificate FILE] [--token FILE] [--foreground]\n"
+     "           [--revoke] [--home HOME] [--json]",
+     "a dashboard of the cell's health in a browser",
+     "Prints a link that opens the dashboard once, within 10 minutes; the browser's session lasts\n"
+     "12 hours. The page is served on this machine only, on port 4780 or another free one. The\n"
+     "server asks the cell with this machine's certificate, and ends when no link or session is\n"
+     "valid any more.\n"
+     "--revoke: ends all links and sessions.\n"
+     "--listen: serves other machines too; --certificate: the PEM file with certificate and key\n"
+     "for HTTPS.\n"
+     "--token: a file with a bearer token, for programs such as Prometheus.\n"
+     "--foreground: for service managers; it runs until it is stopped.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs web",
+     for_web, 0, 0, command_web},
+    {"demo",
+     "demo [--contract PRESET|KEY=VALUE|FILE]... [--nodes N] [--mounts N] [--mount DIR]\n"
+     "       demo kill N|stop N|cont N|cut N [--deaf|--mute]|slow N MS|corrupt N\n"
+     "       demo heal|status|down [--keep]",
+     "a cell on this machine, to try any contract",
+     "Without a verb it starts one node process for each replica, three at least, and mounts a\n"
+     "volume at ./demo. The contract is strong with three replicas by default; --contract takes\n"
+     "what pactfs volume create takes, and can be repeated. --mounts 2: ./demo2 is the mount of\n"
+     "a second client.\n"
+     "Faults: kill: a power failure; stop, cont: a frozen machine; cut: a network partition\n"
+     "(--deaf: it receives nothing; --mute: it sends nothing); slow: MS milliseconds of latency;\n"
+     "corrupt: a Byzantine fault. heal ends all faults. status: each node's role and state.\n"
+     "down: removes everything (--keep: only stops it).\n"
+     "--dir: where the homes are, ~/.local/share/pactfs-demo by default.\n"
+     "\n"
+     "  pactfs demo\n"
+     "  pactfs demo kill 2; echo still here > demo/file; pactfs demo status\n"
+     "  pactfs demo heal; pactfs demo down\n"
+     "  pactfs demo --contract replicas=5 --contract read=one --mounts 2",
+     for_demo, 0, 3, command_demo},
+    {"agent",
+     "agent VOLUME DIR --home HOME [--ready-fd N] [--at TIME [--state N --snapshot NAME]]\n"
+     "             [--allow-other] [--wait SECONDS] [--source TEXT] [--flags FLAG,...]\n"
+     "             [--log LEVEL] [--slow TIME]",
+     NULL,
+     "What pactfs mount and mount.pactfs start: the mount of a volume of a cell, until it is\n"
+     "unmounted. --source is what mount(8) shows, --flags are of mount(8).",
+     for_agent, 2, 2, command_agent},
+    {"names", "names DIR [--home HOME]... [--autofs] [--ready-fd N] [--allow-other]", NULL,
+     "What pactfs mount --all starts. --autofs: where autofs runs, keeps its maps instead.",
+     for_names, 1, 1, command_names},
+    {.name = NULL},
+};

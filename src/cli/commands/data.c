@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * data.c: options and help of the commands for the files in a volume: quotas, past states,
+ * transactions, offline work.
+ */
+#include "backup/backup.h"
+#include "cli/commands/private.h"
+#include "core/rule/rule.h"
+
+static const struct option for_quota[] = {
+    {"--user", "anna"}, {"--group", "staff"}, {"--files", "100000"}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_take[] = {{"--off", NULL},
+                                         {"--list", NULL},
+                                         {"--machines", NULL},
+                                         {"--gone", "alpha"},
+                                         {"--dry-run", NULL},
+                                         FORCE,
+                                         HOME_OPTION,
+                                         JSON,
+                                         HELP,
+                                         END};
+static const struct option for_conflicts[] = {{"--forget", NULL},
+                                              {"--keep", "beside"},
+                                              {"--merge", "text"},
+                                              {"--dry-run", NULL},
+                                              HOME_OPTION,
+                                              JSON,
+                                              HELP,
+                                              END};
+static const struct option for_backup[] = {{"--restore", NULL},
+                                           {"--list", NULL},
+                                           {"--check", NULL},
+                                           {"--keep", "30"},
+                                           {"--full", NULL},
+                                           {"--key", "~/backup.key"},
+                                           {"--seal", NULL},
+                                           {"--state", "~/work.state"},
+                                           {"--at", "'2d ago'"},
+                                           {"--only", "thesis/chapter1"},
+                                           {"--volume", "work"},
+                                           {"--replace", NULL},
+                                           HOME_OPTION,
+                                           JSON,
+                                           HELP,
+                                           END};
+static const struct option for_restore[] = {
+    {"--at", "'10m ago'"}, {"--over", NULL}, HOME_OPTION, HELP, END};
+static const struct option for_versions[] = {
+    {"--show", "3"}, {"--restore", "3"}, {"--all", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_txn[] = {
+    {"--retry", "10"}, {"--timeout", "60"}, HOME_OPTION, HELP, {"--", "COMMAND"}, END};
+
+const struct command data_commands[] = {
+    {"quota",
+     "quota DIR|VOLUME [--user NAME|--group NAME]\n"
+     "       quota set DIR|VOLUME [SIZE] [--files N] [--user NAME|--group NAME]\n"
+     "       quota remove DIR|VOLUME [--user NAME|--group NAME]",
+     "quotas and usage of directories, users and groups",
+     "Without a verb it lists usage and quotas; for a directory, the quota that applies to it\n"
+     "and your own. set: limits a directory tree to SIZE and N files; with --user or --group,\n"
+     "all files of that owner in the volume. A call that would exceed a quota gets EDQUOT.\n"
+     "Existing files are counted while the volume stays in use. Root and the owner of the\n"
+     "volume's root directory may set quotas. VOLUME is a volume of the cell, mounted here or\n"
+     "not.\n"
+     "\n"
+     "  pactfs quota ~/work\n"
+     "  pactfs quota set ~/work/films 100G\n"
+     "  pactfs quota set work --user anna 10G --files 100000\n"
+     "  pactfs quota remove ~/work/films",
+     for_quota, 1, 3, command_quota},
+    {"snapshot",
+     "snapshot VOLUME NAME [--home HOME] [--json]\n"
+     "       snapshot list VOLUME\n"
+     "       snapshot delete VOLUME NAME",
+     "take, list and delete named snapshots of a volume",
+     "A snapshot is instant, whatever the size of the volume. Data that is overwritten or\n"
+     "deleted afterwards takes space until you delete the snapshot. (snapshot create VOLUME NAME\n"
+     "is the same, for a volume that is called 'list'.)\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs snapshot work before-upgrade\n"
+     "  pactfs mount --at before-upgrade work ~/then\n"
+     "  pactfs snapshot delete work before-upgrade",
+     for_cell, 2, 3, command_snapshot},
+    {"restore", "restore PATH --at TIME|SNAPSHOT [--over] [--home HOME]",
+     "restore a file or a tree from a snapshot or an earlier time",
+     "PATH is, or was, in a mounted volume. If it no longer exists, it is restored in place.\n"
+     "Otherwise the old state is restored next to it, as PATH.SNAPSHOT or PATH.TIME; with\n"
+     "--over it replaces the current one. A tree is restored with owners, modes, times,\n"
+     "attributes and links. TIME is as for pactfs mount.\n"
+     "\n"
+     "  pactfs restore ~/work/thesis --at '1h ago'\n"
+     "  pactfs restore ~/work/thesis --at before-upgrade --over",
+     for_restore, 1, 1, command_restore},
+    {"trash", "trash VOLUME [--home HOME] [--json]", "list deleted files that can be restored",
+     "Lists the files and directories that were deleted from the volume, latest first, as far\n"
+     "back as its contract keeps versions: path, size, time, and the --at for pactfs restore.\n"
+     "You see your own; root sees all.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs trash work",
+     for_cell, 1, 1, command_trash},
+    {"versions",
+     "versions FILE [--all] [--home HOME] [--json]\n"
+     "       versions FILE --show VERSION\n"
+     "       versions FILE --restore VERSION",
+     "list, show and restore earlier versions of a file",
+     "FILE is, or was, in a mounted volume. With versions = close in the contract, each close\n"
+     "after a write makes a version; the list has its number, time, size, machine and parent\n"
+     "version. With versions = write, a version is a state that lasted at least a second, and\n"
+     "has a time instead of a number. The latest 50 are listed; --all lists all. --show writes\n"
+     "one to standard output. --restore makes it the newest version and keeps the others.\n"
+     "\n"
+     "  pactfs versions ~/work/thesis.odt\n"
+     "  pactfs versions ~/work/thesis.odt --show 3 > old.odt\n"
+     "  pactfs versions ~/work/thesis.odt --restore 3",
+     for_versions, 1, 1, command_versions},
+    {"backup",
+     "backup VOLUME TARGET|- [--keep N] [--full] [--at NAME|TIME] [--state FILE]\n"
+     "              [--key FILE|--seal]\n"
+     "       backup --restore TARGET|- DIR [--at TIME] [--only PATH] [--replace]\n"
+     "              [--volume NAME] [--key FILE|--seal]\n"
+     "       backup --list|--check TARGET [--key FILE|--seal]",
+     "make, list, verify and restore full and incremental backups",
+     "VOLUME is a volume of the cell, the home of a local volume, or a mount point.\n"
+     "TARGET is a directory for backups only: on another disk, or in a mount of another cell's\n"
+     "volume. Several volumes can share one. -: standard output or input.\n"
+     "--keep: keeps the N newest backups, and deletes older ones when that frees space.\n"
+     "--full: a full backup instead of an incremental one. --at: backs up a snapshot, or a\n"
+     "time of which the volume still has versions.\n"
+     "--key: encrypts with the key in FILE; --seal: with a passphrase that it asks for.\n"
+     "--state: records in FILE what went to standard output, so that the next backup is\n"
+     "incremental.\n"
+     "--restore: into DIR, keeping the files that exist there; --replace: overwrites files of\n"
+     "the same name. --at: the last backup made by TIME; --only: one file or directory;\n"
+     "--volume: which volume, if TARGET has several.\n"
+     "--check: reads and verifies all backups. Exit code 4: damage was found.\n"
+     "\n"
+     "  pactfs backup work /media/usb/backups --keep 30\n"
+     "  pactfs backup --restore /media/usb/backups ~/restored --only thesis --at '2d ago'\n"
+     "  pactfs backup work - | ssh other 'cat > work.pactfs'\n"
+     "  pactfs backup --check /media/usb/backups",
+     for_backup, 0, 2, command_backup},
+    {"txn", "txn [--retry N] [--timeout S] [--home HOME] MOUNT... -- COMMAND...",
+     "run a command as a transaction: all of its changes, or none",
+     "MOUNT is the mount point of a cell's volume. COMMAND and its children see the volume as\n"
+     "it is now, plus their own changes. Others see the changes when COMMAND exits with code 0,\n"
+     "all at once. Any other exit code aborts the transaction and is passed on. Only the files\n"
+     "under MOUNT are covered: see pactfs explain VOLUME and docs/transactions.md. Several\n"
+     "MOUNTs, of different volumes of one cell, commit atomically together.\n"
+     "--retry: runs COMMAND again, up to N times, when others have changed what it read.\n"
+     "--timeout: aborts after S seconds (exit code 124).\n"
+     "Exit code 75: aborted by a conflict; it can be tried again. 74: it is not known whether\n"
+     "the transaction has committed.\n"
+     "\n"
+     "  pactfs txn ~/work -- tar -x -C ~/work/site -f site.tar\n"
+     "  pactfs txn ~/work ~/archive -- mv ~/work/2025 ~/archive/\n"
+     "  pactfs txn --retry 20 ~/work -- sh -c 'n=$(cat n); echo $((n + 1)) > n'",
+     for_txn, 1, 64, command_txn},
+    {"apply", "apply RULE DIR [WORD]... [--home HOME] [--json]",
+     "an update with a dependency check and a merge procedure (Bayou)",
+     "For volumes whose replicas accept changes during a network partition (replicate = bayou\n"
+     "or gossip). RULE is a file with a short Lua program that reads and writes files in DIR\n"
+     "and returns a result. If an earlier change by somebody else arrives later, each replica\n"
+     "runs the program again and gets the same result: the second person to book a room gets\n"
+     "the next one. The program receives the WORDs as '...'; docs/rules.md says what it may do.\n"
+     "It runs with the caller's permissions. If it fails, nothing is changed, and the exit code\n"
+     "is 1.\n"
+     "\n"
+     "  pactfs apply book.lua ~/rooms/monday 9 Anna",
+     for_cell, 2, 2 + RULE_WORDS_MAX, command_apply},
+    {"take",
+     "take VOLUME|DIR [PATH]... [--home HOME] [--json]\n"
+     "       take --off VOLUME|DIR [PATH]... [--force|--dry-run]\n"
+     "       take --list\n"
+     "       take --machines VOLUME\n"
+     "       take --gone MACHINE VOLUME",
+     "hoard a volume for disconnected operation",
+     "Keeps a complete, consistent copy of the volume on this machine. While the cell is\n"
+     "unreachable, programs work on that copy; their changes are reintegrated afterwards. The\n"
+     "contract needs apart = yes (preset offline). The command waits until the copy is\n"
+     "complete; if you interrupt it, copying continues. pactfs status says when it is safe to\n"
+     "disconnect.\n"
+     "With PATHs, relative to the volume's root or in the mount, the copy has all names, but\n"
+     "only the contents below these paths and of recently used files. Other files cannot be\n"
+     "read offline. Later PATHs are added to the hoard.\n"
+     "--off removes the copy; with PATHs, only their contents. It refuses while the copy has\n"
+     "changes that are not reintegrated, unless --force discards them; --dry-run lists them.\n"
+     "--list: the volumes that this machine hoards. --machines: the offline clients of a volume.\n"
+     "--gone: declares that machine's copy permanently lost, so that the volume stops tracking\n"
+     "what it has not seen.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs take work\n"
+     "  pactfs take work thesis 'photos/last summer'\n"
+     "  pactfs take --off work",
+     for_take, 0, WORDS_MAX - 1, command_take},
+    {"conflicts",
+     "conflicts VOLUME [--home HOME] [--json]\n"
+     "       conflicts --forget VOLUME [PATTERN]... [--dry-run]\n"
+     "       conflicts --keep MACHINE|others|beside|named VOLUME PATTERN... [--dry-run]\n"
+     "       conflicts --merge text|union|COMMAND VOLUME [PATTERN]... [--dry-run]",
+     "list and resolve conflicts of offline or partitioned changes",
+     "Lists concurrent changes that conflicted: time, machine, outcome and path. Of two versions\n"
+     "of a file, the later keeps the name and the other becomes a conflict copy.\n"
+     "--forget: removes conflicts from the list; with PATTERNs (file names, or paths from the\n"
+     "volume's root), only those.\n"
+     "--keep: keeps one version under the file's name and deletes the other: that of MACHINE;\n"
+     "others: that of the machines that stayed connected; beside: the conflict copy; named: the\n"
+     "one that has the name.\n"
+     "--merge: merges the two versions. text: a three-way merge by lines, if no line was changed\n"
+     "on both sides; union: keeps both sides' lines there. A COMMAND gets three files as its last\n"
+     "arguments: the named version, the common ancestor (empty if it was not kept) and the\n"
+     "conflict copy. It writes the result to standard output.\n"
+     "--dry-run: says what would be deleted, merged or forgotten, and changes nothing.\n" CELL_HOME
+     "\n"
+     "\n"
+     "  pactfs conflicts work\n"
+     "  pactfs conflicts --merge text work '*.md' '*.c'\n"
+     "  pactfs conflicts --merge 'git merge-file -p' work\n"
+     "  pactfs conflicts --keep alpha work '*.odt' --dry-run\n"
+     "  pactfs conflicts --forget work",
+     for_conflicts, 1, WORDS_MAX - 1, command_conflicts},
+    {.name = NULL},
+};
