@@ -22,6 +22,15 @@ struct errand *snapshot_errand(const struct cell_home *home, const char *volume)
     return errand;
 }
 
+bool errand_refuses(const struct errand *errand, enum feature feature)
+{
+    struct store_error why;
+    if (errand_offers(errand, feature, &why) == OK)
+        return false;
+    complain("%s", why.text);
+    return true;
+}
+
 struct fs_op *snapshot_ask(struct errand *errand, enum fs_code code, const char *name)
 {
     struct fs_op *op = &errand_request(errand)->op;
@@ -53,8 +62,12 @@ int snapshot_or_moment(const struct cell_home *home, const char *text, struct mo
     struct errand *errand = snapshot_errand(home, start->volume);
     if (!errand)
         return EXIT_FAILED;
-    enum err err = snapshot_find(errand, text, &found);
+    uint64_t ns;
+    bool refused = !time_parse(text, now, &ns) && errand_refuses(errand, FEATURE_SNAPSHOTS);
+    enum err err = refused ? ERR_NOTSUP : snapshot_find(errand, text, &found);
     errand_close(errand);
+    if (refused)
+        return EXIT_USAGE;
     if (err == OK) { /* its primary's clock may be ahead of the one here */
         start->at_ns = found.ns;
         start->state = found.state;

@@ -19,6 +19,8 @@ struct snapshot_found {
 
 /* A session with the volume, or NULL after saying why there is none. */
 struct errand *snapshot_errand(const struct cell_home *home, const char *volume);
+/* True after saying why the volume's contract rules the feature out. */
+bool errand_refuses(const struct errand *errand, enum feature feature);
 /* Fills the errand's request with an operation on the list of snapshots. `name` may be NULL. */
 struct fs_op *snapshot_ask(struct errand *errand, enum fs_code code, const char *name);
 /* NOENT: the volume has none of this name. STALE: its primary is of an earlier version. */

@@ -16,6 +16,7 @@
 #include "backup/backup.h"
 #include "backup/save.h"
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/mount/time_text.h"
@@ -85,8 +86,7 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
                         "and name that with --at");
     case ERR_NOTSUP:
         return complain("the volume is served by an earlier version of PactFS, which cannot say "
-                        "what has changed; upgrade that node first. (Of volumes whose replicas may "
-                        "lie, replicate = byzantine, copy the files: cp -a, rsync.)");
+                        "what has changed; upgrade that node first");
     case ERR_UNREACHABLE:
     case ERR_TIMEOUT:
     case ERR_SESSION:
@@ -391,6 +391,9 @@ static int make(struct making *m)
         return found;
     backup_place_sync(place);
     enum err err = source_open(&m->source, place->home, place->of_cell ? place->volume : NULL);
+    if (err == OK && place->of_cell)
+        err = contract_offers(&m->source.connection.contract, FEATURE_BACKUP, place->volume,
+                              &m->source.error);
     if (err != OK) {
         source_free(&m->source);
         return complain_error(&m->source.error, err);

@@ -92,8 +92,7 @@ static int refused(const struct applying *a, enum err err)
 {
     if (err == ERR_NOTSUP)
         return complain(
-            "'%s' has no rules: those are for volumes with replicate = bayou or gossip; "
-            "elsewhere pactfs txn makes several changes one",
+            "'%s' has no rules yet: a replica is on a node with an earlier version of PactFS",
             a->mount.volume);
     if (err == ERR_IO || err == ERR_TIMEOUT || err == ERR_UNSURE) {
         complain("it is not known whether the rule was applied: look at %s", a->dir);
@@ -147,7 +146,9 @@ int command_apply(const struct arguments *arguments)
     else if (code == EXIT_DONE)
         complain("%s is no home of a cell", a.home);
     if (code == EXIT_DONE)
-        code = errand ? ask(&a, errand, option_given(arguments, "--json")) : EXIT_FAILED;
+        code = errand && !errand_refuses(errand, FEATURE_RULES)
+                   ? ask(&a, errand, option_given(arguments, "--json"))
+                   : EXIT_FAILED;
     errand_close(errand);
     free(home);
     text_free(&a.text);

@@ -27,11 +27,13 @@
 
 static int explain_errno(const struct quota_place *place, int number)
 {
+    struct store_error why;
     switch (number) {
     case EOPNOTSUPP:
+        if (quota_place_offers(place, &why) != OK)
+            return complain("%s", why.text);
         return complain("%s is not in a PactFS volume, or this mount or a node of the volume has a "
-                        "version from before limits: upgrade it, and mount again. Volumes whose "
-                        "replicas may lie (replicate = byzantine) have no limits",
+                        "version without quotas: upgrade it, and mount again",
                         place->path);
     case EPERM:
     case EACCES:
@@ -302,12 +304,15 @@ static int add_own(struct listing *l)
 static void print_listing(struct listing *l)
 {
     static const char *const heads[] = {"WHO", "USES", "OF", "FILES", "OF"};
+    struct store_error why;
     if (l->json) {
         print_json(json_pack("{s:b, s:O}", "ok", 1, "accounts", l->accounts));
         return;
     }
     if (l->table.count)
         table_print(&l->table, heads);
+    else if (quota_place_offers(l->place, &why) != OK)
+        puts(why.text);
     else
         printf("there are no limits here. Set one with: pactfs quota set %s 10G\n", l->place->path);
     if (l->counted < 100)

@@ -21,8 +21,10 @@
 
 /* --- errors --- */
 
-static int refused(const char *volume, const char *name, enum err err)
+static int refused(const struct errand *errand, const char *volume, const char *name, enum err err)
 {
+    if (errand_refuses(errand, FEATURE_SNAPSHOTS))
+        return EXIT_FAILED;
     switch (err) {
     case ERR_EXIST:
         return complain("the volume '%s' has a snapshot '%s' already; delete it first with: pactfs "
@@ -49,8 +51,7 @@ static int refused(const char *volume, const char *name, enum err err)
     case ERR_NOTSUP:
         return complain(
             "'%s' takes no snapshots: a replica is on a node with an earlier version of "
-            "PactFS, which would lose them (pactfs nodes; upgrade it first), or the "
-            "contract has replicate = gossip, bayou, available-optimistic or byzantine",
+            "PactFS, which would lose them. Upgrade it first; see: pactfs nodes",
             volume);
     case ERR_BUSY:
         return complain("a large transaction is taking effect in '%s', or a node with a replica of "
@@ -103,7 +104,7 @@ static int take(const struct arguments *arguments, struct errand *errand, const 
     enum err err = change(errand, FS_MKDIR, name);
     err = err ? err : snapshot_find(errand, name, &found);
     if (err != OK)
-        return refused(volume, name, err);
+        return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "snapshot",
                                   described(name, &found)));
@@ -118,7 +119,7 @@ static int drop(const struct arguments *arguments, struct errand *errand, const 
     const char *volume = words[0], *name = words[1];
     enum err err = change(errand, FS_RMDIR, name);
     if (err != OK)
-        return refused(volume, name, err);
+        return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:s}", "ok", 1, "volume", volume, "deleted", name));
     printf("snapshot '%s' of the volume '%s' is deleted; what only it held is given back in the "
@@ -200,7 +201,10 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
     enum err err = read_list(errand, all, &count);
     json_t *list = json_array();
     uint64_t held = err == OK && count ? bytes_held(errand) : 0;
-    if (err == OK && !option_given(arguments, "--json"))
+    struct store_error why;
+    if (err == OK && errand_offers(errand, FEATURE_SNAPSHOTS, &why) != OK)
+        puts(why.text);
+    else if (err == OK && !option_given(arguments, "--json"))
         print_list(words[0], all, count);
     if (held && !option_given(arguments, "--json"))
         say_hint("what was overwritten or deleted since takes about %s on each replica\n",
@@ -211,7 +215,7 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
         return say_json(json_pack("{s:b, s:s, s:o, s:I}", "ok", 1, "volume", words[0], "snapshots",
                                   list, "bytes", (json_int_t)held));
     json_decref(list);
-    return err == OK ? EXIT_DONE : refused(words[0], "", err);
+    return err == OK ? EXIT_DONE : refused(errand, words[0], "", err);
 }
 
 /* --- pactfs snapshot WORD --- */

@@ -31,6 +31,7 @@ struct removed {
 };
 
 struct trash {
+    struct store_error lack; /* why the contract can keep nothing; or empty */
     struct removed *all;
     uint32_t count, room;
     bool more;             /* older ones were left out */
@@ -196,6 +197,10 @@ static void say_way_back(const struct trash *trash, const struct cell_home *home
                          const char *volume)
 {
     char dir[HOME_PATH_MAX] = "DIR", before[TIME_TEXT_MAX], path[HOME_PATH_MAX + 4096];
+    if (!trash->count && trash->lack.text[0]) {
+        puts(trash->lack.text);
+        return;
+    }
     if (!trash->count) {
         say_hint("nothing was removed from '%s' of which a version is kept. Whether it keeps any "
                  "says: pactfs explain %s\n",
@@ -245,7 +250,11 @@ int command_trash(const struct arguments *arguments)
     struct trash trash = {.paths.errand = home ? snapshot_errand(home, volume) : NULL};
     int code = trash.paths.errand ? EXIT_DONE : EXIT_FAILED;
     enum err err = trash.paths.errand ? read_all(&trash) : OK;
-    if (err != OK)
+    if (trash.paths.errand)
+        errand_offers(trash.paths.errand, FEATURE_VERSIONS, &trash.lack);
+    if (err != OK && trash.lack.text[0])
+        code = complain("%s", trash.lack.text);
+    else if (err != OK)
         code = err == ERR_STALE
                    ? complain("the primary of '%s' is on a node with an earlier version "
                               "of PactFS, which does not know what was removed",

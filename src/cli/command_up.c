@@ -200,10 +200,13 @@ static int up_cell(const struct up *up)
     struct client client;
     struct store_error error = {""};
     const char *listen = option_value(up->arguments, "--listen");
-    if (option_value(up->arguments, "--mount"))
-        return complain("the home %s is of a cell: its node is started without --mount, and a "
-                        "volume mounted with pactfs mount VOLUME DIR",
-                        up->home);
+    char flags[MOUNT_FLAGS_MAX];
+    mount_flags_given(up->arguments, flags);
+    if (option_value(up->arguments, "--mount") || flags[0])
+        return complain(
+            "the home %s is of a cell: its node is started without --mount and mount flags, and a "
+            "volume mounted with pactfs mount VOLUME DIR",
+            up->home);
     if (client_open(&client, up->home)) {
         client_close(&client);
         if (listen || option_given(up->arguments, "--rescue-registry"))
@@ -280,10 +283,12 @@ static int serve_cell(const struct arguments *arguments, const struct node_optio
                                 .ready_fd = options->ready_fd,
                                 .background = options->background,
                                 .cache = options->cache};
-    if (option_given(arguments, "--mount") || options->allow_other || options->rebuild_index)
-        return complain("the home %s is of a cell: --mount, --allow-other and --rebuild-index are "
-                        "for the home of one volume",
-                        options->home);
+    if (option_given(arguments, "--mount") || options->allow_other || options->rebuild_index ||
+        options->flags[0])
+        return complain(
+            "the home %s is of a cell: --mount, mount flags, --allow-other and --rebuild-index are "
+            "for the home of one volume",
+            options->home);
     return cell_run(&cell);
 }
 

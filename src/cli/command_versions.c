@@ -201,6 +201,8 @@ static enum err read_page(const struct past_file *file, struct place *at, uint32
 
 static int refused(const struct past_file *file, enum err err)
 {
+    if (errand_refuses(file->errand, FEATURE_VERSIONS))
+        return EXIT_FAILED;
     if (err == ERR_STALE || err == ERR_NOENT)
         return complain("'%s' does not list versions: its primary is on a node with an earlier "
                         "version of PactFS, or its contract keeps none; see: pactfs explain %s",

@@ -15,7 +15,9 @@
 #include "cli/cli.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "core/contract/keys.h"
 #include "core/contract/nearest.h"
+#include "core/contract/traits.h"
 #include "core/membership/view.h"
 #include "io/json.h"
 #include "io/whole_file.h"
@@ -39,6 +41,7 @@ static int contract_text(const char *word, char **text, size_t *len)
 {
     enum contract_preset preset;
     const char *presets[PRESETS + 1] = {NULL};
+    char all[CONTRACT_LIST_MAX];
     for (unsigned i = 0; i < PRESETS; i++)
         presets[i] = contract_preset_name((enum contract_preset)i);
     *text = NULL;
@@ -55,14 +58,17 @@ static int contract_text(const char *word, char **text, size_t *len)
     if (near)
         return complain("there is no preset '%s'; did you mean '%s'?", word, near);
     if (!*text && (number == ENOENT || number == EACCES))
-        return complain(
-            "'%s' is neither a preset (strong, mirror) nor a file that can be read; a file "
-            "holds KEY = VALUE lines, see pactfs(5)",
-            word);
+        return complain("'%s' is neither a preset (%s) nor a file that can be read; a file "
+                        "holds KEY = VALUE lines, see pactfs(5)",
+                        word, contract_preset_list(all));
     if (!*text)
         return complain("the contract %s cannot be read: %s", word, strerror(number));
     if (*len > CONTRACT_TEXT_MAX)
         return complain("%s is longer than a contract can be (%u bytes)", word, CONTRACT_TEXT_MAX);
+    if (contract_text_empty((struct bytes){(uint8_t *)*text, *len}))
+        return complain("the contract %s is empty; write KEY = VALUE lines into it, such as preset "
+                        "= strong (see pactfs(5))",
+                        word);
     return EXIT_DONE;
 }
 
@@ -115,7 +121,7 @@ static int check_one_node(const struct volume_wish *wish)
 {
     struct contract contract;
     int code = volume_wished(wish->contract, wish->words, &contract);
-    if (code != EXIT_DONE || contract.replicate == REPLICATE_ONE)
+    if (code != EXIT_DONE || !contract_traits(&contract)->replicated)
         return code;
     return complain("--on names one node, '%s', and a volume of a cell has copies on two at least, "
                     "so that one may be lost. Name another as well: pactfs volume create %s --on "
@@ -136,7 +142,7 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
         code = volume_wished(wish->contract, whole, &contract);
     if (code != EXIT_DONE)
         return code;
-    if (contract.replicate == REPLICATE_ONE)
+    if (!contract_traits(&contract)->replicated)
         return complain("preset = local keeps one copy on one machine and needs no cell: make such "
                         "a volume with pactfs up; a cell's volumes have preset = strong");
     contract_print(&contract, text, CONTRACT_PRINT_MAX);

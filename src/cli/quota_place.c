@@ -44,7 +44,7 @@ int quota_place_find(const struct arguments *arguments, const char *word, struct
 {
     struct stat st;
     struct store_error error = {""};
-    *place = (struct quota_place){.whole = false};
+    *place = (struct quota_place){.arguments = arguments};
     if (mounts_volume_of(word, place->path)) {
         if (!place->path[0])
             return complain("the volume in %s is not mounted. Mount it with: pactfs up %s", word,
@@ -70,6 +70,21 @@ int quota_place_close(struct quota_place *place, int code)
     return code == EXIT_DONE && err != OK
                ? complain("it is not known whether that is on the disks: %s", err_text(err))
                : code;
+}
+
+enum err quota_place_offers(const struct quota_place *place, struct store_error *why)
+{
+    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX];
+    struct mount_entry entry;
+    if (place->errand)
+        return errand_offers(place->errand, FEATURE_QUOTAS, why);
+    snprintf(dir, sizeof dir, "%s", place->path);
+    struct errand *errand = mounts_above(place->arguments, dir, home, &entry)
+                                ? errand_open(home, entry.volume, why)
+                                : NULL;
+    enum err err = errand ? errand_offers(errand, FEATURE_QUOTAS, why) : OK;
+    errand_close(errand);
+    return err;
 }
 
 /* --- asking --- */

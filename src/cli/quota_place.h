@@ -14,7 +14,8 @@
 struct quota_place {
     char path[HOME_PATH_MAX]; /* in a mount; with an errand the volume's name */
     struct errand *errand;    /* to a volume that is not mounted here, or NULL */
-    bool whole;               /* it is the uppermost directory of its volume */
+    const struct arguments *arguments;
+    bool whole; /* it is the uppermost directory of its volume */
 };
 
 /* `word` is a directory, or the name of a volume. An exit code, after saying what is wrong. */
@@ -22,6 +23,9 @@ int quota_place_find(const struct arguments *arguments, const char *word,
                      struct quota_place *place);
 /* An exit code: `code`, or that of not knowing whether a change is on the disks. */
 int quota_place_close(struct quota_place *place, int code);
+
+/* NOTSUP, with the cause: the contract of its volume rules quotas out. */
+enum err quota_place_offers(const struct quota_place *place, struct store_error *why);
 
 /* As getxattr, setxattr and removexattr, for attributes of core/fs/quota.h. */
 ssize_t quota_place_get(const struct quota_place *place, const char *name, char *value,

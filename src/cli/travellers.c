@@ -87,6 +87,8 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
     *t = (struct travellers){.errand = home ? snapshot_errand(home, volume) : NULL};
     free(home);
     enum err err = t->errand ? read_all(t) : OK;
+    if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
+        return false;
     if (err == ERR_STALE || err == ERR_NOTSUP)
         complain("machines cannot take '%s' along: its contract does not say apart = yes, or its "
                  "primary is on a node with an earlier version of PactFS",

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/volume.h"
+#include "core/contract/traits.h"
 #include "io/tls/signer.h"
 #include "io/whole_file.h"
 #include "node/client/trust.h"
@@ -18,7 +19,7 @@ static bool may_lie(const char *text, struct contract *contract)
 {
     struct contract_fault fault;
     return contract_parse(bytes_from(text), contract, &fault) == OK &&
-           contract->replicate == REPLICATE_BYZANTINE;
+           contract_traits(contract)->byzantine;
 }
 
 int volume_add_owner(const char *home, const char *text, json_t *request)

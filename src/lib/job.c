@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "core/replica/gossip/journal.h"
 #include "lib/job.h"
 
@@ -111,7 +112,7 @@ void job_report(struct job *job)
 /* Where transactions take effect on both sides of a cut, a change in one cannot be decided. */
 static bool can_decide(const struct contract *contract)
 {
-    return contract->replicate == REPLICATE_GOSSIP || contract->replicate == REPLICATE_BAYOU;
+    return contract_traits(contract)->independent;
 }
 
 static void start(struct job *job)

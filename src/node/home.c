@@ -20,6 +20,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 
@@ -284,7 +285,7 @@ enum err home_contract(const char *path, struct contract *contract, struct store
         return refuse_errno(error, "cannot read the contract in", path);
     enum err err = contract_parse((struct bytes){(uint8_t *)text, len}, contract, &fault);
     free(text);
-    if (err == OK && contract->replicate != REPLICATE_ONE)
+    if (err == OK && contract_traits(contract)->replicated)
         return err_say(error, ERR_CONTRACT,
                        "%.120s/contract: preset = %s keeps copies on several machines, and this "
                        "home is of one; make such a volume in a cell with pactfs volume create",

@@ -55,10 +55,8 @@ static json_t *as_json(const struct conflicts *c)
 static int refused(const char *volume, enum err err)
 {
     if (err == ERR_STALE || err == ERR_NOTSUP)
-        return complain("nobody changes '%s' without knowing of the others, so there are no "
-                        "conflicts: its contract says neither apart = yes nor replicate = gossip, "
-                        "bayou or available-optimistic, or it is on a node with an earlier version "
-                        "of PactFS",
+        return complain("'%s' lists no conflicts: this machine is a guest, or the volume is on a "
+                        "node with an earlier version of PactFS",
                         volume);
     if (err == ERR_PERM || err == ERR_ACCES)
         return complain("that conflict is about files of others; root may forget it");
@@ -139,11 +137,12 @@ int command_conflicts(const struct arguments *arguments)
     enum err err = conflicts_read(&c);
     if (err == OK)
         err = carry_out(&c, arguments, &code);
+    bool said = err != OK && errand_refuses(c.errand, FEATURE_CONFLICTS);
     enum err closed = errand_close(c.errand);
     if (err == OK)
         err = closed;
     if (err != OK)
-        code = refused(volume, err);
+        code = said ? EXIT_FAILED : refused(volume, err);
     conflicts_free(&c);
     free(home);
     return code;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "cli/volume.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 
 struct sight sight_look(const struct demo *demo)
@@ -105,8 +106,7 @@ bool sight_goes_on(const struct demo *demo, const struct sight *sight, unsigned 
     if (!volume_contract(sight->volume, &contract))
         return true;
     struct rest rest = rest_of(demo, sight, &contract, node, killed);
-    bool votes =
-        contract.replicate == REPLICATE_QUORUM || contract.replicate == REPLICATE_BYZANTINE;
+    bool votes = contract_traits(&contract)->quorum || contract_traits(&contract)->byzantine;
     if (rest.lost && votes && rest.votes < contract.write_votes)
         text_add(why, "%u of %u votes %s left, and changes need %u", rest.votes,
                  contract_votes(&contract), rest.votes == 1 ? "is" : "are", contract.write_votes);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/line.h"
 #include "core/contract/rules.h"
 
 /* Numbers and times that are tried besides that of a rule. */
@@ -51,6 +52,14 @@ static void add_value(struct contract_key *key, enum rule_kind kind, const char 
                                      [RULE_SIZE] = "an amount, as "};
     size_t used = strlen(key->values);
     snprintf(key->values + used, sizeof key->values - used, "%s%s", used ? ", " : as[kind], value);
+}
+
+const char *contract_preset_list(char buf[CONTRACT_LIST_MAX])
+{
+    struct line line = {.buf = buf, .size = CONTRACT_LIST_MAX};
+    for (unsigned i = 0; i < PRESETS; i++)
+        line_add(&line, "%s%s", i ? ", " : "", contract_preset_name((enum contract_preset)i));
+    return buf;
 }
 
 bool contract_next_key(enum contract_preset preset, unsigned *place, struct contract_key *key)

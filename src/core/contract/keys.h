@@ -19,4 +19,12 @@ struct contract_key {
 /* The next key of a volume with that preset; *place is 0 at first. False: there is none left. */
 bool contract_next_key(enum contract_preset preset, unsigned *place, struct contract_key *key);
 
+/* "local, strong, ...": all presets. Returns buf. */
+#define CONTRACT_LIST_MAX 160u
+const char *contract_preset_list(char buf[CONTRACT_LIST_MAX]);
+
+/* parse.c: has the text nothing but blank lines and comments? The parser takes such a text for the
+ * default preset; a file that a user names is more likely a mistake then. */
+bool contract_text_empty(struct bytes text);
+
 #endif

@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/base/settings.h"
 #include "core/contract/duration.h"
+#include "core/contract/keys.h"
 #include "core/contract/nearest.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
@@ -552,6 +553,16 @@ static enum err read_text(struct reading *r, struct bytes text)
             : contract_refuse(r, "the text ends in the middle of a letter; save or copy it anew");
     text_free(&plain);
     return err;
+}
+
+bool contract_text_empty(struct bytes text)
+{
+    struct text plain = {0};
+    bool empty = settings_plain(text, &plain);
+    for (struct bytes rest = {(uint8_t *)plain.data, plain.len}; empty && rest.len;)
+        empty = next_line(&rest).len == 0;
+    text_free(&plain);
+    return empty;
 }
 
 static enum err read_word(struct reading *r, const char *word)

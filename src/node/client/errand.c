@@ -59,6 +59,11 @@ static void wait_for(struct errand *errand, const bool *what)
 
 /* --- asking --- */
 
+enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why)
+{
+    return contract_offers(&errand->connection.contract, feature, errand->connection.volume, why);
+}
+
 struct request *errand_request(struct errand *errand)
 {
     int count = getgroups(GROUPS_MOST, errand->groups);

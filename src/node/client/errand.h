@@ -6,6 +6,7 @@
 #ifndef PACTFS_NODE_CLIENT_ERRAND_H
 #define PACTFS_NODE_CLIENT_ERRAND_H
 
+#include "core/contract/traits.h"
 #include "core/replica/request.h"
 #include "core/store/store.h"
 
@@ -14,6 +15,8 @@ struct errand;
 /* A session with the volume `name`, as the user who runs the process. `home`: absolute, of this
  * machine in the cell. NULL after some seconds at most: `error` says why. */
 struct errand *errand_open(const char *home, const char *name, struct store_error *error);
+/* As contract_offers, of the errand's volume. */
+enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why);
 /* To be filled with an operation; its cred is set. Until the next one, or the end. */
 struct request *errand_request(struct errand *errand);
 /* Carries it out. A volume that stays out of reach is the request's error, after half a minute. The

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/machines/discovery.h"
 #include "node/client/connection.h"
@@ -142,20 +143,6 @@ void location_explain(struct connection *connection)
 
 /* --- where the volume is --- */
 
-/* Whatever the volume promises others: a guest reads from any replica, and its kernel may keep for
- * a moment what it was told. So it costs the cell little, and needs no lease and no session. */
-static void take_as_guest(struct contract *contract)
-{
-    contract->replicate = REPLICATE_PRIMARY;
-    contract->read = READ_ONE;
-    contract->share = SHARE_UNIX;
-    contract->access = ACCESS_CACHE;
-    contract->cache = CACHE_EXPIRE;
-    contract->expire_ns = GUEST_KEEPS_NS;
-    contract->server = SERVER_STATEFUL;
-    contract->durable = DURABLE_ANSWERED;
-}
-
 static bool take_contract(struct connection *connection, const json_t *answer)
 {
     const char *text = json_get_string(answer, "contract");
@@ -164,7 +151,7 @@ static bool take_contract(struct connection *connection, const json_t *answer)
     if (!text || contract_parse(bytes_from(text), &contract, &fault) != OK)
         return false;
     if (connection->guest)
-        take_as_guest(&contract);
+        contract_for_guest(&contract, GUEST_KEEPS_NS);
     contract.apart = json_object_get(answer, "apart") != NULL;
     connection->contract = contract;
     return true;

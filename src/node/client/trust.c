@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/contract/traits.h"
 #include "core/registry/records.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -123,7 +124,7 @@ static enum err refuse_other(const struct trust *trust, const char *uuid, const 
 
 enum err trust_check(const struct trust *trust, struct charter *out, struct store_error *error)
 {
-    bool may_lie = trust->contract->replicate == REPLICATE_BYZANTINE;
+    bool may_lie = contract_traits(trust->contract)->byzantine;
     const char *uuid = json_get_string(trust->said, "uuid");
     json_t *all = noted(trust, error);
     if (!all)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "node/mount/mounting_private.h"
 #include "node/mount/time_text.h"
 
@@ -92,6 +93,11 @@ void as_of_begin(struct mounting *mounting)
     moment_init(&as_of->moment, remote, env->ops->random(env) | 1);
     moment_init(&as_of->first, remote, env->ops->random(env) | 1);
     as_of->moment.gone = lost;
+    if (contract_offers(&mounting->connection.contract, FEATURE_VERSIONS,
+                        mounting->connection.volume, &mounting->connection.error) != OK) {
+        mounting_fail(mounting);
+        return;
+    }
     uint64_t at_ns = mounting->options->at_ns, state = mounting->options->at_state;
     moment_begin_state(&as_of->moment, state ? state : stamp_time(at_ns), begun, mounting);
 }

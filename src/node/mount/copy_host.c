@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/mount/copy_part.h"
 #include "node/mount/mounting_private.h"
@@ -501,7 +502,7 @@ static void told(struct connection *connection, const json_t *answered)
     struct mounting *mounting = OWNER(connection, struct mounting, connection);
     struct copy_host *host = &mounting->copy;
     const char *name = connection->volume, *error = json_get_string(answered, "error");
-    char text[600];
+    struct store_error why;
     if (host->next || host->state != COPY_TAKING)
         return;
     if (!json_get_true(answered, "ok") || !location_take(connection, answered)) {
@@ -509,11 +510,13 @@ static void told(struct connection *connection, const json_t *answered)
         return;
     }
     if (!take_identity(host, answered)) {
-        snprintf(text, sizeof text,
-                 "the contract of '%s' does not let machines take it along. Change it with: pactfs "
-                 "volume set %s apart=yes",
-                 name, name);
-        not_taken(host, text);
+        if (contract_offers(&connection->contract, FEATURE_OFFLINE, name, &why) == OK)
+            err_say(
+                &why, ERR_CONTRACT,
+                "the contract of '%s' does not let machines take it along. Change it with: pactfs "
+                "volume set %s apart=yes",
+                name, name);
+        not_taken(host, why.text);
         return;
     }
     host->told = json_deep_copy(answered);

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
 #include "node/metrics/volume.h"
@@ -500,13 +501,11 @@ static bool refuse_guest(struct mounting *mounting)
 
 static bool refuse_committed(struct mounting *mounting)
 {
-    bool commits = mounting->connection.contract.replicate == REPLICATE_BAYOU;
-    if (!mounting->options->committed || commits)
+    struct connection *connection = &mounting->connection;
+    if (!mounting->options->committed ||
+        contract_offers(&connection->contract, FEATURE_COMMITTED_READS, connection->volume,
+                        &connection->error) == OK)
         return false;
-    snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-             "--committed is for volumes with replicate = bayou; in '%s' nothing is tentative, or "
-             "nothing says which of it is final.",
-             mounting->connection.volume);
     mounting_fail(mounting);
     return true;
 }

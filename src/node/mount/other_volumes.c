@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "node/mount/mounting_private.h"
 
 struct other_volume {
@@ -93,6 +94,17 @@ void other_volumes_join(struct other_volumes *all, struct joint *joint)
 {
     for (uint32_t i = 0; i < all->count; i++)
         all->items[i].part = connection_join(&all->items[i].connection, joint);
+}
+
+enum err other_volumes_offer(const struct other_volumes *all, struct store_error *why)
+{
+    enum err err = OK;
+    for (uint32_t i = 0; i < all->count && err == OK; i++) {
+        const struct connection *connection = &all->items[i].connection;
+        err = contract_offers(&connection->contract, FEATURE_JOINT_TRANSACTIONS, connection->volume,
+                              why);
+    }
+    return err;
 }
 
 /* --- the mount --- */

@@ -20,6 +20,8 @@ struct other_volumes;
 void other_volumes_reach(struct mounting *mounting, void (*next)(struct mounting *mounting));
 /* All take part in the transaction. */
 void other_volumes_join(struct other_volumes *others, struct joint *joint);
+/* NOTSUP, with the cause: the contract of one of them rules out a transaction over several. */
+enum err other_volumes_offer(const struct other_volumes *others, struct store_error *why);
 /* False: mounting_fail was told. */
 bool other_volumes_mount(struct other_volumes *others);
 

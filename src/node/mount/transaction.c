@@ -23,6 +23,7 @@
 #include "core/base/assert.h"
 #include "core/client/transaction/editions.h"
 #include "core/client/transaction/joint.h"
+#include "core/contract/traits.h"
 #include "core/metrics/shown.h"
 #include "node/mount/mounting_private.h"
 
@@ -175,22 +176,19 @@ static void say_why(struct mounting *mounting, enum err err)
 {
     char *text = mounting->connection.error.text;
     size_t size = sizeof mounting->connection.error.text;
-    if (mounting->transacting->joint.count > 1 && err == ERR_NOTSUP)
-        snprintf(text, size,
-                 "the volumes begin no transaction together: one of them has none, or only alone "
-                 "(server = stateless, replicate = active). pactfs explain says which.");
-    else if (mounting->transacting->joint.count > 1)
+    bool joint = mounting->transacting->joint.count > 1;
+    struct connection *connection = &mounting->connection;
+    if (contract_offers(&connection->contract,
+                        joint ? FEATURE_JOINT_TRANSACTIONS : FEATURE_TRANSACTIONS,
+                        connection->volume, &connection->error) != OK ||
+        other_volumes_offer(mounting->others, &connection->error) != OK)
+        return;
+    if (joint)
         snprintf(text, size, "the volumes begin no transaction together: %s.", err_text(err));
-    else if (contract_certifies(&mounting->connection.contract) && err == ERR_NOTSUP)
+    else if (contract_certifies(&connection->contract) && err == ERR_NOTSUP)
         snprintf(text, size,
                  "the volume '%s' has no transactions before all its nodes have this version of "
                  "PactFS.",
-                 mounting->connection.volume);
-    else if (mounting->connection.contract.server == SERVER_STATELESS &&
-             !contract_certifies(&mounting->connection.contract))
-        snprintf(text, size,
-                 "the volume '%s' has no transactions: its replicas remember nothing of their "
-                 "clients (server = stateless).",
                  mounting->connection.volume);
     else
         snprintf(text, size, "the volume '%s' begins no transaction: %s.",

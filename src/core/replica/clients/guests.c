@@ -15,6 +15,8 @@
  */
 #include "core/replica/clients/private.h"
 
+#include "core/contract/traits.h"
+
 /* Where replicas vote, what is committed is certain at the one that leads only. */
 bool guests_may_read(const struct clients *c)
 {
@@ -22,7 +24,7 @@ bool guests_may_read(const struct clients *c)
         return false;
     if (leads(c))
         return serves(c);
-    return c->contract.replicate != REPLICATE_QUORUM && c->group->ops->answers_reads(c->group);
+    return !contract_traits(&c->contract)->quorum && c->group->ops->answers_reads(c->group);
 }
 
 /* --- requests --- */

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/store/replicate.h"
@@ -133,7 +134,7 @@ static void open_journal(struct lazy *l)
         .node = l->group.net->self,
         .replicas = l->neighbour_count ? l->neighbour_count + 1 : l->contract.replicas,
         .most_bytes = l->most_bytes,
-        .commits = l->contract.replicate == REPLICATE_BAYOU,
+        .commits = contract_traits(&l->contract)->commit_order,
         .random = draw,
         .wall_ns = wall,
         .judges = l->orderer != NULL,
@@ -405,7 +406,7 @@ static enum err make(const struct rm_options *options, struct store *store,
         return err;
     }
     work_begin(l);
-    if (l->contract.replicate == REPLICATE_OPTIMIST)
+    if (contract_traits(&l->contract)->optimistic)
         l->orderer = orderer_new(l);
     l->clients = clients_new(&(struct clients_options){.group = &l->group,
                                                        .store = store,
@@ -502,7 +503,7 @@ static void status(const struct replica_manager *rm, struct rm_status *out)
                               .committed = l->group.committed,
                               .last = store_last_stamp(l->store),
                               .durable = l->durable,
-                              .tentative = l->contract.replicate == REPLICATE_BAYOU
+                              .tentative = contract_traits(&l->contract)->commit_order
                                                ? journal_tentative(l->journal)
                                                : journal_lacks(l->journal, &(struct past){0}, 0),
                               .unsent = gossip_unsent(l),

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/agreement/oral.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
@@ -290,8 +291,14 @@ static void find_members(struct meeting *m, const struct cell_volume *volume)
 void request_agree(struct ask *ask)
 {
     struct cell_volume *volume = ask_volume(ask);
+    struct store_error why;
     if (!volume)
         return;
+    if (volume->sound &&
+        contract_offers(&volume->contract, FEATURE_AGREE, volume->record.name, &why) != OK) {
+        ask_fail(ask, ERR_NOTSUP, "%s", why.text);
+        return;
+    }
     struct env *env = ask->cell->env;
     struct meeting *m = zalloc(sizeof *m);
     m->ask = ask;

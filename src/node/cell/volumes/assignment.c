@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/volumes/places.h"
@@ -159,7 +160,7 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
     const struct rm_status *status = &there->status;
     struct store_status store;
     store_status(host_store(volume), &store);
-    if (volume->contract.replicate == REPLICATE_BYZANTINE)
+    if (contract_traits(&volume->contract)->byzantine)
         return; /* they are who they were in the beginning */
     if (!status->leads || !status->serves || status->view.number != volume->view.number ||
         volume->moving)

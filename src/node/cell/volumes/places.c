@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -15,8 +16,7 @@
 
 static bool votes(const struct cell_volume *volume)
 {
-    return (volume->sound && volume->contract.replicate == REPLICATE_QUORUM) ||
-           trusts_nobody(volume);
+    return (volume->sound && contract_traits(&volume->contract)->quorum) || trusts_nobody(volume);
 }
 
 /* Who is away stays in the view. */

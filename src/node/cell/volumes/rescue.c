@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -253,7 +254,7 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
         ask_fail(ask, ERR_NO_VOLUME,
                  "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
                  name, name);
-    else if (volume->sound && volume->contract.replicate == REPLICATE_QUORUM)
+    else if (volume->sound && contract_traits(&volume->contract)->quorum)
         ask_fail(
             ask, ERR_NOTSUP,
             "The replicas of '%s' vote: they go on by themselves as soon as enough of them are "

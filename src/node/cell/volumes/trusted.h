@@ -10,6 +10,7 @@
 #ifndef PACTFS_NODE_CELL_TRUSTED_H
 #define PACTFS_NODE_CELL_TRUSTED_H
 
+#include "core/contract/traits.h"
 #include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
 
@@ -27,7 +28,7 @@ void trusted_view(struct cell_volume *volume);
 /* Do the replicas of this volume trust none of them? */
 static inline bool trusts_nobody(const struct cell_volume *volume)
 {
-    return volume->sound && volume->contract.replicate == REPLICATE_BYZANTINE;
+    return volume->sound && contract_traits(&volume->contract)->byzantine;
 }
 
 /* "charter": the first record as hexadecimal digits, if there is one. */

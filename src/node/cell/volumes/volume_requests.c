@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
@@ -269,7 +270,7 @@ static void gather(struct env_timer *timer)
         cell->env->ops->timer_start(cell->env, &order->timer, CREATE_STEP);
     } else if (!choose(order)) {
         order_free(order);
-    } else if (order->contract.replicate == REPLICATE_BYZANTINE) {
+    } else if (contract_traits(&order->contract)->byzantine) {
         begin_charter(order);
     } else {
         edit_begin(&order->edit);
@@ -356,7 +357,7 @@ static bool take_contract(struct order *order, struct contract *contract)
     struct bytes bytes = bytes_from(text);
     if (contract_parse(bytes, contract, &order->fault) != OK)
         return false;
-    if (contract->replicate == REPLICATE_ONE) {
+    if (!contract_traits(contract)->replicated) {
         refuse(order, ERR_CONTRACT,
                "A volume of a cell has preset strong; preset local is for one machine by itself "
                "(pactfs up).");
@@ -429,7 +430,7 @@ static enum err set_make(struct edit *edit)
         err = places_sound(edit->cell, &contract, &order->on, &why);
     if (err != OK)
         return refuse(order, err, "%s", why.text);
-    if (order->elsewhere && contract.replicate == REPLICATE_BYZANTINE)
+    if (order->elsewhere && contract_traits(&contract)->byzantine)
         return refuse(order, ERR_CONTRACT,
                       "Who the replicas are is in the volume's first record, and never changes: "
                       "nobody could be believed who says so.");
@@ -617,23 +618,15 @@ void request_volume_move(struct ask *ask)
     struct cell_node *to = volume ? ask_node(ask, "to") : NULL;
     if (!to)
         return;
-    if (trusts_nobody(volume)) {
-        ask_fail(ask, ERR_NOTSUP,
-                 "'%s' has no primary that could be moved: its replicas lead one another in turn, "
-                 "and who they are never changes.",
-                 volume->record.name);
-        return;
-    }
-    if (contract_is_lazy(&volume->contract)) {
-        bool sides = volume->contract.replicate == REPLICATE_OPTIMIST;
-        ask_fail(ask, ERR_NOTSUP,
-                 "'%s' has no primary that could be moved: %s. To give a lost replica's copy to "
-                 "another node: pactfs volume set %s --on NODES",
-                 volume->record.name,
-                 sides ? "replicas that reach each other choose one that orders the changes"
-                       : "each replica takes changes alone, and what has to be decided more than "
-                         "half of them decide",
-                 volume->record.name);
+    struct store_error why;
+    if (volume->sound &&
+        contract_offers(&volume->contract, FEATURE_MOVE, volume->record.name, &why) != OK) {
+        if (contract_is_lazy(&volume->contract))
+            ask_fail(ask, ERR_NOTSUP,
+                     "%s. To move a lost replica to another node: pactfs volume set %s --on NODES",
+                     why.text, volume->record.name);
+        else
+            ask_fail(ask, ERR_NOTSUP, "%s", why.text);
         return;
     }
     if (!volume->view.number || !view_has(&volume->view, to->record.number)) {

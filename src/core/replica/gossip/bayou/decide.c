@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/gossip/gossip.h"
 
@@ -177,7 +178,7 @@ static void end_turn(struct lazy *l)
 
 static bool commits(const struct lazy *l)
 {
-    return l->contract.replicate == REPLICATE_BAYOU;
+    return contract_traits(&l->contract)->commit_order;
 }
 
 /* One does it for all, while it is there. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/reconcile/log.h"
 
@@ -18,7 +19,7 @@
 
 bool deeds_are_kept(const struct clients *c)
 {
-    return c->contract.replicate == REPLICATE_OPTIMIST;
+    return contract_traits(&c->contract)->optimistic;
 }
 
 bool deeds_refuse(const struct clients *c, const struct fs_op *op)
