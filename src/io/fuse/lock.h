@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "io/fuse/shm.h"
+
 struct mount;
 struct call;
 struct lock_user;
@@ -17,8 +19,9 @@ RB_HEAD(lock_users, lock_user);
 
 struct locks {
     struct lock_users users; /* who has locked through which open file */
-    uint64_t files;          /* opened so far; each has its number */
-    bool used;               /* somebody has asked for a lock */
+    struct shm_guards guards;
+    uint64_t files; /* opened so far; each has its number */
+    bool used;      /* somebody has asked for a lock */
 };
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock,

@@ -71,12 +71,15 @@ void lock_users_free(struct mount *mount)
     struct lock_user *user;
     while ((user = RB_MIN(lock_users, &mount->locks.users)))
         user_remove(mount, user);
+    shm_guards_free(mount);
 }
 
 bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info *fi)
 {
     if (!agent_lock_lost(mount->agent, NULL))
         return false;
+    if (shm_refuses_write(mount, ino, fi->fh))
+        return true;
     for (struct lock_user *user = user_of(mount, ino); user && user->ino == ino;
          user = RB_NEXT(lock_users, &mount->locks.users, user)) {
         struct lock lock = {.ino = ino, .owner = user->owner, .whole = user->whole};
@@ -126,7 +129,7 @@ static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool wai
 {
     if (lock->type != LOCK_NONE)
         user_note(fuse_req_userdata(req), lock, file);
-    call_run(locking(req, lock, waits ? FS_LOCK_WAIT : 0), reply_lock);
+    shm_run(locking(req, lock, waits ? FS_LOCK_WAIT : 0), reply_lock);
 }
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock,
@@ -155,7 +158,7 @@ static void reply_found(struct call *call)
     if (found->type != LOCK_NONE) {
         flock.l_type = found->type == LOCK_SHARED ? F_RDLCK : F_WRLCK;
         flock.l_start = (off_t)found->first;
-        flock.l_len = found->last == LOCK_END ? 0 : (off_t)(found->last - found->first + 1);
+        flock.l_len = found->last > INT64_MAX ? 0 : (off_t)(found->last - found->first + 1);
         flock.l_pid = (pid_t)found->pid;
     }
     fuse_reply_lock(call->req, &flock);
@@ -165,7 +168,7 @@ static void reply_found(struct call *call)
 void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock)
 {
     struct lock lock = lock_from(ino, fi, flock);
-    call_run(locking(req, &lock, FS_LOCK_TEST), reply_found);
+    shm_run(locking(req, &lock, FS_LOCK_TEST), reply_found);
 }
 
 /* --- closing --- */
@@ -203,7 +206,7 @@ static void give_back_published(struct call *call)
         return;
     }
     user_remove(mount, user);
-    call_run(call, reply_published);
+    shm_run(call, reply_published);
 }
 
 /* close(2) waits until others can have what it gives back. */
@@ -234,7 +237,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     } else {
         struct call *call = giving_back(req, user);
         user_remove(mount, user);
-        call_run(call, reply_closed);
+        shm_run(call, reply_closed);
     }
 }
 
@@ -253,7 +256,7 @@ static void release_next(struct call *call)
     call->request.op.lock = (struct lock){
         .ino = user->ino, .owner = user->owner, .last = LOCK_END, .whole = user->whole};
     user_remove(mount, user);
-    call_run(call, release_next);
+    shm_run(call, release_next);
 }
 
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
