@@ -21,7 +21,8 @@
  *   K3  What a session holds lives as long as the session. It is given to others when the end of
  *       the session is committed: then every later primary refuses what the session asks for, and
  *       its agent learns that its locks are gone before anything else of it is carried out.
- *   K4  A silent session is ended when others want what it holds, or may hold; not before.
+ *   K4  A silent session is ended when others want what it holds, or may hold, or test for
+ *       it (F_GETLK); not before.
  *   K5  An answer is kept for the request that comes again, in memory: in another reign the request
  *       is carried out anew, on top of what was claimed.
  *
@@ -196,20 +197,25 @@ void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
 
 /* --- what is asked for --- */
 
-/* Somebody else has it. One that is gone, or silent, will not have it much longer: then the answer
- * is that it cannot be said yet. */
+/* K4. A holder that is gone, or silent, will not hold its lock much longer: until the end of its
+ * session is committed, the request has to come again. */
+static bool is_leaving(struct clients *c, uint64_t holder)
+{
+    const struct session *session = session_find(c, holder);
+    if (session && !session_is_silent(c, session))
+        return false;
+    if (session)
+        c->locks.doomed = holder;
+    return true;
+}
+
 static enum err held(struct clients *c, const struct call *call)
 {
     struct lock found;
     uint64_t id;
     if (!lock_test(c->locks.table, call->session, &call->request.op.lock, &found, &id))
         return ERR_HELD;
-    struct session *session = session_find(c, id);
-    if (session && !session_is_silent(c, session))
-        return ERR_HELD;
-    if (session)
-        c->locks.doomed = id;
-    return ERR_AGAIN;
+    return is_leaving(c, id) ? ERR_AGAIN : ERR_HELD;
 }
 
 static enum err test(struct clients *c, struct call *call)
@@ -218,6 +224,8 @@ static enum err test(struct clients *c, struct call *call)
     uint64_t id;
     if (!lock_test(c->locks.table, call->session, &call->request.op.lock, found, &id))
         *found = (struct lock){.type = LOCK_NONE};
+    else if (id != call->session && is_leaving(c, id))
+        return ERR_AGAIN;
     else if (id != call->session)
         found->pid = 0; /* of another machine: here it would be somebody else's */
     return OK;

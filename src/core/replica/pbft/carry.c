@@ -348,7 +348,7 @@ static bool conclude(struct byzantine *b, bool reads)
     if (!err && request->into)
         saying.data = (struct bytes){request->into, request->result.length};
     if (!err && reads && c->asked.op.code == FS_LOCK)
-        locks_test(b, &c->asked, &request->result);
+        locks_test(b, &c->asked, c->batch.time, &request->result);
     b->head = c->next;
     tell_client(b, &saying);
     locks_tell(b);

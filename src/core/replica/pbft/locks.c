@@ -7,7 +7,7 @@
  *        all replicas have the same table. It is in the volume, one image for each session, which
  *        is the same whether a replica has kept the table or made it again from the images.
  *   BL2  A client that was not heard of for LOCKS_LAST has lost what it held. It goes when somebody
- *        asks for a lock next.
+ *        asks for a lock next; until then a test (F_GETLK) does not report it.
  *   BL3  A client that has lost locks goes on in another era. What it has asked for in an earlier
  *        one is refused, and what it still had from there goes. One that believes to have locks,
  *        and has none here, does not know yet that it has lost them: its machine may have slept.
@@ -320,13 +320,18 @@ void locks_forget(struct byzantine *b)
 /* --- what is asked for --- */
 
 /* BL2 */
+static bool is_live(const struct holder *holder, int64_t time)
+{
+    return holder->heard + LOCKS_LAST >= time || MUTANT(locks_for_ever);
+}
+
 static void drop_silent(struct byzantine *b, struct workspace *ws)
 {
     struct holdings *h = b->holdings;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < h->count; i++) {
         struct holder *holder = &h->holders[i];
-        if (holder->heard + LOCKS_LAST >= b->carrying.batch.time || MUTANT(locks_for_ever)) {
+        if (is_live(holder, b->carrying.batch.time)) {
             h->holders[kept++] = *holder;
             continue;
         }
@@ -398,13 +403,35 @@ enum err locks_change(struct byzantine *b, const struct message *asked, struct w
     return err;
 }
 
-void locks_test(struct byzantine *b, const struct message *asked, struct fs_result *result)
+struct copying_locks {
+    struct lock_table *table;
+    uint64_t session, ino;
+};
+
+static void copy_lock(void *ctx, const struct lock *lock)
 {
+    const struct copying_locks *to = ctx;
+    if (lock->ino == to->ino)
+        lock_note(to->table, to->session, lock);
+}
+
+/* BL1: a test changes nothing, so it looks at a copy of the live clients' locks on the file. */
+void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
+                struct fs_result *result)
+{
+    const struct holdings *h = b->holdings;
+    struct copying_locks live = {.table = lock_table_new(), .ino = asked->op.lock.ino};
     uint64_t whose;
+    for (uint32_t i = 0; i < h->count; i++) {
+        live.session = h->holders[i].session;
+        if (is_live(&h->holders[i], time))
+            lock_each(h->table, live.session, copy_lock, &live);
+    }
     result->lock = (struct lock){.ino = asked->op.ino, .type = LOCK_NONE};
-    if (lock_test(b->holdings->table, asked->session, &asked->op.lock, &result->lock, &whose) &&
+    if (lock_test(live.table, asked->session, &asked->op.lock, &result->lock, &whose) &&
         whose != asked->session)
         result->lock.pid = 0; /* of another machine: here it would be somebody else's */
+    lock_table_free(live.table);
 }
 
 /* It may be lost: they ask from time to time in any case. */

@@ -16,7 +16,9 @@ enum err locks_ready(struct byzantine *b);
 /* The item that is being carried out asks for a lock, or gives one back. What the volume has of it
  * is put into the workspace; until that is committed, the table is ahead. */
 enum err locks_change(struct byzantine *b, const struct message *asked, struct workspace *ws);
-void locks_test(struct byzantine *b, const struct message *asked, struct fs_result *result);
+/* What is in the way at `time`, in nanoseconds since 1970. */
+void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
+                struct fs_result *result);
 void locks_tell(struct byzantine *b);   /* it was committed: whoever has waited hears of it */
 void locks_forget(struct byzantine *b); /* the volume is another one than the table says */
 /* Is that what the volume has of locks, one image behind the other? CORRUPT: no. */

@@ -251,7 +251,7 @@ static void read_over(struct reading *reading)
     if (!err && reading->asked.op.code == FS_LOCK) {
         own = locks_ready(b) != OK;
         if (!own)
-            locks_test(b, &reading->asked, &request->result);
+            locks_test(b, &reading->asked, (int64_t)b->env->ops->wall_ns(b->env), &request->result);
     }
     if (!own && !b->copying) /* BA5 */
         answer(b, &reading->saying);
