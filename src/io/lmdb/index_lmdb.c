@@ -29,6 +29,8 @@
  *   L8  LMDB keeps the pages that a batch has changed, to change others in them, until it is
  *       closed. So each batch opens the file for itself, and the memory of the largest one does not
  *       stay. When the process has no file or no address space left for that, the memory does.
+ *   L9  A map is about twice as large as the pages in use, so that a process can hold many indexes.
+ *       That of the reader grows when it moves on; that of a batch has room for all it can add.
  */
 #include "io/lmdb/index_lmdb.h"
 
@@ -52,9 +54,8 @@
 #define VALUE_MAX       8192u
 #define GUARD_LEN       LMDB_GUARD_LEN
 #define GUARD_BYTES     LMDB_GUARD_BYTES
-#define MAP_MOST        ((size_t)1 << 40) /* of address space; the file is as its contents */
-#define MAP_LEAST       ((size_t)1 << 26)
-#define BATCH_ROOM      ((size_t)4 << 30) /* more than the pages that one can change */
+#define MAP_ROOM        ((size_t)64 << 20) /* of address space that a map has beyond L9 */
+#define BATCH_ROOM      ((size_t)4 << 30)  /* more than the pages that one can change */
 #define MARGIN          ((uint64_t)4 << 20)
 #define RESIDENT_MOST   ((size_t)64 << 20)
 #define LOOK_EVERY      2048u /* calls between two looks at the memory in use, at most */
@@ -174,8 +175,10 @@ static void unmap_pages(const struct env_index *index, const uint8_t *map)
 {
     MDB_envinfo info;
     INVARIANT(mdb_env_info(index->env, &info) == 0);
-    if (map)
-        madvise((void *)(uintptr_t)map, (info.me_last_pgno + 1) * index->page_size, MADV_DONTNEED);
+    size_t used = (info.me_last_pgno + 1) * index->page_size;
+    if (map) /* after a commit, more may be in use than the reader has mapped */
+        madvise((void *)(uintptr_t)map, used < info.me_mapsize ? used : info.me_mapsize,
+                MADV_DONTNEED);
 }
 
 /* `batch`: whose pages may go, too; or NULL. After how many calls it is worth another look. */
@@ -308,34 +311,47 @@ static enum err file_in(const char *path, const char *name, char out[PATH_MOST])
     return n < 0 || (size_t)n >= PATH_MOST ? ERR_NAMETOOLONG : OK;
 }
 
-/* The largest map that the address space allows, ENOMEM when that is less than `least`: it is never
- * made larger later. */
-static int open_env(MDB_env **env, const char *path, unsigned flags, size_t least)
+/* LMDB makes the map larger than `size` where the pages in use need that. */
+static int open_env(MDB_env **env, const char *path, unsigned flags, size_t size)
 {
-    int rc = ENOMEM, fd;
-    for (size_t size = MAP_MOST; rc == ENOMEM && size >= least; size /= 2) {
-        rc = mdb_env_create(env);
-        if (rc)
-            break;
-        rc = mdb_env_set_mapsize(*env, size);
-        if (!rc)
-            rc = mdb_env_open(*env, path, flags, 0600);
-        if (rc) {
-            mdb_env_close(*env);
-            *env = NULL;
-        }
+    int fd, rc = mdb_env_create(env);
+    if (rc)
+        return rc;
+    rc = mdb_env_set_mapsize(*env, size);
+    if (!rc)
+        rc = mdb_env_open(*env, path, flags, 0600);
+    if (rc) {
+        mdb_env_close(*env);
+        *env = NULL;
     }
     if (!rc && mdb_env_get_fd(*env, &fd) == 0)
         fcntl(fd, F_SETFD, FD_CLOEXEC); /* LMDB leaves it open to programs we start */
     return rc;
 }
 
+/* L9, while no transaction is active. When the address space is used up, the old map stays. */
+static int grow_map(struct env_index *index)
+{
+    MDB_envinfo info;
+    INVARIANT(mdb_env_info(index->env, &info) == 0);
+    size_t used = (info.me_last_pgno + 1) * index->page_size, size = 2 * used + MAP_ROOM;
+    if (info.me_mapsize >= used + MAP_ROOM / 2)
+        return 0;
+    /* LMDB unmaps first, and has no map at all if it then gets no new one. */
+    void *trial = mmap(NULL, size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (trial == MAP_FAILED)
+        return info.me_mapsize >= used ? 0 : ENOMEM;
+    munmap(trial, size);
+    index->map = NULL;
+    return mdb_env_set_mapsize(index->env, size);
+}
+
 static enum err open_any(struct env_index *index, const char *path)
 {
-    int rc = open_env(&index->env, path, MDB_NOTLS | MDB_NOLOCK, MAP_LEAST); /* L7 */
+    int rc = open_env(&index->env, path, MDB_NOTLS | MDB_NOLOCK, MAP_ROOM); /* L7 */
     if (rc == EROFS || rc == EACCES) {
         index->read_only = true;
-        rc = open_env(&index->env, path, MDB_NOTLS | MDB_RDONLY | MDB_NOLOCK, MAP_LEAST);
+        rc = open_env(&index->env, path, MDB_NOTLS | MDB_RDONLY | MDB_NOLOCK, MAP_ROOM);
     }
     return from_mdb(rc);
 }
@@ -403,7 +419,8 @@ static enum err open_checked(struct env_index *index, const char *path, const ch
     index->page_size = header.page_size;
     if (fresh && index->read_only)
         return ERR_READ_ONLY;
-    if (!index->read_only)
+    err = from_mdb(grow_map(index));
+    if (!err && !index->read_only)
         err = lengthen(index, MARGIN);
     if (!err)
         err = open_dbi(index, fresh);
@@ -493,10 +510,16 @@ enum err index_lmdb_get(struct env_index *index, struct bytes key, struct bytes 
 
 enum err index_lmdb_refresh(struct env_index *index)
 {
+    MDB_val key = {GUARD_LEN, (void *)(uintptr_t)guard_key}, value;
     mdb_txn_reset(index->reader);
     index->refreshes++;
     count_call(index);
-    return from_mdb(mdb_txn_renew(index->reader));
+    int rc = index->batch ? 0 : grow_map(index);
+    if (!rc)
+        rc = mdb_txn_renew(index->reader);
+    if (!rc && !index->map && mdb_get(index->reader, index->dbi, &key, &value) == 0)
+        index->map = map_of(index, &value);
+    return from_mdb(rc);
 }
 
 enum err index_lmdb_cursor_open(struct env_index *index, struct env_cursor **out)
@@ -592,9 +615,9 @@ static MDB_env *env_for_batch(const struct env_index *index)
     MDB_env *env;
     int fd;
     INVARIANT(mdb_env_info(index->env, &info) == 0 && mdb_env_get_fd(index->env, &fd) == 0);
-    size_t least = (info.me_last_pgno + 1) * index->page_size + BATCH_ROOM;
+    size_t size = info.me_mapsize + BATCH_ROOM; /* L9 */
     snprintf(file, sizeof file, "/proc/self/fd/%d", fd);
-    return open_env(&env, file, MDB_NOTLS | MDB_NOLOCK | MDB_NOSUBDIR, least) ? index->env : env;
+    return open_env(&env, file, MDB_NOTLS | MDB_NOLOCK | MDB_NOSUBDIR, size) ? index->env : env;
 }
 
 static int batch_open(struct env_batch *batch)
@@ -660,14 +683,14 @@ enum err index_lmdb_batch_delete(struct env_batch *batch, struct bytes key)
 
 /* Gives free pages back to the disk (L6). A small batch says that little is going on, and that
  * few of them will be wanted soon. */
-static void give_back(struct env_index *index, bool quiet)
+static void give_back(MDB_env *env, bool quiet)
 {
     MDB_stat stat;
-    if (mdb_env_stat(index->env, &stat) != 0)
+    if (mdb_env_stat(env, &stat) != 0)
         return;
     uint64_t used = (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
                     (uint64_t)stat.ms_psize;
-    lmdb_holes_make(index->env, (quiet ? used + used / 16 : 2 * used + BUSY_SPACE) + QUIET_SPACE);
+    lmdb_holes_make(env, (quiet ? used + used / 16 : 2 * used + BUSY_SPACE) + QUIET_SPACE);
 }
 
 /* Is there no room for one more write of LMDB's largest size? */
@@ -689,14 +712,13 @@ enum err index_lmdb_batch_commit(struct env_batch *batch)
         mdb_txn_abort(batch->txn);
     else
         rc = mdb_txn_commit(batch->txn);
-    bool quiet = batch->puts < QUIET_PUTS;
+    if (!rc) /* the reader's map may not reach the new pages yet */
+        give_back(batch->env, batch->puts < QUIET_PUTS);
     batch_end(batch);
     enum err err = from_mdb(rc);
     INVARIANT(err != ERR_NOENT);
     if (err == ERR_IO && disk_full(index))
         err = ERR_NOSPC; /* LMDB says EIO when a write was cut short */
-    if (!err)
-        give_back(index, quiet);
     if (!err) /* after a batch larger than the margin; should it fail, batch_begin tries again */
         (void)lengthen(index, 0);
     return err;
