@@ -273,7 +273,7 @@ static struct segment *choose(const struct store *store, bool *later)
             best = s;
     }
     /* Moving much for little costs more than a checkpoint. */
-    if (best && store->full && behind >= store->limits.segment_bytes &&
+    if (best && store->full && behind >= store->log.segment_size &&
         segment_reclaimable(best) * 2 < best->bytes)
         return NULL;
     if (!best && !*later && tombs)
@@ -323,7 +323,7 @@ uint64_t cleaner_returned(const struct store *store)
     for (uint32_t i = 0; i < store->segments.count; i++) {
         const struct segment *s = store->segments.items[i];
         if (s->state == SEGMENT_DOOMED)
-            cleaner->returned += store->limits.segment_bytes;
+            cleaner->returned += store->log.segment_size;
         else if (cleanable(store, s) && s->number < held)
             cleaner->returned += segment_reclaimable(s);
     }
@@ -335,7 +335,7 @@ bool cleaner_returns(const struct store *store)
     uint64_t now = store->env->ops->mono_ns(store->env);
     return !store->cleaner->stop &&
            (store->cleaner->removals > 0 || (store->freed_ns && now < store->freed_ns + FREED_NS) ||
-            cleaner_returned(store) >= store->limits.segment_bytes / WORTH);
+            cleaner_returned(store) >= store->log.segment_size / WORTH);
 }
 
 /* Files that only wait for a checkpoint make room for others: before the cleaner has used up what
@@ -357,7 +357,7 @@ static enum need need(const struct store *store)
     uint64_t over = excess(store), segment = store->limits.segment_bytes;
     if (store->clean_waiting || store->damage.discards)
         return AT_ONCE;
-    if (store->full && cleaner_returned(store) >= segment / WORTH)
+    if (store->full && cleaner_returned(store) >= store->log.segment_size / WORTH)
         return AT_ONCE;
     if (over == 0)
         return store->doomed ? WHEN_IDLE : REST;

@@ -161,16 +161,23 @@ static enum err switch_head(struct store *store, enum log_claim claim)
     return OK;
 }
 
+static bool head_takes(const struct store *store, uint64_t total, enum log_claim claim)
+{
+    const struct segment *head = store->log.head;
+    return head && head->bytes + total <= head->reserved && spare_head_open(store, claim);
+}
+
 static enum err make_room(struct store *store, uint64_t total, enum log_claim claim)
 {
     if (store->failed)
         return store->failed;
     if (total > store->limits.segment_bytes - SEGMENT_HEADER)
         return ERR_LIMIT;
-    struct segment *head = store->log.head;
-    if (head && head->bytes + total <= store->limits.segment_bytes && spare_head_open(store, claim))
+    if (head_takes(store, total, claim))
         return OK;
-    return switch_head(store, claim);
+    spare_grow(store, claim);
+    enum err err = spare_enlarge(store, SEGMENT_HEADER + total);
+    return err || head_takes(store, total, claim) ? err : switch_head(store, claim);
 }
 
 enum err log_seal(struct store *store)
@@ -333,10 +340,9 @@ static void plan_ahead(struct store *store, struct log_flush *flush)
     if (store->log.unsent || store->log.small < AHEAD_AFTER || !head ||
         flush->end.segment != head->number)
         return;
-    if (end + AHEAD_FOR <= head->zeroed || head->zeroed == store->limits.segment_bytes)
+    if (end + AHEAD_FOR <= head->zeroed || head->zeroed == head->reserved)
         return;
-    uint32_t from = head->zeroed > end ? head->zeroed : end,
-             room = store->limits.segment_bytes - from;
+    uint32_t from = head->zeroed > end ? head->zeroed : end, room = head->reserved - from;
     MARK(log_zeros_ahead);
     flush->ahead = head;
     flush->ahead_at = from;

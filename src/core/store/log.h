@@ -54,6 +54,7 @@ struct log {
     struct place appended, written, durable;
     uint64_t sequence; /* of the next record */
     uint32_t incarnation;
+    uint32_t segment_size; /* of the segment files that are made now: see spare.c */
     struct log_flush writer, syncer;
     struct store_sync *waiting; /* in order of lsn */
     bool sync_wanted, timer_running;
@@ -110,11 +111,20 @@ struct spare_job {
     struct env_job job;
     struct store *store;
     struct env_file *files[SPARE_BATCH];
+    uint32_t size;                /* of each */
     uint32_t first, wanted, made; /* numbers from `first` on */
     enum err err;
     bool busy;
 };
 void spare_kick(struct store *store);
+/* Segments are from now on large enough for so many bytes, up to limits.segment_bytes. Changes no
+ * file: for a store that is being opened. */
+void spare_size_for(struct store *store, uint64_t bytes);
+/* The head is full: enlarges it and the spares, if the store has outgrown their size. */
+void spare_grow(struct store *store, enum log_claim claim);
+/* Enlarges the head and the spares to hold so many bytes. After an error (NOSPC) they are as
+ * before. */
+enum err spare_enlarge(struct store *store, uint64_t bytes);
 /* A spare has become the head: see how fast they go, and make more. */
 void spare_taken(struct store *store);
 uint32_t spare_count(const struct store *store);

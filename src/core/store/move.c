@@ -82,7 +82,7 @@ static void add(struct cleaner *cleaner, const struct entry *entry, const uint8_
 static enum err make_room(struct cleaner *cleaner)
 {
     const struct move_batch *batch = &cleaner->batch;
-    uint32_t most = cleaner->store->limits.segment_bytes / 2;
+    uint32_t most = cleaner->store->log.segment_size / 2;
     bool full = batch->count + TOGETHER_MOST > MOVE_ENTRIES ||
                 batch->bytes >= (most < BATCH_BYTES ? most : BATCH_BYTES);
     return full ? flush(cleaner) : OK;

@@ -637,14 +637,17 @@ static enum err replay_all(struct replay *replay)
 
 /* --- settling down (R4); from here on the disk is changed --- */
 
-/* A file behind the end of the log that was made ahead and never used. */
-static bool is_spare(struct replay *replay, uint32_t number)
+/* A file behind the end of the log that was made ahead and never used: its size, or 0. */
+static uint32_t spare_size(struct replay *replay, uint32_t number)
 {
     struct segment_reader reader;
     struct store *store = replay->store;
     if (number < replay->at.segment || open_segment(replay, number, &reader))
-        return false;
-    bool ok = reader.end == store->limits.segment_bytes && header_ok(replay, &reader, number);
+        return 0;
+    uint32_t most = store->limits.segment_bytes, least = store->limits.first_bytes;
+    bool sized = reader.end == most || (least && reader.end >= least && reader.end < most);
+    bool ok = sized && header_ok(replay, &reader, number);
+    uint32_t size = (uint32_t)reader.end;
     size_t room = reader.end < (1u << 20) ? (size_t)reader.end + 1 : 1u << 20;
     uint8_t *window = allocated(malloc(room));
     for (uint64_t at = SEGMENT_HEADER; ok && at < reader.end;) {
@@ -656,7 +659,7 @@ static bool is_spare(struct replay *replay, uint32_t number)
     }
     free(window);
     reader_close(&reader);
-    return ok;
+    return ok ? size : 0;
 }
 
 static enum err keep_or_remove(struct replay *replay, uint32_t number)
@@ -666,10 +669,10 @@ static enum err keep_or_remove(struct replay *replay, uint32_t number)
     char path[STORE_PATH_MAX];
     struct env_file *file = NULL;
     segment_path(store->path, number, path, sizeof path);
-    enum err err =
-        is_spare(replay, number) ? ops->file_open(store->env, path, ENV_WRITE, &file) : OK;
+    uint32_t size = spare_size(replay, number);
+    enum err err = size ? ops->file_open(store->env, path, ENV_WRITE, &file) : OK;
     /* its size may have survived a crash without its space */
-    if (!err && file && ops->file_reserve(file, store->limits.segment_bytes)) {
+    if (!err && file && ops->file_reserve(file, size)) {
         ops->file_close(file);
         file = NULL;
     }
@@ -681,6 +684,8 @@ static enum err keep_or_remove(struct replay *replay, uint32_t number)
     struct segment *segment = segments_add(&store->segments, number, SEGMENT_SPARE);
     segment->dirty = false;
     segment->file = file;
+    segment->reserved = size;
+    spare_size_for(store, size);
     return OK;
 }
 
@@ -688,6 +693,8 @@ static enum err settle_files(struct replay *replay)
 {
     struct store *store = replay->store;
     enum err err = OK;
+    for (uint32_t i = 0; i < store->segments.count; i++)
+        spare_size_for(store, store->segments.items[i]->bytes);
     for (uint32_t i = 0; i < replay->count && !err; i++)
         if (!segments_find(&store->segments, replay->numbers[i]))
             err = keep_or_remove(replay, replay->numbers[i]);

@@ -30,6 +30,7 @@ struct segment {
     enum segment_state state;
     struct env_file *file; /* NULL: not open */
     uint32_t bytes;        /* of the file in use, from its start */
+    uint32_t reserved;     /* of a spare or the head: bytes of the file that have disk space */
     uint32_t zeroed;       /* up to here zeros were written ahead of the log; see log.c */
     uint64_t live, appended;
     uint32_t frames;    /* records that are single commits */

@@ -33,21 +33,28 @@ bool space_is_short(const struct store *store)
 {
     return store->full ||
            (store->space.total &&
-            store->space.available < (uint64_t)SHORT_SEGMENTS * store->limits.segment_bytes);
+            store->space.available < (uint64_t)SHORT_SEGMENTS * store->log.segment_size);
 }
 
 /* A record with that much in it finds a segment. */
 static bool has_place(const struct store *store, uint64_t bytes, enum log_claim claim)
 {
     const struct segment *head = store->log.head;
-    return (head && head->bytes + bytes <= store->limits.segment_bytes &&
-            spare_head_open(store, claim)) ||
+    uint32_t size = store->log.segment_size;
+    if (store->full && bytes > size && size < store->limits.segment_bytes)
+        return false; /* the segments would have to grow */
+    return (head && head->bytes + bytes <= head->reserved && spare_head_open(store, claim)) ||
            spare_may_take(store, claim);
 }
 
 void store_set_most(struct store *store, uint64_t bytes)
 {
     store->most = bytes;
+}
+
+uint64_t store_live_bytes(const struct store *store)
+{
+    return store->segments.live;
 }
 
 static uint64_t left_of_most(const struct store *store)
@@ -81,7 +88,7 @@ enum store_space store_space_told(const struct store *store, uint64_t bytes)
 
 void store_left(struct store *store, struct env_space *out)
 {
-    uint64_t now = store->env->ops->mono_ns(store->env), segment = store->limits.segment_bytes;
+    uint64_t now = store->env->ops->mono_ns(store->env), segment = store->log.segment_size;
     if (!store->space_ns || now - store->space_ns > LOOK_NS)
         space_look(store);
     uint32_t spares = spare_count(store), held = store->limits.spare_segments;

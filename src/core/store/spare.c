@@ -12,6 +12,11 @@
  * After each start the log begins in a spare, whoever writes first. On a full disk that is one of
  * those held back. So that new data does not use them up, one start after another, the head is
  * closed to it when deletions would get no other, once the index has grown by what was written.
+ *
+ * The segments of an empty store have limits.first_bytes. Their size doubles as the store grows, or
+ * for a record that needs it, up to limits.segment_bytes. The spares are enlarged before the head,
+ * so each can take what the cleaner moves out of any segment. That happens on the loop, because a
+ * commit cannot wait; it costs one reservation for each of these files, and four times in all.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +26,9 @@
 #define AHEAD      2u /* spares beyond those held back */
 #define AHEAD_FAST 5u /* when the log went through a segment in less than FAST_NS */
 #define FAST_NS    UINT64_C(500000000)
-#define INDEX      1u                   /* spares that the next checkpoint may need */
+#define INDEX      1u  /* spares that the next checkpoint may need */
+#define OUTGROWN   4u  /* segments of one size that a store fills before the size doubles */
+#define ROOMY      12u /* segments of the new size that the disk must have room for then */
 #define RETRY_NS   UINT64_C(1000000000) /* between attempts on a full disk */
 
 uint32_t spare_count(const struct store *store)
@@ -33,8 +40,81 @@ uint32_t spare_count(const struct store *store)
     return n;
 }
 
+/* --- the size of segments --- */
+
+static uint32_t size_for(const struct store *store, uint64_t bytes)
+{
+    uint64_t size = store->log.segment_size ? store->log.segment_size : store->limits.first_bytes;
+    while (size && size < bytes)
+        size *= 2;
+    return size && size < store->limits.segment_bytes ? (uint32_t)size
+                                                      : store->limits.segment_bytes;
+}
+
+void spare_size_for(struct store *store, uint64_t bytes)
+{
+    store->log.segment_size = size_for(store, bytes);
+}
+
+/* The head and the spares end the table: the index of the first of them. */
+static uint32_t first_unsealed(const struct store *store)
+{
+    uint32_t first = store->segments.count - spare_count(store);
+    return store->log.head ? first - 1 : first;
+}
+
+static enum err reserve_all(struct store *store, uint32_t size)
+{
+    const struct env_ops *ops = store->env->ops;
+    struct segment **items = store->segments.items;
+    uint32_t first = first_unsealed(store), at = store->segments.count;
+    enum err err = OK;
+    INVARIANT(!store->log.head || items[first] == store->log.head);
+    while (at > first && !err)
+        if (items[--at]->reserved < size)
+            err = ops->file_reserve(items[at]->file, size);
+    for (; at < store->segments.count; at++) {
+        if (items[at]->reserved >= size)
+            continue;
+        if (err) /* space that cannot be given back is used at the next attempt */
+            (void)ops->file_truncate(items[at]->file, items[at]->reserved);
+        else
+            items[at]->reserved = size;
+    }
+    if (!err)
+        store->log.segment_size = size;
+    return err;
+}
+
+enum err spare_enlarge(struct store *store, uint64_t bytes)
+{
+    bool enough = bytes <= store->log.segment_size;
+    for (uint32_t i = first_unsealed(store); i < store->segments.count && enough; i++)
+        enough = bytes <= store->segments.items[i]->reserved;
+    enum err err = enough ? OK : reserve_all(store, size_for(store, bytes));
+    if (err == ERR_NOSPC && !store->full) {
+        store->full = true;
+        store->env->ops->timer_start(store->env, &store->spare_timer, RETRY_NS);
+    }
+    return err;
+}
+
+void spare_grow(struct store *store, enum log_claim claim)
+{
+    uint64_t now = store->log.segment_size;
+    uint32_t size = size_for(store, now + 1);
+    bool outgrown = store->segments.bytes >= OUTGROWN * now || !spare_may_take(store, claim);
+    if (size == now || !outgrown || store->full)
+        return;
+    space_look(store);
+    if (store->space.available >= (uint64_t)ROOMY * size)
+        (void)reserve_all(store, size); /* else the log goes on in segments of the old size */
+}
+
+/* --- making spares --- */
+
 /* One segment file, with its space and header, not yet synced. */
-static enum err make_one(struct store *store, uint32_t number, struct env_file **out)
+static enum err make_one(struct store *store, uint32_t number, uint32_t size, struct env_file **out)
 {
     const struct env_ops *ops = store->env->ops;
     char path[STORE_PATH_MAX];
@@ -46,7 +126,7 @@ static enum err make_one(struct store *store, uint32_t number, struct env_file *
     uint8_t *header = allocated(calloc(1, SEGMENT_HEADER));
     segment_header_encode(store->identity.uuid, number, header);
     struct env_iov iov = {header, SEGMENT_HEADER};
-    err = MUTANT(spare_unreserved) ? OK : ops->file_reserve(file, store->limits.segment_bytes);
+    err = MUTANT(spare_unreserved) ? OK : ops->file_reserve(file, size);
     err = err ? err : ops->file_write(file, 0, &iov, 1);
     free(header);
     if (err == ERR_NOSPC)
@@ -67,7 +147,8 @@ void spare_make(struct spare_job *spare)
     spare->made = 0;
     spare->err = OK;
     while (spare->made < spare->wanted && !spare->err) {
-        spare->err = make_one(store, spare->first + spare->made, &spare->files[spare->made]);
+        spare->err =
+            make_one(store, spare->first + spare->made, spare->size, &spare->files[spare->made]);
         spare->made += !spare->err;
     }
     snprintf(seg, sizeof seg, "%s/seg", store->path);
@@ -88,6 +169,7 @@ static void take_over(struct spare_job *spare)
         struct segment *segment =
             segments_add(&spare->store->segments, spare->first + i, SEGMENT_SPARE);
         segment->file = spare->files[i];
+        segment->reserved = spare->size;
         segment->dirty = false;
     }
     spare->made = 0;
@@ -100,6 +182,8 @@ static void spare_done(struct env_job *job)
     spare->busy = false;
     store->scarce = spare->err == ERR_NOSPC || (store->scarce && !spare->made);
     take_over(spare);
+    if (!spare->err) /* the size may have doubled meanwhile */
+        spare->err = spare_enlarge(store, store->log.segment_size);
     store->full = spare->err == ERR_NOSPC;
     space_look(store);
     if (store->full)
@@ -114,8 +198,10 @@ static void spare_done(struct env_job *job)
 
 enum err spare_first(struct store *store)
 {
-    struct spare_job spare = {
-        .store = store, .first = store->segments.last_number + 1, .wanted = 1};
+    struct spare_job spare = {.store = store,
+                              .size = store->log.segment_size,
+                              .first = store->segments.last_number + 1,
+                              .wanted = 1};
     spare_make(&spare);
     take_over(&spare);
     store->full = store->scarce = spare.err == ERR_NOSPC;
@@ -141,7 +227,9 @@ void spare_timer_fired(struct env_timer *timer)
 /* Where space is short, no more are made ahead than the log needs to go on. */
 static uint32_t spares_wanted(const struct store *store)
 {
-    uint32_t ahead = store->log.fast ? AHEAD_FAST : AHEAD;
+    bool empty = store->segments.bytes < store->log.segment_size / 2 &&
+                 store->log.segment_size < store->limits.segment_bytes;
+    uint32_t ahead = store->log.fast && !empty ? AHEAD_FAST : AHEAD;
     return store->limits.spare_segments + (space_is_short(store) ? 1 : ahead);
 }
 
@@ -157,6 +245,7 @@ void spare_kick(struct store *store)
     spare->store = store;
     spare->job.run = spare_run;
     spare->job.done = spare_done;
+    spare->size = store->log.segment_size;
     spare->first = store->segments.last_number + 1;
     spare->wanted = wanted - spare_count(store);
     spare->wanted = spare->wanted < SPARE_BATCH ? spare->wanted : SPARE_BATCH;

@@ -15,6 +15,7 @@
 struct store_limits store_limits_default(void)
 {
     return (struct store_limits){.segment_bytes = 16u << 20,
+                                 .first_bytes = 1536u << 10, /* holds a write of 1 MiB */
                                  .pending_bytes = 48u << 20,
                                  .overlay_bytes = 16u << 20,
                                  .replay_bytes = UINT64_C(256) << 20,
@@ -225,6 +226,7 @@ enum err store_open(struct env *env, const struct store_options *options, struct
                     options->path);
     if (err == OK && options->resize)
         err = resize(store, options->limits.segment_bytes, error);
+    spare_size_for(store, 0);
     err = err ? err : recovery_run(store, error);
     err = err ? err : note_load(store);
     if (err) {
@@ -333,16 +335,16 @@ static uint64_t log_room(const struct store *store)
 {
     const struct segment *head = store->log.head;
     uint32_t spares = spare_count(store), held = head ? store->limits.spare_segments : 0;
-    uint64_t room = head ? store->limits.segment_bytes - head->bytes : 0;
+    uint64_t room = head ? head->reserved - head->bytes : 0;
     spares = spares > held ? spares - held : 0;
-    return room + (uint64_t)spares * (store->limits.segment_bytes - SEGMENT_HEADER);
+    return room + (uint64_t)spares * (store->log.segment_size - SEGMENT_HEADER);
 }
 
 bool store_has_room(const struct store *store)
 {
     if (store->failed || store->read_only)
         return true; /* commits fail at once, there is nothing to wait for */
-    if (!store->full && log_room(store) < store->limits.segment_bytes - SEGMENT_HEADER) {
+    if (!store->full && log_room(store) < store->log.segment_size - SEGMENT_HEADER) {
         MARK(room_spare);
         return false; /* a spare is being made */
     }
@@ -471,9 +473,8 @@ void store_status(struct store *store, struct store_status *out)
     out->live_bytes = store->segments.live;
     for (uint32_t i = 0; i < store->segments.count; i++) {
         const struct segment *s = store->segments.items[i];
-        out->log_bytes += s->state == SEGMENT_SPARE || s->state == SEGMENT_HEAD
-                              ? store->limits.segment_bytes
-                              : s->bytes;
+        out->log_bytes +=
+            s->state == SEGMENT_SPARE || s->state == SEGMENT_HEAD ? s->reserved : s->bytes;
     }
     out->index_bytes = store->env->ops->index_bytes(store->index);
     out->overlay_bytes = store->overlays[0].bytes + store->overlays[1].bytes;

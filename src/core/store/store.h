@@ -21,7 +21,8 @@ struct store;
 
 /* Limits, known at start. store_limits_default gives values for production; tests shrink them. */
 struct store_limits {
-    uint32_t segment_bytes; /* size of a segment file */
+    uint32_t segment_bytes; /* size of a segment file, at most; bounds a record */
+    uint32_t first_bytes;   /* size of those of an empty store, if less: they grow with it */
     uint64_t pending_bytes; /* accepted and not in the log yet: beyond it commits must wait */
     uint64_t overlay_bytes; /* index changes in memory before a checkpoint starts */
     uint64_t replay_bytes;  /* log behind the last checkpoint before another starts: bounds the time
@@ -159,6 +160,7 @@ enum store_space store_space(const struct store *store, uint64_t bytes, bool fre
 /* From now on the store is to take so much at most, old versions included; 0: as much as there is.
  * Whoever commits asks before: would it stay within that, with so much more? */
 void store_set_most(struct store *store, uint64_t bytes);
+uint64_t store_live_bytes(const struct store *store); /* what counts against it */
 /* Does it keep what is overwritten? */
 bool store_keeps_old(const struct store *store);
 bool store_may_grow(const struct store *store, uint64_t bytes);

@@ -20,3 +20,4 @@ snapshots_instrumented = executable('snapshots_instrumented', 'snapshots_test.c'
 elsewhere_sources = files('elsewhere_test.c', 'pair.c', 'repair.c', 'world.c')
 test('elsewhere', executable('elsewhere_test', elsewhere_sources, dependencies: [sim_dep, cmocka]), suite: 'unit',
   timeout: 60)
+test('growth', executable('growth_test', 'growth_test.c', 'world.c', dependencies: [sim_dep, cmocka]), suite: 'unit', timeout: 120)
