@@ -13,4 +13,5 @@ cli_sources += files(
   'snapshot.c',
   'start.c',
   'table.c',
+  'volume_state.c',
 )

@@ -6,15 +6,10 @@
 #define PACTFS_CLI_VOLUME_H
 
 #include "admin/cell_client.h"
+#include "admin/volume_state.h"
 #include "core/contract/explain.h"
 
 /* --- volume_print.c --- */
-
-/* The contract of an answer; false when its text is not understood (a newer node made it). */
-bool volume_contract(const json_t *volume, struct contract *out);
-
-/* All members are there, and nothing is being repaired. */
-bool volume_whole(const json_t *volume);
 
 /* Adds "exports": the line by which /etc/exports lets others have the volume over NFS, from where
  * it is mounted here. */
@@ -25,11 +20,6 @@ void volume_name_primaries(const struct cell_home *home, json_t *volumes);
 /* Adds how large they are, where the node that answered has no copy. */
 void volume_add_sizes(const struct cell_home *home, json_t *volumes);
 void volume_print_list(const json_t *volumes);
-/* "healthy", or a few words on what is not as it should be. */
-const char *volume_health(const json_t *volume, char *buf, size_t size);
-
-/* The sentences of a volume, as {"ok": true, "topics": [...]}. NULL: see volume_contract. */
-json_t *volume_explained(const json_t *volume);
 
 /* --- command_volume.c --- */
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
-#include "cli/volume.h"
+#include "admin/volume_state.h"
 #include "core/contract/duration.h"
 #include "io/json.h"
 
@@ -403,7 +403,7 @@ static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
             say(json, 0, "When enough copies are in reach, one of them takes over within %s.",
                 duration_print(contract.failover_ns, failover));
         step(json, false, "On each machine whose copy is away:", "pactfs up");
-        if (is_stuck(group.first) && !json_object_get(group.first, "votes"))
+        if (is_stuck(group.first) && !json_object_get(group.first, "charter"))
             step_on(json, "Here, only when all copies that were up to date are lost for good:",
                     "volume rescue", name);
     }

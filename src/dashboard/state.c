@@ -7,7 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "cli/volume.h"
+#include "admin/volume_state.h"
 #include "dashboard/matters.h"
 #include "io/json.h"
 #include "node/explained.h"

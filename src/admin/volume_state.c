@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume_state.c: see volume_state.h.
+ */
+#include "admin/volume_state.h"
+
+#include <stdio.h>
+
+#include "core/contract/explain.h"
+#include "core/membership/view.h"
+#include "io/json.h"
+#include "node/client/connection.h"
+#include "node/explained.h"
+
+bool volume_contract(const json_t *volume, struct contract *out)
+{
+    const char *text = answer_text(volume, "contract");
+    struct contract_fault fault;
+    return text[0] && contract_parse(bytes_from(text), out, &fault) == OK;
+}
+
+/* The state for explain(): points into `volume` and into `replicas`, of GROUP_MAX. */
+static struct explain_state volume_state(const json_t *volume, struct explain_replica *replicas)
+{
+    struct explain_state state = {.running = true,
+                                  .view = answer_number(json_object_get(volume, "view"), "number"),
+                                  .serves = json_get_true(volume, "serves"),
+                                  .writes = json_get_true(volume, "writes"),
+                                  .registry = json_get_true(volume, "registry"),
+                                  .spares = (uint32_t)answer_number(volume, "spares"),
+                                  .problems = answer_number(volume, "problems"),
+                                  .live_bytes = answer_number(volume, "live_bytes"),
+                                  .log_bytes = answer_number(volume, "log_bytes"),
+                                  .limits = json_get_true(volume, "limits"),
+                                  .replicas = replicas};
+    size_t i;
+    json_t *one;
+    json_array_foreach(json_object_get(volume, "replicas"), i, one)
+    {
+        const json_t *repair = json_object_get(one, "repair");
+        const json_t *left = json_object_get(repair, "left_ms");
+        if (i == GROUP_MAX)
+            break;
+        replicas[state.replica_count++] = (struct explain_replica){
+            .node = answer_text(one, "name"),
+            .part = answer_text(one, "part"),
+            .witness = json_get_true(one, "witness"),
+            .lag_bytes = answer_number(one, "lag_bytes"),
+            .lag_ms = answer_number(one, "lag_ms"),
+            .away_ms = answer_number(one, "away_ms"),
+            .repair_left_ms = json_is_integer(left) && json_integer_value(left) >= 0
+                                  ? (uint64_t)json_integer_value(left)
+                                  : UINT64_MAX};
+    }
+    return state;
+}
+
+uint32_t volume_members(const json_t *volume)
+{
+    const json_t *view = json_object_get(volume, "view"), *votes = json_object_get(volume, "votes");
+    return (uint32_t)(json_array_size(json_object_get(view, "members")) -
+                      json_array_size(json_object_get(votes ? votes : volume, "away")));
+}
+
+/* What does not work where replicas vote; false: everything does. */
+static bool votes_lack(const json_t *volume, const struct contract *c, char *buf, size_t size)
+{
+    const json_t *votes = json_object_get(volume, "votes");
+    unsigned long long there = answer_number(votes, "there"), all = answer_number(votes, "all");
+    unsigned long long read = answer_number(votes, "read"), write = answer_number(votes, "write");
+    if (there < read && there < write)
+        snprintf(buf, size, "CALLS WAIT: %llu of %llu votes are in reach, and %llu are needed",
+                 there, all, read < write ? read : write);
+    else if (there < read)
+        snprintf(buf, size, "CALLS WAIT: %llu of %llu votes are in reach, and reads ask for %llu",
+                 there, all, read);
+    else if (there < write)
+        snprintf(buf, size, "CHANGES WAIT: %llu of %llu votes are in reach, and %llu are needed",
+                 there, all, write);
+    else if (answer_number(votes, "copies") < c->least)
+        snprintf(buf, size, "CHANGES WAIT: %llu copies of the data are in reach, least = %u",
+                 answer_number(votes, "copies"), c->least);
+    else
+        return false;
+    return true;
+}
+
+/* "2 of 3 copies"; with witnesses, which are none, "replicas". */
+static const char *copies(const struct contract *c)
+{
+    return c->witnesses ? "replicas" : "copies";
+}
+
+bool volume_whole(const json_t *volume)
+{
+    struct contract contract;
+    return volume_contract(volume, &contract) && volume_members(volume) >= contract.replicas &&
+           json_get_true(volume, "serves") && json_get_true(volume, "writes");
+}
+
+const char *volume_health(const json_t *volume, char *buf, size_t size)
+{
+    struct contract c;
+    uint32_t there = volume_members(volume);
+    unsigned long long missing = answer_number(volume, "missing");
+    if (!volume_contract(volume, &c))
+        snprintf(buf, size, "its contract is not understood");
+    else if (there == 0)
+        snprintf(buf, size, "NO VIEW: nothing is answered yet");
+    else if (json_object_get(volume, "votes") && votes_lack(volume, &c, buf, size))
+        return buf;
+    else if (json_object_get(volume, "serves") && !json_get_true(volume, "serves"))
+        snprintf(buf, size, "NO PRIMARY answers: calls wait");
+    else if (there < c.least)
+        snprintf(buf, size, "CHANGES WAIT: %u of %u copies, least = %u", there, c.replicas,
+                 c.least);
+    else if (there < c.replicas && missing)
+        snprintf(buf, size, "works with %u of %u %s: %llu %s missing", there, c.replicas,
+                 copies(&c), missing, missing == 1 ? "node is" : "nodes are");
+    else if (there < c.replicas)
+        snprintf(buf, size, "works with %u of %u %s", there, c.replicas, copies(&c));
+    else if (json_array_size(json_object_get(volume, "liars")))
+        snprintf(buf, size, "works, and a replica LIED: see pactfs volume show %s",
+                 answer_text(volume, "name"));
+    else
+        snprintf(buf, size, "healthy");
+    return buf;
+}
+
+json_t *volume_explained(const json_t *volume)
+{
+    struct contract contract;
+    struct explain_replica replicas[GROUP_MAX];
+    if (!volume_contract(volume, &contract))
+        return NULL;
+    struct explain_state state = volume_state(volume, replicas);
+    state.patience_ms = connection_patience_ns(&contract) / 1000000;
+    return explained(&contract, &state, false);
+}
