@@ -11,7 +11,7 @@
 #include <sys/queue.h>
 #include <time.h>
 
-#include "cli/volume.h"
+#include "admin/volume_state.h"
 #include "core/base/assert.h"
 #include "dashboard/state.h"
 #include "io/json.h"
@@ -20,6 +20,7 @@
 #define NEAR_MS    1500 /* the node of this machine answers within this time, or is passed over */
 #define FAR_MS     6000
 #define PASSED_MS  5000u /* for so long */
+#define PARTS_MOST 4096u /* of one node's metrics: a node that never ends them is not followed */
 #define NAME_BYTES (HTTP_ADDRESS_MAX + 40)
 
 struct waiter {
@@ -114,16 +115,37 @@ static json_t *explain_volume(struct asker *asker, const char *uuid)
 
 static const char plain[] = "text/plain; version=0.0.4; charset=utf-8";
 
+/* Part after part (node/cell/figures.h). False: `out` says what went wrong instead. */
+static bool node_metrics(struct asker *asker, const char *node, struct text *out)
+{
+    struct figures figures = {0};
+    json_t *after = json_string("");
+    bool good = true;
+    for (uint32_t parts = 0; good && after; parts++) {
+        json_t *part = ask(asker, json_pack("{s:s, s:s, s:o}", "request", "figures", "node", node,
+                                            "after", after));
+        const char *text = answer_text(part, "text");
+        good = answer_ok(part) && parts < PARTS_MOST && figures_read(&figures, text, strlen(text));
+        if (!good)
+            text_add(out, "%s",
+                     answer_ok(part) ? "The node's metrics are not understood."
+                                     : answer_text(part, "error"));
+        after = good ? json_incref(json_object_get(part, "next")) : NULL;
+        json_decref(part);
+    }
+    if (good)
+        figures_print(&figures, out);
+    figures_free(&figures);
+    return good;
+}
+
 /* What went wrong is one line, which Prometheus shows. */
 static void add_figures(struct asker *asker, const char *node, struct answer *answer)
 {
     struct text text = {0};
     answer->type = plain;
     if (node[0]) {
-        json_t *figures = ask(asker, cell_request("figures", "node", node));
-        answer->status = answer_ok(figures) ? 200 : 502;
-        text_add(&text, "%s%s", answer_text(figures, "text"), answer_text(figures, "error"));
-        json_decref(figures);
+        answer->status = node_metrics(asker, node, &text) ? 200 : 502;
     } else if (machine_figures_text(asker->home, &text) == 0) {
         answer->status = 502;
         text_add(&text, "nothing of PactFS runs on this machine for %s", asker->home);

@@ -314,11 +314,14 @@ static enum err listen_for_browsers(struct web *web, struct store_error *error)
                                     .request = on_request,
                                     .ctx = web};
     enum err err = httpd_open(&options, &web->http, error);
-    if (err == ERR_BUSY && !web->options.listen) {
-        options.listen = "127.0.0.1:0";
-        err = httpd_open(&options, &web->http, error);
-    }
-    return err;
+    if (err != ERR_BUSY || web->options.listen)
+        return err;
+    if (web->options.token || web->options.lasting) /* programs look for a service at its port */
+        return err_say(error, err,
+                       "Another program listens at " WEB_LISTEN
+                       ". End it, or name another address with --listen ADDRESS:PORT.");
+    options.listen = "127.0.0.1:0";
+    return httpd_open(&options, &web->http, error);
 }
 
 /* The lock is held as long as the process lives. */

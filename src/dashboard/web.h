@@ -17,7 +17,7 @@
 
 struct web_options {
     const char *home;
-    const char *listen;      /* NULL: WEB_LISTEN, or any port when that is taken */
+    const char *listen;      /* NULL: WEB_LISTEN; if that is taken and it is no service, any port */
     const char *certificate; /* http.h */
     const char *token;       /* a file with what programs show; or NULL */
     bool lasting;            /* it ends only when a service manager says so */

@@ -277,6 +277,14 @@ void figures_print(const struct figures *figures, struct text *out)
     }
 }
 
+size_t figures_bytes(const struct figures *figures)
+{
+    size_t bytes = 0;
+    for (const struct figure_family *family = figures->first; family; family = family->next)
+        bytes += family->head.len + family->samples.len;
+    return bytes;
+}
+
 void figures_free(struct figures *figures)
 {
     while (figures->first) {

@@ -58,6 +58,7 @@ void figures_add_members(struct figures *figures, const struct figure_label *lab
 bool figures_read(struct figures *figures, const char *text, size_t len);
 
 void figures_print(const struct figures *figures, struct text *out);
+size_t figures_bytes(const struct figures *figures); /* that figures_print would add */
 void figures_free(struct figures *figures);
 
 #endif

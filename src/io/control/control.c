@@ -164,7 +164,7 @@ static void send_line(struct control_peer *peer, const char *line, bool last)
     size_t len = strlen(line);
     if (peer->closing)
         return;
-    if (uv_stream_get_write_queue_size((uv_stream_t *)&peer->pipe) + len > CONTROL_UNREAD_MAX) {
+    if (uv_stream_get_write_queue_size((uv_stream_t *)&peer->pipe) > CONTROL_UNREAD_MAX) {
         drop_peer(peer);
         return;
     }

@@ -23,7 +23,7 @@
 
 #define CONTROL_LINE_MAX   8192u      /* bytes of one request */
 #define CONTROL_PEERS      32u        /* connections at once */
-#define CONTROL_UNREAD_MAX (4u << 20) /* bytes of answers that wait for a peer */
+#define CONTROL_UNREAD_MAX (4u << 20) /* bytes that may wait for a peer before an answer */
 #define CONTROL_NAME       "control"  /* of the socket in the home */
 
 struct control;

@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "io/tls/signer.h"
@@ -251,6 +252,16 @@ static void serve(struct cell *cell)
     uv_run(&cell->loop, UV_RUN_DEFAULT);
 }
 
+/* Each replica keeps at least seven open; a shell allows 1,024 unless asked for more. */
+static void allow_many_files(void)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+        return;
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+}
+
 int cell_run(const struct cell_options *options)
 {
     struct store_error error = {""};
@@ -260,6 +271,7 @@ int cell_run(const struct cell_options *options)
     arena_init(&cell->in);
     arena_init(&cell->out);
     priority_raise();
+    allow_many_files();
     open_loop(cell);
     if (start(cell, &error) != OK) {
         service_failed(options->ready_fd, error.text);

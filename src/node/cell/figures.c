@@ -5,8 +5,13 @@
 #include "node/cell/figures.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <stdio.h>
 
 #include "io/registry/switch.h"
+#include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/lost.h"
@@ -14,6 +19,7 @@
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
+#include "node/metrics/machine.h"
 #include "node/metrics/volume.h"
 
 #define END                      \
@@ -304,4 +310,91 @@ void request_metrics(struct ask *ask)
     cell_figures_text(ask->cell, &text);
     ask_finish(ask, json_pack("{s:b, s:s}", "ok", 1, "text", text_string(&text)));
     text_free(&text);
+}
+
+/* --- in parts: the node and its volumes, behind "UUID"; then the mounts, behind "/SOCKET" --- */
+
+#define PART_BYTES (WIRE_TEXT_MAX / 4) /* one volume or mount more, and escapes, fit as well */
+
+/* Frees the figures. */
+static void answer_part(struct ask *ask, struct figures *figures, json_t *next)
+{
+    struct text text = {0};
+    figures_print(figures, &text);
+    ask_finish(ask,
+               json_pack("{s:b, s:s, s:o*}", "ok", 1, "text", text_string(&text), "next", next));
+    text_free(&text);
+    figures_free(figures);
+}
+
+/* The first with a replica here whose UUID is greater. */
+static const struct cell_volume *volume_behind(const struct cell *cell, const uint8_t uuid[16])
+{
+    const struct cell_volume *next = NULL;
+    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+        if (v->host && v->text && !v->record.deleted &&
+            memcmp(v->record.identity.uuid, uuid, 16) > 0 &&
+            (!next || memcmp(v->record.identity.uuid, next->record.identity.uuid, 16) < 0))
+            next = v;
+    return next;
+}
+
+static void volumes_part(struct ask *ask, const char *after)
+{
+    struct figures figures = {0};
+    const struct cell_volume *volume;
+    uint8_t uuid[16] = {0};
+    char next[33];
+    if (after[0] && !record_uuid(after, uuid)) {
+        ask_fail(ask, ERR_USAGE, "'after' is not the 'next' of an earlier answer.");
+        return;
+    }
+    if (!after[0]) {
+        add_node(ask->cell, &figures);
+        add_registry(ask->cell, &figures);
+    }
+    while ((volume = volume_behind(ask->cell, uuid)) && figures_bytes(&figures) < PART_BYTES) {
+        add_volume(ask->cell, &figures, volume);
+        memcpy(uuid, volume->record.identity.uuid, sizeof uuid);
+    }
+    record_uuid_print(uuid, next);
+    answer_part(ask, &figures, json_string(volume ? next : "/"));
+}
+
+struct mounts_part {
+    struct env_wait wait; /* a mount may hang, and the loop must not */
+    struct ask *ask;
+    struct figures figures;
+    char home[HOME_PATH_MAX], after[NAME_MAX + 1];
+    bool more;
+};
+
+static void ask_mounts(struct env_wait *wait)
+{
+    struct mounts_part *part = OWNER(wait, struct mounts_part, wait);
+    part->more = machine_mounts_part(part->home, part->after, PART_BYTES, &part->figures);
+}
+
+static void mounts_answered(struct env_wait *wait)
+{
+    struct mounts_part *part = OWNER(wait, struct mounts_part, wait);
+    if (!part->ask->cell->stopping) /* else its way back may be closed */
+        answer_part(part->ask, &part->figures,
+                    part->more ? json_sprintf("/%s", part->after) : NULL);
+    figures_free(&part->figures);
+    free(part);
+}
+
+void cell_figures_part(struct ask *ask, const char *after)
+{
+    if (after[0] != '/') {
+        volumes_part(ask, after);
+        return;
+    }
+    struct mounts_part *part = zalloc(sizeof *part);
+    part->wait = (struct env_wait){.run = ask_mounts, .done = mounts_answered};
+    part->ask = ask;
+    snprintf(part->home, sizeof part->home, "%s", ask->cell->home.path);
+    snprintf(part->after, sizeof part->after, "%s", after + 1);
+    env_uv_wait(ask->cell->env, &part->wait);
 }

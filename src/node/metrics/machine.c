@@ -19,7 +19,7 @@
 #include "io/json.h"
 #include "node/home.h"
 
-#define ANSWER_MAX (16u << 20)
+#define ANSWER_MAX (256u << 20)
 #define LEAST_MS   100 /* for each, also behind one that hangs */
 
 static int64_t now_ms(void)
@@ -72,22 +72,69 @@ static bool ask(const char *folder, const char *name, int64_t until_ms, struct f
     return read;
 }
 
-uint32_t machine_figures(const char *home, struct figures *figures)
+static int is_control(const struct dirent *one)
 {
     static const char suffix[] = ".control";
+    size_t len = strlen(one->d_name);
+    return len >= sizeof suffix && strcmp(one->d_name + len - sizeof suffix + 1, suffix) == 0;
+}
+
+static int by_name(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+/* The control sockets of a home's mounts, in the order of their names. */
+struct mount_list {
     char folder[HOME_PATH_MAX + 16];
+    struct dirent **names;
+    int count; /* less than 0: there is no such folder */
+};
+
+static void list_mounts(const char *home, struct mount_list *list)
+{
+    snprintf(list->folder, sizeof list->folder, "%s/mounts", home);
+    list->names = NULL;
+    list->count = scandir(list->folder, &list->names, is_control, by_name);
+}
+
+static void list_free(struct mount_list *list)
+{
+    for (int i = 0; i < list->count; i++)
+        free(list->names[i]);
+    free(list->names);
+}
+
+uint32_t machine_figures(const char *home, struct figures *figures)
+{
+    struct mount_list list;
     int64_t until_ms = now_ms() + MACHINE_MS;
     uint32_t count = ask(home, NULL, until_ms, figures);
-    snprintf(folder, sizeof folder, "%s/mounts", home);
-    DIR *dir = opendir(folder);
-    for (const struct dirent *one; dir && (one = readdir(dir));) {
-        size_t len = strlen(one->d_name);
-        if (len >= sizeof suffix && strcmp(one->d_name + len - sizeof suffix + 1, suffix) == 0)
-            count += ask(folder, one->d_name, until_ms, figures);
-    }
-    if (dir)
-        closedir(dir);
+    list_mounts(home, &list);
+    for (int i = 0; i < list.count; i++)
+        count += ask(list.folder, list.names[i]->d_name, until_ms, figures);
+    list_free(&list);
     return count;
+}
+
+bool machine_mounts_part(const char *home, char after[NAME_MAX + 1], size_t most,
+                         struct figures *figures)
+{
+    struct mount_list list;
+    int64_t until_ms = now_ms() + MACHINE_PART_MS;
+    bool full = false;
+    int i = 0;
+    list_mounts(home, &list);
+    for (; i < list.count && !full; i++) {
+        const char *name = list.names[i]->d_name;
+        if (strcmp(name, after) <= 0)
+            continue;
+        ask(list.folder, name, until_ms, figures);
+        snprintf(after, NAME_MAX + 1, "%s", name);
+        full = figures_bytes(figures) >= most || now_ms() >= until_ms;
+    }
+    list_free(&list);
+    return i < list.count;
 }
 
 uint32_t machine_figures_text(const char *home, struct text *out)

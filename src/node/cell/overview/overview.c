@@ -10,6 +10,7 @@
 
 #include "io/json.h"
 #include "node/cell/ask.h"
+#include "node/cell/figures.h"
 #include "node/cell/overview/events.h"
 #include "node/cell/overview/gather.h"
 #include "node/cell/overview/hour.h"
@@ -366,10 +367,13 @@ void request_figures(struct ask *ask)
     const struct cell_node *node = ask_node(ask, "node");
     if (!node)
         return;
-    if (node->record.number == ask->cell->file.node)
-        request_metrics(ask);
-    else
+    const char *after = json_get_string(ask->json, "after");
+    if (node->record.number != ask->cell->file.node)
         ask_forward(ask, node->record.number, FIGURES_MS);
+    else if (after)
+        cell_figures_part(ask, after);
+    else
+        request_metrics(ask);
 }
 
 void request_overview(struct ask *ask)
