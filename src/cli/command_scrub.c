@@ -160,12 +160,28 @@ static void print_witnesses(const json_t *witnesses)
                (long long)json_integer_value(json_array_get(witnesses, i)));
 }
 
+static void complain_undone(const json_t *undone)
+{
+    fflush(stdout);
+    for (size_t i = 0; i < json_array_size(undone); i++)
+        complain("node %llu: %s", answer_number(json_array_get(undone, i), "node"),
+                 answer_text(json_array_get(undone, i), "why"));
+    if (json_array_size(undone) == 0)
+        complain("the primary changed during the scrub, or a node of an older version could not "
+                 "compare its replica");
+    complain(
+        "the scrub is not complete; run it again when pactfs volume show calls the volume healthy");
+}
+
 static int print_volume(struct report *report, json_t *answer)
 {
     char bytes[32];
     uint64_t problems = answer_number(answer, "problems") + answer_number(answer, "replaced");
     const json_t *repairs = json_object_get(answer, "repairs");
-    bool compared = !json_object_get(answer, "compared") || json_get_true(answer, "compared");
+    /* Nodes of earlier releases say neither. */
+    bool compared = !json_is_false(json_object_get(answer, "compared"));
+    bool complete = !json_is_false(json_object_get(answer, "complete"));
+    const char *needless = answer_text(answer, "not_compared");
     clear_bar(report);
     if (!answer_ok(answer))
         return complain_answer(answer);
@@ -173,17 +189,20 @@ static int print_volume(struct report *report, json_t *answer)
         json_object_set(answer, "damaged", report->problems);
         print_json(json_incref(answer));
     } else if (problems == 0) {
-        printf("clean: %s in %llu records were verified%s\n",
+        printf("%s: %s in %llu records were verified%s%s%s\n", complete ? "clean" : "incomplete",
                print_bytes(answer_number(answer, "bytes"), bytes, sizeof bytes),
                answer_number(answer, "records"),
-               compared ? ", and all copies are the same" : "; the copies were not compared");
+               compared ? ", and all copies are the same" : "; the copies were not compared",
+               needless[0] ? ": " : "", needless);
     } else {
         for (size_t i = 0; i < json_array_size(repairs); i++)
             print_repair(json_array_get(repairs, i));
     }
     if (!report->json)
         print_witnesses(json_object_get(answer, "witnesses"));
-    return problems ? EXIT_DAMAGE : EXIT_DONE;
+    if (!complete)
+        complain_undone(json_object_get(answer, "undone"));
+    return problems ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 
 static int scrub_volume(const struct cell_home *home, const char *name, struct report *report)

@@ -136,6 +136,7 @@ static void verified(struct rm_scrub *scrub)
     struct copying *c;
     if (b->copying || b->stopped || !b->head.height) {
         scrub->compare_err = b->head.height ? ERR_BUSY : OK;
+        scrub->compared = !b->head.height && !is_silent(b); /* all begin with the same */
         b->scrub = NULL;
         scrub_finish(b->store, scrub);
         return;

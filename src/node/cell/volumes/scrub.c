@@ -3,6 +3,10 @@
  * scrub.c: every byte of a volume's replicas is read and verified, each by its node, all at the
  * same time; what is damaged at one, or differs from the others, is fetched anew from them
  * (core/replica/repair/scrub.c).
+ *
+ * A replica that restarts, catches up or does not answer is not damaged. It is waited for, and a
+ * run that was cut short is repeated; what is left undone then is named, and the scrub is not
+ * "complete".
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +19,9 @@
 
 #define PROBLEMS_TOLD 100u /* in words; all are counted */
 #define STEP_NS       (300 * CELL_MS)
-#define SILENT_MOST   20u /* steps without an answer of a node */
+#define SILENT_MOST   20u  /* steps without an answer of a node */
+#define WAITS_MOST    100u /* steps for which a replica that does not take part is waited for */
+#define RUNS_MOST     4u   /* of one replica */
 
 /* --- at one node --- */
 
@@ -23,6 +29,7 @@ struct local_scrub {
     struct rm_scrub scrub; /* comes first */
     struct host *host;
     bool running;
+    bool compares; /* it was to be compared with others when it ended */
     uint64_t replaced_before;
     json_t *problems;
 };
@@ -62,7 +69,13 @@ static void tell_error(const struct local_scrub *local, const char *what, enum e
 static void scrubbed(struct rm_scrub *s)
 {
     struct local_scrub *local = (struct local_scrub *)s;
+    struct rm_status status = {.leads = false};
+    const struct contract *contract = &local->host->contract;
+    if (local->host->state == HOST_OPEN)
+        rm_status(local->host->manager, &status);
     local->running = false;
+    local->compares = contract->replicate == REPLICATE_BYZANTINE ||
+                      (!contract_is_lazy(contract) && !status.leads);
     if (s->damaged)
         journal_error("volume %s: of %u damaged objects %llu were fetched anew",
                       local->host->volume->record.name, s->damaged, (unsigned long long)s->mended);
@@ -85,6 +98,22 @@ bool host_scrubs(const struct host *host)
     return host->scrub && host->scrub->running;
 }
 
+/* What a run that has ended left undone, and why; NULL: nothing. */
+static json_t *undone(const struct local_scrub *local)
+{
+    const struct rm_scrub *scrub = &local->scrub;
+    if (scrub->err != OK)
+        return json_sprintf("its replica was not read to the end: %s", err_text(scrub->err));
+    if (scrub->compared || !local->compares)
+        return NULL;
+    if (scrub->compare_err == OK || scrub->compare_err == ERR_BUSY)
+        return json_string("its replica was not compared: it is restarting or catching up, or the "
+                           "primary changed");
+    return json_sprintf("its replica was not compared: %s",
+                        scrub->compare_err == ERR_TIMEOUT ? "the others did not answer in time"
+                                                          : err_text(scrub->compare_err));
+}
+
 static json_t *state_of(const struct local_scrub *local)
 {
     const struct rm_scrub *scrub = &local->scrub;
@@ -99,8 +128,13 @@ static json_t *state_of(const struct local_scrub *local)
         (json_int_t)scrub->store.records, "problems", (json_int_t)scrub->store.problems, "objects",
         (json_int_t)scrub->damaged, "mended", (json_int_t)scrub->mended, "left",
         left > 0 ? left : 0, "from", (json_int_t)status.mended_from, "list", local->problems);
-    json_object_set_new(json, "replaced",
-                        json_integer((json_int_t)(status.replaced - local->replaced_before)));
+    /* A replica manager that was made since counts from 0. */
+    bool counts = status.replaced >= local->replaced_before + scrub->replaced;
+    json_object_set_new(
+        json, "replaced",
+        json_number(counts ? status.replaced - local->replaced_before : scrub->replaced));
+    if (!local->running)
+        json_object_set_new(json, "undone", undone(local));
     json_object_set_new(json, "compared", json_boolean(scrub->compared));
     return json;
 }
@@ -110,12 +144,14 @@ static struct host *host_of(struct ask *ask)
     struct cell_volume *volume = ask_volume(ask);
     if (!volume)
         return NULL;
-    if (!host_store(volume)) {
-        ask_fail(ask, ERR_NO_VOLUME, "Node %s has no replica of '%s' that runs.",
-                 ask->cell->file.self, volume->record.name);
-        return NULL;
-    }
-    return volume->host;
+    if (host_store(volume))
+        return volume->host;
+    if (volume->host && volume->host->damaged)
+        ask_fail(ask, ERR_CORRUPT, "%s", host_trouble(volume));
+    else
+        ask_fail(ask, ERR_NO_VOLUME, "its replica does not run%s%s",
+                 host_trouble(volume)[0] ? ": " : "", host_trouble(volume));
+    return NULL;
 }
 
 void request_scrub_here(struct ask *ask)
@@ -127,6 +163,10 @@ void request_scrub_here(struct ask *ask)
     rm_status(host->manager, &status);
     if (strcmp(status.part, "witness") == 0) {
         ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "witness", 1));
+        return;
+    }
+    if (json_get_true(ask->json, "patient") && (host->restart || !status.whole || !status.member)) {
+        ask_fail(ask, ERR_BUSY, "its replica does not take part yet");
         return;
     }
     if (!host_scrubs(host)) {
@@ -145,11 +185,11 @@ void request_scrub_here(struct ask *ask)
 
 void request_scrub_state(struct ask *ask)
 {
-    struct host *host = host_of(ask);
-    if (host && host->scrub)
-        ask_finish(ask, state_of(host->scrub));
-    else if (host)
-        ask_fail(ask, ERR_NOENT, "No scrub was begun there since the node started.");
+    const struct cell_volume *volume = ask_volume(ask);
+    if (volume && volume->host && volume->host->scrub)
+        ask_finish(ask, state_of(volume->host->scrub));
+    else if (volume)
+        ask_fail(ask, ERR_NOENT, "the node has restarted during the scrub");
 }
 
 /* --- of the whole volume --- */
@@ -158,7 +198,7 @@ enum stage { STAGE_BEGIN, STAGE_ASKED, STAGE_RUNS, STAGE_ENDED };
 
 struct part {
     struct scrubbing *scrubbing;
-    uint32_t node, told, silent;
+    uint32_t node, told, silent, waited, runs;
     enum stage stage;
     bool waits;    /* for an answer */
     json_t *state; /* its last */
@@ -169,6 +209,8 @@ struct scrubbing {
     struct env_timer timer;
     char uuid[33];
     uint32_t count;
+    bool lazy;         /* the replicas differ until they have gossiped */
+    bool partial;      /* one node was asked for */
     bool looked_again; /* a primary may have learned from a backup that it erred */
     struct part parts[GROUP_MAX];
 };
@@ -181,7 +223,23 @@ static json_int_t sum(const struct scrubbing *scrubbing, const char *name)
     return total;
 }
 
-static void failed_part(struct part *part, const char *why)
+/* What it has found so far counts all the same. */
+static void give_up(struct part *part, const char *why)
+{
+    if (!part->state)
+        part->state = json_object();
+    json_object_set_new(part->state, "undone", json_string(why));
+    json_object_set_new(part->state, "failed", json_integer(1));
+    part->stage = STAGE_ENDED;
+}
+
+static bool found_damage(const struct part *part)
+{
+    return json_get_integer(part->state, "problems") || json_get_integer(part->state, "replaced");
+}
+
+/* Its store cannot even be opened. */
+static void damaged_part(struct part *part, const char *why)
 {
     ask_progress(part->scrubbing->ask,
                  json_pack("{s:{s:I, s:s, s:I, s:s}}", "problem", "node", (json_int_t)part->node,
@@ -199,35 +257,51 @@ static void tell_problems(struct part *part)
                      json_pack("{s:O}", "problem", json_array_get(list, part->told)));
 }
 
+static void part_refused(struct part *part, const json_t *answer)
+{
+    const char *why = json_get_string(answer, "error"), *code = json_get_string(answer, "code");
+    why = why ? why : "the node refused";
+    if (code && strcmp(code, err_name(ERR_CORRUPT)) == 0)
+        damaged_part(part, why);
+    else if (part->waited++ > WAITS_MOST || found_damage(part))
+        give_up(part, why);
+    else
+        part->stage = STAGE_BEGIN;
+}
+
 static void part_answered(void *ctx, enum err err, json_t *answer)
 {
     struct part *part = ctx;
-    const char *why = json_get_string(answer, "error");
     part->waits = false;
     if (err != OK) {
         if (++part->silent > SILENT_MOST)
-            failed_part(part, "the node does not answer");
+            give_up(part, "the node does not answer");
         return;
     }
     part->silent = 0;
     if (!json_get_true(answer, "ok")) {
-        failed_part(part, why ? why : "the node refused");
+        part_refused(part, answer);
         return;
     }
     if (json_get_true(answer, "witness")) {
+        json_decref(part->state);
         part->state = json_incref(answer);
         part->stage = STAGE_ENDED;
         return;
     }
     if (part->stage == STAGE_ASKED) {
         part->stage = STAGE_RUNS;
+        part->runs++;
         return;
     }
     json_decref(part->state);
     part->state = json_incref(answer);
     tell_problems(part);
-    if (!json_get_true(answer, "running"))
-        part->stage = STAGE_ENDED;
+    if (json_get_true(answer, "running"))
+        return;
+    bool again = json_object_get(answer, "undone") && !found_damage(part) &&
+                 part->runs < RUNS_MOST && part->waited < WAITS_MOST;
+    part->stage = again ? STAGE_BEGIN : STAGE_ENDED;
 }
 
 static void ask_part(struct part *part)
@@ -238,11 +312,12 @@ static void ask_part(struct part *part)
         part->stage = STAGE_ASKED;
     part->waits = true;
     call_node(scrubbing->ask->cell, part->node,
-              &(struct call_options){
-                  .json = json_pack("{s:s, s:s}", "request", request, "volume", scrubbing->uuid),
-                  .timeout_ms = CELL_ANSWER_MS,
-                  .done = part_answered,
-                  .ctx = part});
+              &(struct call_options){.json = json_pack("{s:s, s:s, s:b}", "request", request,
+                                                       "volume", scrubbing->uuid, "patient",
+                                                       part->waited < WAITS_MOST),
+                                     .timeout_ms = CELL_ANSWER_MS,
+                                     .done = part_answered,
+                                     .ctx = part});
 }
 
 /* What was done where something was damaged. */
@@ -256,7 +331,7 @@ static json_t *repairs(const struct scrubbing *scrubbing)
         for (size_t n = 0; n < sizeof names / sizeof *names; n++)
             json_object_set_new(row, names[n],
                                 json_integer(json_get_integer(part->state, names[n])));
-        if (json_get_integer(part->state, "problems") || json_get_integer(part->state, "replaced"))
+        if (found_damage(part))
             json_array_append(list, row);
         json_decref(row);
     }
@@ -273,28 +348,55 @@ static json_t *witnesses(const struct scrubbing *scrubbing)
     return list;
 }
 
-/* All backups were compared with the primary, which is compared with nobody. */
-static bool all_compared(const struct scrubbing *scrubbing)
+static uint32_t count_of(const struct scrubbing *scrubbing, const char *flag)
 {
-    uint32_t copies = 0, compared = 0;
-    for (uint32_t i = 0; i < scrubbing->count; i++) {
-        const json_t *state = scrubbing->parts[i].state;
-        copies += !json_get_true(state, "witness");
-        compared += json_get_true(state, "compared");
-    }
-    return compared > 0 && compared + 1 >= copies;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < scrubbing->count; i++)
+        count += json_get_true(scrubbing->parts[i].state, flag);
+    return count;
 }
 
+/* Why there is nothing to compare; NULL: there is. */
+static const char *incomparable(const struct scrubbing *scrubbing)
+{
+    if (scrubbing->lazy)
+        return "with lazy replication they may differ at any time";
+    if (scrubbing->partial)
+        return "only one node was asked for";
+    return scrubbing->count - count_of(scrubbing, "witness") < 2 ? "there is only one" : NULL;
+}
+
+static json_t *undone_list(const struct scrubbing *scrubbing)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < scrubbing->count; i++) {
+        const struct part *part = &scrubbing->parts[i];
+        const char *why = json_get_string(part->state, "undone");
+        if (why)
+            json_array_append_new(
+                list, json_pack("{s:I, s:s}", "node", (json_int_t)part->node, "why", why));
+    }
+    return list;
+}
+
+/* All backups are compared with the primary, which is compared with nobody. */
 static void finish_well(const struct scrubbing *scrubbing)
 {
+    json_t *left_undone = undone_list(scrubbing);
+    uint32_t copies = scrubbing->count - count_of(scrubbing, "witness");
+    uint32_t equal = count_of(scrubbing, "compared");
+    bool done = json_array_size(left_undone) == 0;
+    bool compared = done && equal > 0 && equal + 1 >= copies;
+    const char *needless = compared ? NULL : incomparable(scrubbing);
     ask_finish(scrubbing->ask,
-               json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "ok", 1,
-                         "compared", all_compared(scrubbing), "bytes", sum(scrubbing, "bytes_done"),
+               json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o, s:s*}",
+                         "ok", 1, "compared", compared, "bytes", sum(scrubbing, "bytes_done"),
                          "records", sum(scrubbing, "records"), "problems",
                          sum(scrubbing, "problems"), "objects", sum(scrubbing, "objects"), "mended",
                          sum(scrubbing, "mended"), "left", sum(scrubbing, "left"), "replaced",
                          sum(scrubbing, "replaced"), "repairs", repairs(scrubbing), "witnesses",
-                         witnesses(scrubbing)));
+                         witnesses(scrubbing), "complete", compared || (done && needless), "undone",
+                         left_undone, "not_compared", needless));
 }
 
 /* Only a witness was asked for. */
@@ -354,6 +456,8 @@ void request_scrub(struct ask *ask)
         return;
     struct scrubbing *scrubbing = zalloc(sizeof *scrubbing);
     scrubbing->ask = ask;
+    scrubbing->lazy = volume->sound && contract_is_lazy(&volume->contract);
+    scrubbing->partial = only != NULL;
     record_uuid_print(volume->record.identity.uuid, scrubbing->uuid);
     for (uint32_t i = 0; i < volume->record.replica_count; i++)
         if (!only || only->record.number == volume->record.replicas[i])
