@@ -177,6 +177,28 @@ static bool was_told(const struct scene *s)
 }
 
 /* Two clients want one lock. Who has it is in the volume: a replica that starts anew knows it. */
+/* BL2, also when nobody has asked for a lock since. */
+static void test_silent_holder_is_not_reported(void **state)
+{
+    struct scene *s = scene_new(1, 1);
+    struct signer *other = sim_signer_new(WORLD, CLIENT + 1);
+    struct pass pass;
+    (void)state;
+    pass_sign(s->administrator, s->identity.uuid, other->key, &pass);
+    assert_int_equal(order_one(s, letter(s, &s->pass, lock_x(1, LOCK_SHARED)), 0)->err, OK);
+    for (uint64_t us = 100000000; us <= 200000000; us *= 2) {
+        struct message test = lock_x(us, LOCK_EXCLUSIVE);
+        test.op.flags = FS_LOCK_TEST;
+        const struct said *said =
+            order_one(s, letter_by(s, other, &pass, test), (int64_t)us * 1000);
+        assert_int_equal(said->err, OK);
+        assert_int_equal(said->in_the_way,
+                         (int64_t)us * 1000 < LOCKS_LAST ? LOCK_SHARED : LOCK_NONE);
+    }
+    free(other);
+    scene_free(s);
+}
+
 static void test_locks_are_agreed_on(void **state)
 {
     struct scene *s = scene_new(1, 1);
@@ -412,6 +434,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_full_disks_are_agreed_on),
         cmocka_unit_test(test_own_full_disk_is_no_answer),
         cmocka_unit_test(test_old_letters_are_void),
+        cmocka_unit_test(test_silent_holder_is_not_reported),
         cmocka_unit_test(test_locks_are_agreed_on),
         cmocka_unit_test(test_all_are_gone),
         cmocka_unit_test(test_answers_go),

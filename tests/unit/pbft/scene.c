@@ -29,6 +29,7 @@ static void hear(void *ctx, uint32_t from, struct bytes bytes)
         if (m.payload.len && wire_decode(m.payload, &arena, &reply) == OK) {
             said->err = reply.err;
             said->attr = reply.result.attr;
+            said->in_the_way = reply.result.lock.type;
         }
     } else {
         vote_get(&c, &said->vote);

@@ -37,6 +37,7 @@ struct said {
     struct vote vote;
     enum err err;
     struct fs_attr attr;
+    enum lock_type in_the_way;
 };
 
 struct scene {
