@@ -13,7 +13,7 @@ fuzz_targets = {
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
   'etcd': [etcd_dep, '200000'],
   'quota': [core_dep, '200000'],
-  'transport': [tls_dep, '500000'], 'certificate': [tls_dep, '50000'],
+  'transport': [tls_dep, '500000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],
   'scenario': [sim_dep, '200000'], 'order': [node_dep, '200000'], 'cell': [cell_dep, '200000'], 'history': [history_dep, '200000'],
   'backup': [archive_dep, '20000'],
   'dashboard': [doors_dep, '200000'], 'byzantine': [sim_dep, '200000'],

@@ -20,6 +20,15 @@
 
 struct net;
 
+/* The progress of data between this node and a peer, in bytes. Small messages that never had to
+ * wait are not counted. `sent` and `arrived` do not go back, also when a connection is replaced.
+ * All zero: not known, or not connected. See transfer.h. */
+struct net_flow {
+    uint64_t sent, arrived; /* accepted by `send`; of these, read by the peer's process or lost */
+    uint64_t received;      /* from the peer, parts of messages included */
+    uint64_t bytes_per_s;   /* towards the peer, roughly */
+};
+
 struct net_ops {
     /* Sends the pieces, one after another as one message (copied before it returns), to node `to`;
      * to oneself is allowed. OK says nothing about arrival. LIMIT: longer than NET_MESSAGE_MAX, or
@@ -30,11 +39,17 @@ struct net_ops {
      * beginning. */
     void (*listen)(struct net *net, void (*deliver)(void *ctx, uint32_t from, struct bytes message),
                    void *ctx);
+    struct net_flow (*flow)(struct net *net, uint32_t peer); /* may be NULL */
 };
 
 struct net {
     const struct net_ops *ops;
     uint32_t self; /* this node's number */
 };
+
+static inline struct net_flow net_flow_of(struct net *net, uint32_t peer)
+{
+    return net->ops->flow && peer ? net->ops->flow(net, peer) : (struct net_flow){0};
+}
 
 #endif

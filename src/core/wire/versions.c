@@ -140,7 +140,12 @@ static void listen(struct net *net, void (*deliver)(void *ctx, uint32_t from, st
     versions->ctx = ctx;
 }
 
-static const struct net_ops versions_ops = {.send = send, .listen = listen};
+static struct net_flow flow(struct net *net, uint32_t peer)
+{
+    return net_flow_of(((struct versions *)net)->inner, peer);
+}
+
+static const struct net_ops versions_ops = {.send = send, .listen = listen, .flow = flow};
 
 void versions_open(struct versions *versions, struct net *inner, uint32_t own)
 {

@@ -35,7 +35,7 @@ struct conn *conn_new(struct transport *t, int fd, bool server)
     conn->fd = fd;
     conn->server = server;
     conn->state = CONN_CONNECTING;
-    conn->plain.spare = conn->sealed.spare = &t->spare;
+    conn->plain.spare = conn->sealed.spare = conn->bulk.queue.spare = &t->spare;
     conn->in.longest = STRANGER_MAX;
     conn->progress_ms = transport_now(t);
     INVARIANT(uv_poll_init(t->loop, &conn->poll, fd) == 0);
@@ -65,8 +65,10 @@ static void count_part(struct conn *conn)
         t->parts_freed = true;
         turn_busy(t);
     }
-    if (held > 0 && conn->part_counted == 0)
+    if (held > 0 && (conn->part_counted == 0 || conn->part_read >= PART_STEP)) {
         conn->part_ms = transport_now(t);
+        conn->part_read = 0;
+    }
     if (held == 0 && t->favoured == conn)
         t->favoured = NULL;
     t->parts = t->parts - conn->part_counted + held;
@@ -93,6 +95,7 @@ void conn_end(struct conn *conn)
     }
     outbox_clear(&conn->plain);
     outbox_clear(&conn->sealed);
+    bulk_end(conn);
     frames_free(&conn->in);
     count_part(conn);
     uv_poll_stop(&conn->poll);
@@ -151,8 +154,9 @@ static bool conn_may_read(struct conn *conn)
         return false;
     if (conn->peer < TRANSPORT_GUESTS)
         return true;
-    return seal_waiting(conn) <= (conn->unread ? GUEST_UNREAD / 2 : GUEST_UNREAD) &&
-           memory_for_more(conn);
+    /* Not the bulk queue: that moves only while acknowledgements are read. */
+    uint64_t unread = conn->plain.bytes + conn->sealed.bytes;
+    return unread <= (conn->unread ? GUEST_UNREAD / 2 : GUEST_UNREAD) && memory_for_more(conn);
 }
 
 static void on_event(uv_poll_t *poll, int status, int events);
@@ -368,6 +372,7 @@ static size_t read_some(struct conn *conn)
         return 0;
     }
     t->status.bytes_in += got;
+    conn->part_read += got;
     conn->records++; /* new keys come with what is written next */
     enum err err = frames_add(&conn->in, (struct bytes){at, got}, take_message, conn);
     if (conn->state == CONN_ENDED)
@@ -400,6 +405,10 @@ void conn_read(struct conn *conn)
     }
     if (conn->state == CONN_ENDED)
         return;
+    if (!bulk_after_reading(conn)) {
+        refuse_message(conn);
+        return;
+    }
     if (left == 0)
         turn_again(conn);
     if (seal_push(conn))
@@ -428,6 +437,10 @@ static void finish_retired(struct conn *conn)
 
 void conn_relieved(struct conn *conn)
 {
+    if (!bulk_pump(conn)) {
+        conn->transport->status.broken++;
+        conn_end(conn);
+    }
     if (conn->state == CONN_RETIRED)
         finish_retired(conn);
     conn_update(conn);

@@ -37,10 +37,10 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
                            const unsigned char *in, unsigned in_len,
                            void *ctx) /* lint: parameters-ok as OpenSSL calls it */
 {
-    const unsigned char *ours = (const unsigned char *)PACKED_PROTOCOL;
+    const unsigned char *ours = (const unsigned char *)PACKED_OFFERS;
     (void)ssl, (void)ctx;
     int found = SSL_select_next_proto((unsigned char **)(uintptr_t)out, out_len, ours,
-                                      sizeof PACKED_PROTOCOL - 1, in, in_len);
+                                      sizeof PACKED_OFFERS - 1, in, in_len);
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 

@@ -22,7 +22,7 @@ void frames_put_head(uint8_t head[FRAMES_HEAD], uint32_t len)
 
 size_t frames_held(const struct frames *frames)
 {
-    return frames->part ? frames->room : 0;
+    return (frames->part ? frames->room : 0) + (frames->bulk ? frames_held(frames->bulk) : 0);
 }
 
 static size_t next_room(const struct frames *frames)
@@ -34,6 +34,8 @@ static size_t next_room(const struct frames *frames)
 
 size_t frames_wants(const struct frames *frames)
 {
+    if (frames->bulk && !frames->part) /* a segment may be next */
+        return frames_wants(frames->bulk);
     return frames->part && frames->have == frames->room ? next_room(frames) - frames->room : 0;
 }
 
@@ -45,6 +47,12 @@ static void make_room(struct frames *frames)
 
 uint8_t *frames_place(struct frames *frames, size_t *len)
 {
+    if (frames->segment_left > 0) {
+        uint8_t *at = frames_place(frames->bulk, len);
+        if (at)
+            *len = least(*len, frames->segment_left);
+        return at;
+    }
     if (!frames->part)
         return NULL;
     if (frames->have == frames->room)
@@ -57,7 +65,9 @@ void frames_free(struct frames *frames)
 {
     free(frames->part);
     frames->part = NULL;
-    frames->len = frames->have = frames->room = frames->head_have = 0;
+    frames->len = frames->have = frames->room = frames->head_have = frames->segment_left = 0;
+    if (frames->bulk)
+        frames_free(frames->bulk);
 }
 
 static bool give_part(struct frames *frames, frames_each each, void *ctx)
@@ -97,12 +107,41 @@ static bool fill_head(struct frames *frames, struct bytes *bytes)
     return frames->head_have == FRAMES_HEAD;
 }
 
+/* False: it is the length of a message. */
+static bool take_count(struct frames *frames, uint32_t word)
+{
+    uint32_t count = word & FRAMES_COUNT_MOST, type = word ^ count;
+    if (!frames->bulk || (type != FRAMES_SEGMENT && type != FRAMES_ACK))
+        return false;
+    if (type == FRAMES_SEGMENT)
+        frames->segment_left = count;
+    else
+        frames->acknowledged += count;
+    frames->head_have = 0;
+    return true;
+}
+
+static enum err pass_segment(struct frames *frames, struct bytes *bytes, frames_each each,
+                             void *ctx)
+{
+    struct bytes some = {bytes->data, least(bytes->len, frames->segment_left)};
+    bytes->data += some.len;
+    bytes->len -= some.len;
+    frames->segment_left -= (uint32_t)some.len;
+    frames->received += some.len;
+    frames->of_bulk = true;
+    return frames_add(frames->bulk, some, each, ctx);
+}
+
 /* A message whose length is known: at once when all of it is here, else its beginning is kept. */
 static enum err begin(struct frames *frames, struct bytes *bytes, frames_each each, void *ctx)
 {
     struct cursor c = cursor_over(frames->head, FRAMES_HEAD);
     uint32_t len = get_u32_be(&c);
     frames->packed = frames->packs && (len & FRAMES_PACKED);
+    frames->of_bulk = false;
+    if (take_count(frames, len))
+        return OK;
     len ^= frames->packed ? FRAMES_PACKED : 0;
     if (len > frames->longest)
         return ERR_LIMIT;
@@ -124,7 +163,9 @@ enum err frames_add(struct frames *frames, struct bytes bytes, frames_each each,
 {
     enum err err = OK;
     while (!err && bytes.len > 0) {
-        if (frames->part) {
+        if (frames->segment_left > 0) {
+            err = pass_segment(frames, &bytes, each, ctx);
+        } else if (frames->part) {
             if (fill_part(frames, &bytes) && !give_part(frames, each, ctx))
                 err = ERR_CONFLICT;
         } else if (fill_head(frames, &bytes)) {

@@ -2,8 +2,11 @@
  *
  * frames.h: messages out of a stream of bytes: each behind its length, 4 bytes, big-endian.
  *
+ * Where both ends multiplex (bulk.c), the stream carries a second one of the same form, the bulk
+ * stream, in segments between its messages; and acknowledgements for the opposite direction.
+ *
  * Law
- *   F1  Messages come out whole, in order, however the stream is cut.
+ *   F1  The messages of each stream come out whole, in order, however the streams are cut.
  *   F2  A message is held only while a part of it is missing, and in no more memory than twice what
  *       has come of it, or FRAMES_STEP; of a trusted sender, in as much as it says it will be.
  */
@@ -17,6 +20,10 @@
 #define FRAMES_STEP (64u << 10)
 /* In a length: the message's head is packed (packed.c). More than any length that is allowed. */
 #define FRAMES_PACKED (UINT32_C(1) << 31)
+/* Instead of a length, with a count: so many bytes of the bulk stream follow / have been read. */
+#define FRAMES_SEGMENT    (UINT32_C(1) << 30)
+#define FRAMES_ACK        (UINT32_C(1) << 29)
+#define FRAMES_COUNT_MOST (FRAMES_ACK - 1)
 
 struct frames {
     uint32_t longest; /* bytes of a message; more is refused */
@@ -27,6 +34,11 @@ struct frames {
     uint32_t head_have;
     uint8_t *part; /* what is there of the message that is under way; NULL: none is */
     uint32_t len, have, room;
+    struct frames *bulk;   /* takes the segments, and is freed with this; NULL: there are none */
+    bool of_bulk;          /* the message which is given is the bulk stream's */
+    uint32_t segment_left; /* bytes of the segment that is under way */
+    uint64_t received;     /* bytes of all segments */
+    uint64_t acknowledged; /* the sum of all acknowledgements */
 };
 
 /* Returns false to stop: the rest is dropped. */

@@ -13,17 +13,23 @@
 
 void packed_offer(struct conn *conn)
 {
-    SSL_set_alpn_protos(conn->ssl, (const unsigned char *)PACKED_PROTOCOL,
-                        sizeof PACKED_PROTOCOL - 1);
+    SSL_set_alpn_protos(conn->ssl, (const unsigned char *)PACKED_OFFERS, sizeof PACKED_OFFERS - 1);
 }
 
-void packed_agree(struct conn *conn)
+/* `protocol`: its length, its name. */
+static bool is_selected(const struct conn *conn, const char *protocol)
 {
     const unsigned char *name;
     unsigned len;
     SSL_get0_alpn_selected(conn->ssl, &name, &len);
-    conn->packed.agreed = conn->in.packs =
-        len == sizeof PACKED_PROTOCOL - 2 && memcmp(name, PACKED_PROTOCOL + 1, len) == 0;
+    return len == (unsigned)protocol[0] && memcmp(name, protocol + 1, len) == 0;
+}
+
+void packed_agree(struct conn *conn)
+{
+    if (is_selected(conn, BULK_PROTOCOL))
+        bulk_begin(conn);
+    conn->packed.agreed = conn->in.packs = conn->bulk.agreed || is_selected(conn, PACKED_PROTOCOL);
 }
 
 /* Prefix and head, which lie in one piece; none: it is no such message. */
@@ -36,21 +42,23 @@ static struct bytes head_of(const struct env_iov *first)
     return (struct bytes){first->data, small ? WIRE_PREFIX + len : 0};
 }
 
-bool packed_put(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len)
+bool packed_put(struct conn *conn, bool bulk, const struct env_iov *pieces, int count, uint32_t len)
 {
     uint8_t length[FRAMES_HEAD];
     struct bytes head = {0};
+    struct outbox *out = bulk ? &conn->bulk.queue : &conn->plain;
+    struct pack_last *last = bulk ? &conn->packed.bulk_sent : &conn->packed.sent;
     if (conn->packed.agreed && conn->state == CONN_OPEN && len < PACKED_LESS && count > 0)
         head = head_of(&pieces[0]);
     if (!head.len)
         return false;
-    struct bytes packed = pack(&conn->transport->packing.pack, &conn->packed.sent, head);
+    struct bytes packed = pack(&conn->transport->packing.pack, last, head);
     frames_put_head(length, (uint32_t)(len - head.len + packed.len) | FRAMES_PACKED);
-    outbox_add(&conn->plain, length, sizeof length);
-    outbox_add(&conn->plain, packed.data, packed.len);
-    outbox_add(&conn->plain, head.data + head.len, pieces[0].len - head.len);
+    outbox_add(out, length, sizeof length);
+    outbox_add(out, packed.data, packed.len);
+    outbox_add(out, head.data + head.len, pieces[0].len - head.len);
     for (int i = 1; i < count; i++)
-        outbox_add(&conn->plain, pieces[i].data, pieces[i].len);
+        outbox_add(out, pieces[i].data, pieces[i].len);
     return true;
 }
 
@@ -58,9 +66,11 @@ bool packed_take(struct conn *conn, struct bytes *message)
 {
     struct packed_work *work = &conn->transport->packing;
     struct bytes rest = *message, head;
-    if (!conn->in.packed)
+    bool bulk = conn->in.of_bulk;
+    struct pack_last *last = bulk ? &conn->packed.bulk_received : &conn->packed.received;
+    if (!(bulk ? conn->bulk.in.packed : conn->in.packed))
         return true;
-    if (unpack(&work->pack, &conn->packed.received, &rest, &head) != OK || rest.len > PACKED_LESS)
+    if (unpack(&work->pack, last, &rest, &head) != OK || rest.len > PACKED_LESS)
         return false;
     memcpy(work->message, head.data, head.len);
     if (rest.len)

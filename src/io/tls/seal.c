@@ -27,7 +27,7 @@
 
 uint64_t seal_waiting(const struct conn *conn)
 {
-    return conn->plain.bytes + conn->sealed.bytes;
+    return conn->plain.bytes + conn->sealed.bytes + conn->bulk.queue.bytes;
 }
 
 /* --- the socket under TLS, as OpenSSL sees it --- */
@@ -178,10 +178,8 @@ static bool encrypt(struct conn *conn, const void *data, size_t len)
     return conn->transport->cipher_len < CIPHER_PUSH || seal_push(conn);
 }
 
-bool seal_flush(struct conn *conn)
+static bool encrypt_plain(struct conn *conn)
 {
-    if (!push_sealed(conn))
-        return false;
     bool may = conn->state == CONN_OPEN || conn->state == CONN_RETIRED;
     while (may && conn->sealed.bytes == 0 && conn->plain.bytes > 0) {
         struct bytes next = outbox_peek(&conn->plain);
@@ -189,7 +187,12 @@ bool seal_flush(struct conn *conn)
             return false;
         outbox_consume(&conn->plain, next.len);
     }
-    return seal_push(conn);
+    return true;
+}
+
+bool seal_flush(struct conn *conn)
+{
+    return push_sealed(conn) && encrypt_plain(conn) && seal_push(conn);
 }
 
 /* One piece, without a copy for as long as the socket takes it. */
@@ -206,16 +209,19 @@ static bool put_large(struct conn *conn, const uint8_t *data, size_t len)
     return true;
 }
 
+bool seal_bytes(struct conn *conn, const void *data, size_t len)
+{
+    if (len >= LARGE / 2)
+        return encrypt_plain(conn) && put_large(conn, data, len);
+    outbox_add(&conn->plain, data, len);
+    return true;
+}
+
 static bool put_pieces(struct conn *conn, const struct env_iov *pieces, int count)
 {
-    for (int i = 0; i < count; i++) {
-        if (pieces[i].len < LARGE / 2) {
-            outbox_add(&conn->plain, pieces[i].data, pieces[i].len);
-            continue;
-        }
-        if (!seal_flush(conn) || !put_large(conn, pieces[i].data, pieces[i].len))
+    for (int i = 0; i < count; i++)
+        if (!seal_bytes(conn, pieces[i].data, pieces[i].len))
             return false;
-    }
     return seal_flush(conn);
 }
 
@@ -223,7 +229,9 @@ void seal_message(struct conn *conn, const struct env_iov *pieces, int count, ui
 {
     uint8_t head[FRAMES_HEAD];
     conn->transport->status.messages_out++;
-    if (packed_put(conn, pieces, count, len)) {
+    if (bulk_put(conn, pieces, count, len))
+        return;
+    if (packed_put(conn, false, pieces, count, len)) {
         if (conn->sealed.bytes == 0)
             turn_flush(conn);
         return;

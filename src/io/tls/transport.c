@@ -63,6 +63,13 @@ static bool public_full(const struct transport *t, const struct conn *conn, size
     return waiting > PUBLIC_UNSENT;
 }
 
+/* Guests are read while their data waits, so they can ask for more. */
+static bool guests_full(const struct transport *t, const struct conn *conn, size_t len)
+{
+    return conn->peer >= TRANSPORT_GUESTS && len >= LARGE &&
+           conn->bulk.queue.bytes > GUEST_UNREAD && t->guests_queued > GUESTS_QUEUED;
+}
+
 /* Keeps the message for the attempt that it begins. */
 static enum err send_later(struct transport *t, struct node_place *node,
                            const struct env_iov *pieces, int count)
@@ -102,7 +109,7 @@ static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pie
         conn = node->attempt;
     if (!conn)
         return node && node->address[0] ? send_later(t, node, pieces, count) : ERR_UNREACHABLE;
-    if (full(t, seal_waiting(conn), len) || public_full(t, conn, len))
+    if (full(t, seal_waiting(conn), len) || public_full(t, conn, len) || guests_full(t, conn, len))
         return ERR_LIMIT;
     seal_message(conn, pieces, count, (uint32_t)len);
     return OK;
@@ -115,7 +122,13 @@ static void net_listen(struct net *net, void (*deliver)(void *, uint32_t, struct
     t->deliver_ctx = ctx;
 }
 
-static const struct net_ops ops = {.send = net_send, .listen = net_listen};
+static struct net_flow net_flow(struct net *net, uint32_t peer)
+{
+    const struct conn *conn = peer_conn(transport_of(net), peer);
+    return conn && conn->bulk.agreed ? bulk_flow(conn) : (struct net_flow){0};
+}
+
+static const struct net_ops ops = {.send = net_send, .listen = net_listen, .flow = net_flow};
 
 struct net *transport_net(struct transport *transport)
 {

@@ -16,13 +16,14 @@
  *       whom allow.strangers, and gets answers.
  *   T2  A node's number is its certificate's: nobody else's message is delivered as from it.
  *   T3  Bounds: TRANSPORT_PEERS connections, `queue_bytes` unsent for each (then send answers LIMIT
- *       to us; reading from a guest stops while it leaves answers unread), a handshake of at most
- *       `handshake_ms`, messages of at most NET_MESSAGE_MAX + TRANSPORT_SLACK. What breaks one is
- *       refused, counted, and ends its connection and nothing else.
- *   T4  Messages of one connection arrive in order, once. When one breaks, both sides are told
- *       (lost); what was on its way may be lost. It is tried again when there is something to send,
- *       at most every `again_ms`. An attempt that fails loses what waited for it, and is told too
- *       (lost, without joined before it).
+ *       to us; a guest that leaves answers unread is not read, or gets no more data), a handshake
+ *       of at most `handshake_ms`, messages of at most NET_MESSAGE_MAX + TRANSPORT_SLACK. What
+ *       breaks one is refused, counted, and ends its connection and nothing else.
+ *   T4  Messages of one connection arrive in order, once; but control messages overtake data, and
+ *       a large message that repeats one in transit is dropped (bulk.c). When a connection breaks,
+ *       both sides are told (lost); what was on its way may be lost. It is tried again when there
+ *       is something to send, at most every `again_ms`. An attempt that fails loses what waited for
+ *       it, and is told too (lost, without joined before it).
  *   T5  Two nodes have one connection. When both connect at once, that of the lower number stays;
  *       what was sent on the other still arrives. A connection that its other end has given up is
  *       replaced by the new one, and told (lost, then joined).

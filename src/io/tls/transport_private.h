@@ -8,6 +8,7 @@
  *     dial.c       attempts to reach a node
  *     conn.c       a connection's life: handshake, reading, its end
  *     seal.c       its writing half: from outboxes through TLS to the socket
+ *     bulk.c       data in segments, so that control messages overtake it
  *     packed.c     heads of messages made short
  *     peers.c      who is connected: nodes, guests; laws T2, T5
  *     call.c       one question, without a loop
@@ -19,6 +20,7 @@
 #include <netinet/in.h>
 #include <sys/queue.h>
 
+#include "io/tls/bulk.h"
 #include "io/tls/frames.h"
 #include "io/tls/outbox.h"
 #include "io/tls/packed.h"
@@ -26,12 +28,13 @@
 #include "io/tls/transport.h"
 #include "io/tls/verify.h"
 
-#define CONNECT_MS    1000u        /* for TCP's handshake */
-#define AWAY_MS       300000u      /* without any node, after which an agent is in no hurry */
-#define AWAY_AGAIN    15000u       /* then it tries each once in so many ms */
-#define LINGER_MS     500u         /* so that the reason for a refusal arrives */
-#define STALL_MS      10000u       /* that a peer may take nothing of what is sent */
-#define PART_MS       30000u       /* that a guest's message may take to come; a stranger's stay */
+#define CONNECT_MS    1000u   /* for TCP's handshake */
+#define AWAY_MS       300000u /* without any node, after which an agent is in no hurry */
+#define AWAY_AGAIN    15000u  /* then it tries each once in so many ms */
+#define LINGER_MS     500u    /* so that the reason for a refusal arrives */
+#define STALL_MS      10000u  /* that a peer may take nothing of what is sent */
+#define PART_MS       30000u  /* that PART_STEP of a guest's message may take; a stranger's stay */
+#define PART_STEP     (64u << 10)  /* bytes */
 #define SWEEP_MS      1000u        /* while there are connections */
 #define ALIVE_S       1            /* keepalive: idle time and interval */
 #define ALIVE_MS      3000u        /* unacknowledged for so long: TCP gives up */
@@ -45,6 +48,7 @@
 #define LARGE         16384u       /* a message that is encrypted where it is */
 #define GUEST_UNREAD  (1u << 20)   /* a guest that leaves more unread is not read */
 #define GUESTS_PARTS  (64u << 20)  /* guests' unfinished messages together */
+#define GUESTS_QUEUED (256u << 20) /* data that waits for all guests together */
 #define STRANGER_MAX  (64u << 10)  /* bytes of a stranger's message */
 #define STRANGERS     64u          /* at once */
 #define PUBLIC        1024u        /* public guests, of TRANSPORT_PEERS */
@@ -80,9 +84,11 @@ struct conn {
     struct frames in;
     struct outbox plain, sealed;
     struct packed_end packed;
+    struct bulk bulk;
     uint64_t deadline_ms, opened_ms;
     uint64_t progress_ms; /* when the socket last took something */
-    uint64_t part_ms;     /* when an unfinished message began */
+    uint64_t part_ms;     /* when an unfinished message began, or last grew by PART_STEP */
+    uint64_t part_read;   /* bytes since then */
     size_t part_counted;  /* of GUESTS_PARTS */
     uint32_t records;     /* written and read since its keys are new */
     char why[SENTENCE];   /* it is refused; "": OpenSSL knows */
@@ -136,6 +142,8 @@ struct transport {
     struct own_queue own;
     uint64_t own_bytes;
     uint32_t count, guests, strangers, public_guests;
+    uint64_t bulk_sent;     /* bytes of all bulk streams so far */
+    uint64_t guests_queued; /* of GUESTS_QUEUED */
     size_t parts;
     bool parts_short, parts_freed; /* a guest waits for memory; some has become free */
     struct conn *favoured;         /* takes more when there is none */
@@ -220,6 +228,8 @@ enum err seal_start(struct conn *conn); /* NOMEM */
 uint64_t seal_waiting(const struct conn *conn);
 /* A message in pieces, now or in this turn of the loop. */
 void seal_message(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len);
+/* Bytes of the stream, behind all others; without a copy if they can leave. False: it broke. */
+bool seal_bytes(struct conn *conn, const void *data, size_t len);
 /* Sends what is there, as far as the socket takes it. False: the connection broke. */
 bool seal_flush(struct conn *conn);
 bool seal_push(struct conn *conn);

@@ -182,7 +182,8 @@ static void look_at(struct conn *conn, uint64_t now)
     bool open = conn->state == CONN_OPEN;
     if (conn->deadline_ms && now >= conn->deadline_ms) {
         too_late(conn);
-    } else if (conn->sealed.bytes > 0 && now - conn->progress_ms >= STALL_MS) {
+    } else if ((conn->sealed.bytes > 0 && now - conn->progress_ms >= STALL_MS) ||
+               bulk_stalled_ms(conn, now) >= STALL_MS) {
         status->broken++;
         conn_end(conn);
     } else if (open && conn->part_counted > 0 &&

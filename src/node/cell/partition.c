@@ -116,7 +116,17 @@ static void partition_listen(struct net *net,
     partition->ctx = ctx;
 }
 
-static const struct net_ops partition_ops = {.send = partition_send, .listen = partition_listen};
+/* Data that is dropped here is no progress. */
+static struct net_flow partition_flow(struct net *net, uint32_t peer)
+{
+    struct partition *partition = (struct partition *)net;
+    bool cut = ((partition->deaf || partition->mute) && is_behind(partition, peer)) ||
+               is_elsewhere(partition, peer);
+    return cut ? (struct net_flow){0} : net_flow_of(partition->inner, peer);
+}
+
+static const struct net_ops partition_ops = {
+    .send = partition_send, .listen = partition_listen, .flow = partition_flow};
 
 void partition_open(struct partition *partition, struct transport *transport, struct env *env)
 {

@@ -43,7 +43,7 @@ static void net_listen(struct net *net, void (*deliver)(void *, uint32_t, struct
     (void)ctx;
 }
 
-static const struct net_ops net_ops = {net_send, net_listen};
+static const struct net_ops net_ops = {.send = net_send, .listen = net_listen};
 
 void manager_give_back(struct manager *m)
 {

@@ -82,7 +82,7 @@ static void full_queue(void **state)
 static void full_for_nobody(void **state)
 {
     (void)state;
-    transport_place(server->t, 2, "192.0.2.1:9"); /* nobody is there, by RFC 5737 */
+    ends_place(server, ends_open(1, "node-2", 2), 2); /* the loop does not turn: nobody answers */
     enum err err = OK;
     for (int i = 0; err == OK && i < 20; i++)
         err = ends_send_bytes(server, 2, 1 << 20);

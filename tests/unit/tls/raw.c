@@ -17,7 +17,7 @@
 
 #include "io/tls/packed.h"
 
-bool raw_packs;
+bool raw_packs, raw_multiplexes;
 
 void raw_connect(struct raw *raw, const struct end *to)
 {
@@ -52,7 +52,9 @@ bool raw_tls(struct raw *raw, const struct end *to, const char *dir, const char 
     raw->ssl = SSL_new(raw->ctx);
     SSL_set_fd(raw->ssl, raw->fd);
     SSL_set_verify(raw->ssl, SSL_VERIFY_NONE, NULL);
-    if (raw_packs)
+    if (raw_multiplexes)
+        SSL_set_alpn_protos(raw->ssl, (const uint8_t *)BULK_PROTOCOL, sizeof BULK_PROTOCOL - 1);
+    else if (raw_packs)
         SSL_set_alpn_protos(raw->ssl, (const uint8_t *)PACKED_PROTOCOL, sizeof PACKED_PROTOCOL - 1);
     do {
         ERR_clear_error();

@@ -15,6 +15,8 @@ struct raw {
 
 /* It offers to pack heads: io/tls/packed.c. */
 extern bool raw_packs;
+/* It offers to multiplex: io/tls/bulk.c. */
+extern bool raw_multiplexes;
 
 /* TCP only. */
 void raw_connect(struct raw *raw, const struct end *to);
