@@ -22,6 +22,8 @@
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
  *       else ever gives; and what is appended waits: nobody could tell how much of it is there
  *       already.
+ *   D9  No more is answered and not made than drains in F/2 at the measured rate (drain.h). So a
+ *       recall waits about that long, on any link. A change beyond that waits for the primary.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -33,9 +35,8 @@
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
-#define BYTES_MAX (16u << 20) /* answered, and not made */
-#define TOUCHED   8u
-#define HELD_NS   UINT64_C(1000000)
+#define TOUCHED 8u
+#define HELD_NS UINT64_C(1000000)
 /* D7 */
 #define LOCK_NS    UINT64_C(50000000)
 #define JOINED_MAX (128u << 10)
@@ -90,7 +91,7 @@ static size_t size_of(const struct fs_op *op)
  * file that could not be written would replace another. */
 static bool is_nearly_full(const struct remote *remote)
 {
-    return remote->space.total && remote->space.left < 4 * BYTES_MAX;
+    return remote->space.total && remote->space.left < 4 * DIRTY_MOST;
 }
 
 static bool heir_is_ready(const struct write_back *back, const struct fs_op *op)
@@ -107,8 +108,9 @@ static bool has_number(const struct write_back *back)
 static bool has_room(const struct remote *remote, const struct fs_op *op)
 {
     const struct write_back *back = &remote->write_back;
+    uint64_t dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
     return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
-           slots_has_room(&remote->executor) && back->bytes + size_of(op) <= BYTES_MAX &&
+           slots_has_room(&remote->executor) && back->bytes + size_of(op) <= dirty_most &&
            (!fs_takes_number(op) || has_number(back));
 }
 

@@ -157,8 +157,7 @@ static uint64_t sent(struct remote *remote, struct slot *slot)
     wait = wait < PATIENCE_MIN ? PATIENCE_MIN : wait > PATIENCE_MAX ? PATIENCE_MAX : wait;
     if (slot->asked_of == everyone(route))
         wait = remote->timing.retry << rounds(route, slot);
-    wait += remote->on_way * BYTE_NS;
-    remote_wake(remote, now + wait);
+    remote_wake(remote, now + wait + drain_takes_ns(&remote->drain, remote->on_way));
     return wait;
 }
 

@@ -39,13 +39,13 @@ static uint32_t whom(const struct remote *remote, const struct slot *slot)
     return remote->session && remote->route.serves ? remote->route.way : 0;
 }
 
-/* Time for an answer: longer each time, and for what is on its way. */
+/* Time for an answer: longer each time. */
 static uint64_t sent(struct remote *remote, struct slot *slot)
 {
     uint32_t doublings = slot->tries - 1 < BACKOFF_MAX ? slot->tries - 1 : BACKOFF_MAX;
     if (remote->route.asked_ns <= remote->route.heard_ns)
         remote->route.asked_ns = remote_now(remote);
-    return (2 * remote->timing.retry << doublings) + remote->on_way * BYTE_NS;
+    return 2 * remote->timing.retry << doublings;
 }
 
 static void ask(struct remote *remote, const struct message *question)

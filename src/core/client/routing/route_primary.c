@@ -75,13 +75,13 @@ bool primary_speaks(const struct remote *remote, uint32_t from)
     return from && (from == remote->route.view.primary || from == remote->route.way);
 }
 
-/* Twice as long each time, and as long as what is on its way may take. For what has been answered
+/* Twice as long each time. For what has been answered
  * here others wait, and a new primary not for long. */
 uint64_t primary_sent(struct remote *remote, struct slot *slot)
 {
     uint32_t most = slot->asked.sequence ? 0 : BACKOFF_MAX;
     uint32_t doublings = slot->tries - 1 < most ? slot->tries - 1 : most;
-    return (2 * remote->timing.retry << doublings) + remote->on_way * BYTE_NS;
+    return 2 * remote->timing.retry << doublings;
 }
 
 /* --- what it says --- */

@@ -1,5 +1,6 @@
 core_sources += files(
   'answer.c',
+  'drain.c',
   'locks.c',
   'remote.c',
   'session.c',

@@ -15,8 +15,7 @@
  *   postponed.c  answers that wait for the machine's copy of the volume
  *   tokens.c     reads beside changes that others do not have yet
  *   acquired.c   what programs see again until they lock something
- *   memo.c       answers of the replica nearby that are given again
- *   promises.c   and that a mount keeps
+ *   memo.c       answers of the replica nearby that are given again (promises.c: a mount keeps)
  *   seen.c       what answers rested on, where each replica answers alone
  *   hosts.c      transactions that the replica nearby has
  */
@@ -30,12 +29,12 @@
 #include "core/client/routing/hosts.h"
 #include "core/client/routing/route.h"
 #include "core/client/routing/seen.h"
+#include "core/client/session/drain.h"
 #include "core/client/session/locks.h"
 #include "core/client/session/remote.h"
 
 #define BACKOFF_MAX  4u /* the wait for an answer doubles this many times */
 #define SLOT_TOUCHED 4u
-#define BYTE_NS      100u /* and is longer by this for each byte on its way: 10 MB/s */
 
 /* A request, and when it came. */
 struct asked {
@@ -67,6 +66,7 @@ struct slot {
     bool ordered, hidden;  /* tokens.c: the primary has to answer it; for a replica could not */
     uint32_t asked_of;     /* route_any.c: which candidates, a bit for each */
     uint64_t sent_ns;      /* likewise: when the last of them was */
+    struct slot_progress progress;
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
@@ -130,7 +130,8 @@ struct remote {
     uint32_t since_sync, usual; /* changes since the last sync; and between the last two */
     uint64_t order;             /* of the last request */
     uint64_t on_way;            /* bytes of payload, sent and not answered */
-    uint64_t asked_ns;          /* since when something is under way */
+    uint64_t asked_ns;          /* since when something is under way, or data last moved for it */
+    struct drain drain;
     void (*room)(void *ctx);
     void *room_ctx;
     struct remote_status status;

@@ -86,8 +86,11 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
     slot->tries++;
     slot->to = to;
     slot->sent = true;
+    drain_account(&remote->drain, remote->on_way, now);
     remote->on_way += slot->payload.len;
-    slot->due_ns = now + remote->route.ops->sent(remote, slot);
+    slot->progress.transfer = transfer_begin(remote->net, to);
+    slot->progress.wait_ns = remote->route.ops->sent(remote, slot);
+    slot->due_ns = now + slot->progress.wait_ns + drain_takes_ns(&remote->drain, remote->on_way);
     return true;
 }
 
@@ -122,6 +125,7 @@ void slots_take_back(struct remote *remote, struct slot *slot)
     INVARIANT(remote->on_way >= slot->payload.len);
     slot->sent = false;
     slot->due_ns = 0;
+    drain_account(&remote->drain, remote->on_way, remote_now(remote));
     remote->on_way -= slot->payload.len;
 }
 
@@ -441,6 +445,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         return;
     bool others_may = remote->route.ops->answered(remote, slot, from);
     remote->replied_ns = remote_now(remote);
+    drain_answered(&remote->drain, remote->on_way, slot->payload.len, remote->replied_ns);
     struct request *request = slot->asked.request;
     answer_take(request, message);
     if (is_in_doubt(remote, slot, message))
@@ -561,17 +566,36 @@ void slots_give_up(struct remote *remote)
 
 /* --- time --- */
 
-static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t now)
+/* `moved_ns`: when data last moved for it. */
+static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t moved_ns)
 {
+    uint64_t since = asked->at_ns > moved_ns ? asked->at_ns : moved_ns;
     return !asked->sequence && remote->options.patience_ns &&
-           now - asked->at_ns >= remote->options.patience_ns;
+           remote_now(remote) - since >= remote->options.patience_ns;
+}
+
+/* A request that is still crossing a slow link, or whose answer is, is not late. */
+static void note_progress(struct remote *remote, struct slot *slot, uint64_t now)
+{
+    struct slot_progress *progress = &slot->progress;
+    bool advanced = transfer_advanced(&progress->transfer, remote->net);
+    if (!transfer_answering(&progress->transfer, remote->net) && !advanced)
+        return;
+    uint64_t due = now + progress->wait_ns;
+    if (advanced) /* the replicas have it before them */
+        due += drain_takes_ns(&remote->drain, slot->payload.len);
+    if (slot->due_ns < due)
+        slot->due_ns = due;
+    progress->moved_ns = remote->drain.moved_ns = remote->asked_ns = now;
+    if (remote->route.ops->speaks(remote, slot->to))
+        remote->route.heard_ns = now;
 }
 
 /* Some may be behind changes that were answered, and wait for ever. `done` may ask for more. */
-static void give_up_waiting(struct remote *remote, uint64_t now)
+static void give_up_waiting(struct remote *remote)
 {
     for (uint32_t i = 0; i < remote->waiting_count;) {
-        if (!too_long(remote, waiting_at(remote, i), now)) {
+        if (!too_long(remote, waiting_at(remote, i), remote->drain.moved_ns)) {
             i++;
             continue;
         }
@@ -586,12 +610,14 @@ static void give_up_waiting(struct remote *remote, uint64_t now)
 
 void slots_tick(struct remote *remote, uint64_t now)
 {
-    give_up_waiting(remote, now);
+    give_up_waiting(remote);
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
         if (!slot->asked.request)
             continue;
-        if (too_long(remote, &slot->asked, now))
+        if (slot->sent)
+            note_progress(remote, slot, now);
+        if (too_long(remote, &slot->asked, slot->progress.moved_ns))
             fail(remote, slot);
         else if (slot->sent && now >= slot->due_ns && remote->route.ops->late(remote, slot))
             slots_take_back(remote, slot);

@@ -6,8 +6,8 @@
  *   W1  A sync ends when all changes that were asked for before it have been answered and, with
  *       options.synced, all that had been answered when it was asked for is on the disks.
  *   W2  When what was answered, and not synced, may be lost, the next sync says so, once.
- *   W3  A sync that has waited for options.patience_ns ends with IO. The changes are still under
- *       way, and later syncs wait for them, too.
+ *   W3  A sync that has waited for options.patience_ns without progress ends with IO. The changes
+ *       are still under way, and later syncs wait for them, too.
  */
 #include <string.h>
 
@@ -132,6 +132,8 @@ void syncs_end(struct remote *remote)
 void syncs_tick(struct remote *remote, uint64_t now)
 {
     uint64_t patience = remote->options.patience_ns;
+    if (remote->drain.moved_ns && now - remote->drain.moved_ns < patience)
+        return;
     while (patience && remote->sync_count && now - remote->syncs[0].at_ns >= patience) {
         struct request *request = take_first(remote);
         request->err = ERR_IO;

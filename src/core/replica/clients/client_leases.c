@@ -153,8 +153,8 @@ void client_leases_unwant(struct call *call)
 }
 
 /* One that was not heard of until its promise ended is not waited for; H4 does the rest. One that
- * may know more than anybody else is, while it is alive: it gives nothing back before the changes
- * that it has answered are committed, for which a view may have to change first. */
+ * may know more than anybody else is, while it is alive and makes progress (write_back.c, J8): it
+ * gives nothing back before the changes that it has answered are committed. */
 static bool may_answer_from(const struct clients *c, const struct grant *grant)
 {
     const struct session *session = grant->session;
@@ -162,7 +162,8 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
     if (now < session->promised_until)
         return true;
     bool alive = now - session->heard < c->timing.suspect || asked < c->timing.heartbeat;
-    return session->write_back.ahead && grant->number && alive && asked < 2 * c->timing.failover;
+    return session->write_back.ahead && grant->number && alive &&
+           !write_back_is_stuck(c, session, grant->since);
 }
 
 /* What a transaction changes, the kernel of its session's other mounts does not know. */

@@ -25,6 +25,9 @@
  *       transactions: what has been answered is in their snapshots, and what they validate against.
  *   J7  Where the machine has a copy of the volume, that makes what could not be made here, and all
  *       that was answered behind it. So nothing behind it is made here.
+ *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
+ *       change that it has answered is made, or waits for the replicas, and, while it owes changes,
+ *       when data moves on its connection. That ends: it is promised nothing meanwhile (H4).
  */
 #include "core/replica/clients/private.h"
 
@@ -96,6 +99,8 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
     struct write_back *w = &session->write_back;
     if (!w->able || m->number < c->group->reign_from)
         return;
+    if (m->kind == MESSAGE_RENEW)
+        w->owes = m->behind.sequence && m->behind.first <= m->behind.sequence;
     bool skips = w->turn < m->behind.first;
     if (skips)
         w->turn = m->behind.first;
@@ -145,6 +150,7 @@ void write_back_done(struct clients *c, struct session *session, uint64_t sequen
     if (!sequence || sequence < session->write_back.turn)
         return;
     session->write_back.turn = sequence + 1;
+    session->write_back.progressed = now_ns(c);
     look_whether_back(c, session);
     calls_go_on(c);
 }
@@ -158,19 +164,59 @@ bool write_back_may_make(struct clients *c, const struct session *session, uint6
     return (given || own) && store_get(c->store, key, STAMP_MAX, &there) == OK && !there.present;
 }
 
+/* --- progress: J8 --- */
+
+static void note_link(struct clients *c, struct session *session)
+{
+    struct write_back *w = &session->write_back;
+    struct net_flow flow = net_flow_of(c->group->net, session->from);
+    if (w->moved != flow.arrived + flow.received)
+        w->progressed = now_ns(c);
+    w->moved = flow.arrived + flow.received;
+}
+
+/* The delay is the replicas', not the session's. */
+static void note_calls(struct clients *c, const struct call_list *list)
+{
+    for (const struct call *call = list->first; call; call = call->wait_next) {
+        struct session *session = call->sequence ? session_find(c, call->session) : NULL;
+        if (session)
+            session->write_back.progressed = now_ns(c);
+    }
+}
+
+static void note_progress(struct clients *c)
+{
+    struct session *session;
+    if (!c->away_count && !c->leases.grants.recalled)
+        return; /* nobody is waited for */
+    RB_FOREACH(session, sessions, &c->sessions)
+    if (session->write_back.owes)
+        note_link(c, session);
+    note_calls(c, &c->held);
+    note_calls(c, &c->waiting);
+}
+
+bool write_back_is_stuck(const struct clients *c, const struct session *session, uint64_t since)
+{
+    uint64_t progressed = session->write_back.progressed;
+    return now_ns(c) >= (progressed > since ? progressed : since) + 2 * c->timing.failover;
+}
+
 /* --- who does not come back --- */
 
 /* It is heard of: what it says may get lost, or have to wait for a view. */
 static bool is_at_it(const struct clients *c, const struct session *session, uint64_t now)
 {
     return session->from && now - session->heard < c->timing.suspect &&
-           now < c->away_until + 2 * c->timing.failover;
+           !write_back_is_stuck(c, session, c->away_until);
 }
 
 void write_back_tick(struct clients *c)
 {
     struct session *session;
     uint64_t now = now_ns(c);
+    note_progress(c);
     if (!c->away_count || !serves(c) || !has_least(c))
         return;
     if (!c->away_until)

@@ -30,6 +30,9 @@ struct write_back {
     uint64_t ino_from, ino_to;
     uint64_t failed; /* J7: of a change that could not be made */
     enum err failed_err;
+    bool owes;           /* it has said that some of its changes are not answered yet */
+    uint64_t progressed; /* J8: when it last made progress; 0: never */
+    uint64_t moved;      /* bytes of data from and to it, as last seen */
 };
 
 /* What the session's object says; into 1 or WRITE_BACK_MARK bytes. */
@@ -54,6 +57,8 @@ void write_back_failed(struct session *session, const struct call *call, enum er
 void write_back_done(struct clients *c, struct session *session, uint64_t sequence);
 /* False: the inode's number is not one that the session may give. */
 bool write_back_may_make(struct clients *c, const struct session *session, uint64_t ino);
+/* J8: has the session, which others have waited for since then, used up their patience? */
+bool write_back_is_stuck(const struct clients *c, const struct session *session, uint64_t since);
 void write_back_tick(struct clients *c);
 
 #endif

@@ -207,6 +207,7 @@ static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t n
 {
     bool wanted = n->wants || spread_tells(&l->spread, l->interested);
     return n->known && n->whole && now >= n->wait && wanted &&
+           !transfer_pending(&n->told, l->group.net) &&
            !past_covers(&n->has, journal_past(l->journal));
 }
 

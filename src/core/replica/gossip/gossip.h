@@ -13,6 +13,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/env/transfer.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/gossip/bayou/decide.h"
@@ -45,9 +46,10 @@ struct neighbour {
     bool whole, known; /* known: what follows was said by it */
     bool owed;         /* it has told something, and is to hear when that is on the disk */
     uint64_t heard;
-    uint64_t wait;  /* it was told something: not before, unless it says what it has */
-    uint64_t asked; /* when it was, last */
-    bool wants;     /* it has asked for what it lacks */
+    uint64_t wait;        /* it was told something: not before, unless it says what it has */
+    struct transfer told; /* nor while that is in transit */
+    uint64_t asked;       /* when it was, last */
+    bool wants;           /* it has asked for what it lacks */
     uint64_t time, numbered;
     struct past has;
     struct stamp room[PAST_MOST];

@@ -143,6 +143,7 @@ static void given(struct work *work)
     struct env_iov payload = {(void *)(uintptr_t)result->value.data, result->value.len};
     arena_reset(&l->group.arena);
     wire_send(l->group.net, work->node, &m, &payload, 1, &l->group.arena);
+    to->told = transfer_begin(l->group.net, work->node);
 }
 
 static void trimmed(struct work *work)

@@ -191,7 +191,7 @@ static uint64_t rank(const struct primary *p)
     return before;
 }
 
-static bool suspects(const struct primary *p, uint64_t now)
+static bool suspects(struct primary *p, uint64_t now)
 {
     uint64_t turn = rank(p) * p->timing.heartbeat / 2;
     if (p->broken || p->resigned || p->group.stopping || !p->group.whole ||
@@ -199,13 +199,14 @@ static bool suspects(const struct primary *p, uint64_t now)
         return false;
     if (p->primary_resigned)
         return now - p->heard > turn;
-    return silence_since(p, p->heard) >
+    return silence_since(p, peer_alive_at(p, peer_find(p, p->group.view.primary), p->heard)) >
            (MUTANT(takeover_within_lease) ? p->timing.lease / 4 : p->agreement->patience(p) + turn);
 }
 
 void follow_tick(struct primary *p)
 {
     uint64_t now = now_ns(p);
+    peers_watch_links(p);
     if (room_came(p))
         follow_ack(p);
     if (p->part == PART_JOINING) {

@@ -91,7 +91,8 @@ static uint64_t lag(const struct record *unacked, uint64_t now)
 
 static uint64_t silence_of(const struct primary *p, const struct peer *peer)
 {
-    return silence_since(p, peer->heard > p->reign_began ? peer->heard : p->reign_began);
+    uint64_t heard = peer->heard > p->reign_began ? peer->heard : p->reign_began;
+    return silence_since(p, peer_alive_at(p, peer, heard));
 }
 
 /* Why it is taken for failed; NULL: it is not. */
@@ -110,10 +111,11 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
     uint64_t most = p->timing.suspect;
     if (peer->space.state == SPACE_AWAITED && most < REPLICA_STARVED_NS)
         most = REPLICA_STARVED_NS;
-    if (!slow_here && peer->stream->mode == STREAM_WINDOW &&
-        lag(peer->stream->unacked, judged_to(p)) > most) {
+    if (!slow_here && stream_stalled(peer, judged_to(p)) > most) {
         MARK(suspect_slow);
-        return "its disk does not respond";
+        return stamp_less(peer->last, peer->stream->unacked->stamp)
+                   ? "it does not take the records that are sent to it"
+                   : "its disk does not respond";
     }
     return NULL;
 }
@@ -188,7 +190,7 @@ static void take_in(struct primary *p, uint64_t now)
             p->group.view.count == GROUP_MAX || !is_assigned(p, peer->node) ||
             follows_along(p, peer->node) || now - peer->heard > p->timing.heartbeat * 2 ||
             (!durability_has_all(p, peer) && !MUTANT(join_before_durable)) ||
-            (lag(peer->stream->unacked, now) > p->timing.heartbeat && !MUTANT(join_too_early)))
+            (stream_stalled(peer, now) > p->timing.heartbeat && !MUTANT(join_too_early)))
             continue;
         struct view next = p->group.view;
         next.number++;
@@ -220,6 +222,7 @@ void lease_tick(struct primary *p)
 {
     uint64_t now = now_ns(p);
     room_judge(p);
+    peers_watch_links(p);
     if (now >= p->next_heartbeat && !p->broken)
         lease_heartbeat(p);
     if (stands_still(p) || p->broken) {

@@ -5,16 +5,26 @@
  *
  * Law
  *   S1  A replica is sent records in order, each behind the one that it had last.
- *   S2  At most UNACKED_BYTES (and one record) are on their way to one.
+ *   S2  What the link carries in F/4, UNACKED_BYTES at most, and one record are on their way to
+ *       one. Nothing is sent again while it is in transit.
  *   S3  `committed` is the smallest stamp up to which every member has all records (on its disk,
  *       or in memory: durability.c), those of a proposed view included; it never goes back within
  *       a reign.
  *   S4  A machine that takes the volume along is sent what is committed, and before any answer that
  *       rests on it.
+ *   S5  A replica makes progress when more is durable there, and while the first record that it
+ *       lacks comes closer to it. A retransmission is no progress.
+ *   S6  A node with which data moves is alive, though the network delays its heartbeats. The data
+ *       may be another volume's, so this excuses silence for EXCUSED_BYTES, and EXCUSED times
+ *       F, at most.
  */
 #include <stdlib.h>
 
 #include "core/replica/primary_backup/private.h"
+
+#define UNACKED_LEAST (256u << 10)
+#define EXCUSED       2u
+#define EXCUSED_BYTES (1u << 20) /* more than a heartbeat queues behind */
 
 void stream_init(struct primary *p, struct peer *peer)
 {
@@ -120,6 +130,7 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
               &p->group.arena);
     p->status.records_sent++;
     stream->read_end = record->stamp;
+    stream->newest = transfer_begin(p->group.net, stream->node);
     if (peer) {
         peer->repaired_bytes += record->head.len + record->payload_len;
         peer->repaired_objects++;
@@ -175,6 +186,40 @@ static void read_more(struct primary *p, struct peer *peer)
 
 /* --- from the window --- */
 
+/* S2 */
+static bool may_send_more(const struct primary *p, const struct stream *stream)
+{
+    if (stream->unacked_bytes < UNACKED_LEAST)
+        return true;
+    uint64_t per_ms = net_flow_of(p->group.net, stream->node).bytes_per_s / 1000;
+    return stream->unacked_bytes < UNACKED_BYTES &&
+           (!per_ms || stream->unacked_bytes / per_ms < p->timing.failover / 4 / 1000000);
+}
+
+/* S5 */
+static void watch_oldest(struct primary *p, struct peer *peer)
+{
+    struct stream *stream = peer->stream;
+    if (!stream->unacked || stream->unacked == stream->next)
+        return;
+    if (!stamp_equal(stream->watched, stream->unacked->stamp)) {
+        stream->watched = stream->unacked->stamp;
+        stream->oldest = stream->newest;
+    }
+    if (stamp_less(peer->last, stream->watched) && transfer_advanced(&stream->oldest, p->group.net))
+        stream->progressed = now_ns(p);
+}
+
+uint64_t stream_stalled(const struct peer *peer, uint64_t now)
+{
+    const struct stream *stream = peer->stream;
+    if (stream->mode != STREAM_WINDOW || !stream->unacked)
+        return 0;
+    uint64_t since =
+        stream->progressed > stream->unacked->at ? stream->progressed : stream->unacked->at;
+    return now > since ? now - since : 0;
+}
+
 void stream_pump(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
@@ -186,12 +231,14 @@ void stream_pump(struct primary *p, struct peer *peer)
         read_more(p, peer);
     if (stream->mode != STREAM_WINDOW)
         return;
-    while (stream->next && stream->unacked_bytes < UNACKED_BYTES &&
+    while (stream->next && may_send_more(p, stream) &&
            may_have(p, peer->node, stream->next->stamp)) {
         record_send(p, peer->node, stream->next, p->group.view.number);
         stream->unacked_bytes += record_bytes(stream->next);
         stream->next = stream->next->next;
+        stream->newest = transfer_begin(p->group.net, peer->node);
     }
+    watch_oldest(p, peer);
 }
 
 void stream_pump_all(struct primary *p)
@@ -282,16 +329,20 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
         stream_commit(p);
         return;
     }
+    watch_oldest(p, peer);
     peer->last = m->last;
-    if (stamp_less(peer->durable, m->stamp))
+    if (stamp_less(peer->durable, m->stamp)) {
         peer->durable = m->stamp;
+        stream->progressed = now;
+    }
     if (MUTANT(received_is_durable) && stamp_less(peer->durable, m->last))
         peer->durable = m->last;
     if (stream->mode == STREAM_NONE) {
         if (!stream_start(p, peer, m->last))
             diverged(p, peer);
     } else if (!progress && !stream->reading && !stamp_equal(m->last, sent_last(p, stream)) &&
-               now - stream->rewound > p->timing.heartbeat / 2) {
+               now - stream->rewound > p->timing.heartbeat / 2 &&
+               !transfer_pending(&stream->newest, p->group.net)) {
         MARK(stream_rewound);
         if (!stream_start(p, peer, m->last))
             diverged(p, peer);
@@ -340,4 +391,36 @@ bool stream_has_room(const struct primary *p)
             stamp_less(p->peers[i].durable, p->durable))
             return false;
     return true;
+}
+
+/* --- S6 --- */
+
+static void watch_link(struct primary *p, struct peer *peer)
+{
+    struct link_watch *link = &peer->link;
+    struct net_flow flow = net_flow_of(p->group.net, peer->node);
+    uint64_t moved = flow.arrived + flow.received;
+    uint64_t heard = peer->node == p->group.view.primary ? p->heard : peer->heard;
+    if (heard >= link->looked || !link->moved)
+        link->moved_when_heard = moved;
+    if (moved < link->moved)
+        link->alive = 0; /* the connection broke */
+    else if (link->moved && moved > link->moved && moved - link->moved_when_heard <= EXCUSED_BYTES)
+        link->alive = link->looked;
+    link->moved = moved;
+    link->looked = now_ns(p);
+}
+
+void peers_watch_links(struct primary *p)
+{
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        watch_link(p, &p->peers[i]);
+}
+
+uint64_t peer_alive_at(const struct primary *p, const struct peer *peer, uint64_t heard)
+{
+    uint64_t latest = heard + EXCUSED * p->timing.failover;
+    if (!peer || peer->link.alive <= heard)
+        return heard;
+    return peer->link.alive < latest ? peer->link.alive : latest;
 }

@@ -5,10 +5,11 @@
 #ifndef PACTFS_REPLICA_PRIMARY_STREAM_H
 #define PACTFS_REPLICA_PRIMARY_STREAM_H
 
+#include "core/env/transfer.h"
 #include "core/replica/primary_backup/window.h"
 #include "core/wire/message.h"
 
-#define UNACKED_BYTES (8u << 20) /* sent to one replica and not acknowledged */
+#define UNACKED_BYTES (8u << 20) /* sent to one replica and not acknowledged, at most */
 #define BATCH_BYTES   (1u << 20) /* read from the log at once for one that joins */
 
 enum stream_mode {
@@ -27,10 +28,21 @@ struct stream {
     struct stamp whole; /* all up to this one are sent with their payload: window.c, W3 */
     struct store_tail *tail;
     struct store_tail_read read;
-    bool reading, ended;   /* a read is under way; and is to be forgotten */
-    struct stamp read_end; /* LOG: the last record that was sent */
+    bool reading, ended;    /* a read is under way; and is to be forgotten */
+    struct stamp read_end;  /* LOG: the last record that was sent */
+    struct transfer newest; /* of the last record that was sent */
+    struct transfer oldest; /* of `unacked`, when it was first sent; `watched` is its stamp */
+    struct stamp watched;
+    uint64_t progressed; /* S5 */
     struct primary *primary;
     uint32_t node;
+};
+
+/* S6 */
+struct link_watch {
+    uint64_t looked, moved; /* when; bytes that had moved in both directions by then */
+    uint64_t moved_when_heard;
+    uint64_t alive; /* data has moved since then; 0: none has */
 };
 
 /* Another node of the volume, as this one sees it. */
@@ -62,6 +74,7 @@ struct peer {
     struct stamp joined_at;     /* what was committed when it asked to join */
     struct stamp no_log;        /* the log turned out not to reach back to this */
     struct stream *stream;      /* never NULL */
+    struct link_watch link;
     uint64_t repair_began, repaired_bytes, repaired_objects;
 };
 
@@ -77,5 +90,12 @@ void stream_record_added(struct primary *p, struct record *record);
 void stream_record_dropped(struct primary *p, const struct record *record);
 void stream_commit(struct primary *p); /* what all have is committed */
 bool stream_has_room(const struct primary *p);
+/* S5: for how long, up to `now`, the peer has owed a record and made no progress. */
+uint64_t stream_stalled(const struct peer *peer, uint64_t now);
+
+/* S6. Every tick: notes with whom data moves. */
+void peers_watch_links(struct primary *p);
+/* S6: the last sign of life of a node (NULL: none is known) whose last message came at `heard`. */
+uint64_t peer_alive_at(const struct primary *p, const struct peer *peer, uint64_t heard);
 
 #endif

@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Slow is not dead: behind links of limited bandwidth no call fails and no view changes, and a real failure is still noticed.
+
+PACTFS_SOAK=1 writes more, and tries more presets. PACTFS_PRESETS=a,b names the presets.
+"""
+import os
+import sys
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import machines as mm
+
+SOAK = os.environ.get('PACTFS_SOAK') == '1'
+PRESETS = os.environ.get('PACTFS_PRESETS', 'strong,mirror,fast-read,config,edge' if SOAK else 'strong,mirror').split(',')
+MIB = 1 << 20
+BLOCK = os.urandom(MIB)
+
+
+def shape(machine, rate):
+    """Limits both directions of the machine's link."""
+    for space, device in ((machine.space, 'eth0'), (machine.machines.switch, machine.port)):
+        mm.run('tc', '-n', space, 'qdisc', 'replace', 'dev', device, 'root', 'tbf', 'rate', rate, 'burst', '128kb', 'latency', '10ms')
+
+
+def sent_bytes(machine):
+    words = mm.run('tc', '-s', '-n', machine.space, 'qdisc', 'show', 'dev', 'eth0').split()
+    return int(words[words.index('Sent') + 1])
+
+
+def block(path, number):
+    label = f'{os.path.basename(path)} {number}'.encode()
+    return label + BLOCK[len(label):]
+
+
+def write(path, blocks):
+    with open(path, 'wb') as file:
+        for number in range(blocks):
+            file.write(block(path, number))
+        file.flush()
+        os.fsync(file.fileno())
+
+
+def read(path):
+    with open(path, 'rb') as file:
+        return file.read()
+
+
+class SlowLinks(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.machines = mm.Machines()
+        cls.addClassCleanup(cls.machines.close)
+        cls.machines.__enter__()
+        cls.nodes, cls.clients = cls.machines.cell(3, clients=4)
+        cls.volumes = 0
+
+    def show(self):
+        return self.nodes[0].json('volume', 'show', self.volume)
+
+    def begin(self, preset, mounts):
+        """A new volume on fast links; returns its mounts."""
+        for machine in self.nodes + self.clients:
+            machine.heal_network()
+        SlowLinks.volumes += 1
+        self.volume = f'v{self.volumes}'
+        # The 100 ms after which `mirror` suspects a node are too few for a test machine that has other work.
+        extra = ['failover=1s'] if preset == 'mirror' and not SOAK else []
+        first = self.nodes[0]
+        first.run('volume', 'create', self.volume, '--contract', preset, *extra, '--home', first.home)
+        first.run('volume', 'show', self.volume, '--watch', '--home', first.home)
+        self.dirs = [client.mount(self.volume, f'{self.volume}-{client.name}') for client in self.clients[:mounts]]
+        self.view = self.show().get('view')
+        return self.dirs
+
+    def end(self):
+        """The view is as it was."""
+        said = sorted(f'{line} ({node.name})' for node in self.nodes for line in node.log().splitlines() if f'volume {self.volume}:' in line)
+        self.assertEqual(self.show().get('view'), self.view, '\n'.join(['', *said[-12:]]))
+        for client, where in zip(self.clients, self.dirs):
+            client.umount(where)
+
+    def check(self, where, name, blocks):
+        """The file is whole, as soon as this mount has all of it."""
+        path = f'{where}/{name}'
+        mm.until(f'{path} has its size', lambda: os.path.exists(path) and os.stat(path).st_size == blocks * MIB)
+        self.assertTrue(read(path) == b''.join(block(name, number) for number in range(blocks)), f'{path} differs')
+
+    def test_sixteen_streams_to_slow_nodes(self):
+        blocks = 8 if SOAK else 2
+        for preset in PRESETS:
+            with self.subTest(preset):
+                dirs = self.begin(preset, 4)
+                for machine in self.nodes + self.clients:
+                    shape(machine, '100mbit')
+                began = time.monotonic()
+                with ThreadPoolExecutor(16) as pool:
+                    for writer in [pool.submit(write, f'{dirs[i % 4]}/{i}', blocks) for i in range(16)]:
+                        writer.result()
+                took, size = time.monotonic() - began, 16 * blocks * MIB
+                print(f'\n{preset}: 16 streams of {blocks} MiB at 100 Mbit/s: {took:.1f} s, {size / took / 1e6:.1f} MB/s; sent for each byte: '
+                      f'clients {sum(map(sent_bytes, self.clients)) / size:.2f}, nodes {sum(map(sent_bytes, self.nodes)) / size:.2f}')
+                for i in range(4):
+                    self.check(dirs[(i + 1) % 4], str(i), blocks)
+                self.end()
+
+    def write_while_read(self, preset, slow, blocks):
+        """One machine writes a file, and another reads it again and again."""
+        here, there = self.begin(preset, 2)
+        for machine in slow:
+            shape(machine, '5mbit')
+        began, reads = time.monotonic(), 0
+        with ThreadPoolExecutor(1) as pool:
+            writer = pool.submit(write, f'{here}/file', blocks)
+            mm.until('the writer sends data', lambda: writer.done() or max(map(sent_bytes, slow)) > MIB // 4)
+            asked = time.monotonic()
+            mm.until('the file is there', lambda: writer.done() or os.path.exists(f'{there}/file'))
+            longest = time.monotonic() - asked
+
+            def look():
+                nonlocal reads, longest
+                asked = time.monotonic()
+                with open(f'{there}/file', 'rb', buffering=0) as file:
+                    head = file.read(4096)
+                self.assertTrue(block('file', 0).startswith(head))
+                reads, longest = reads + 1, max(longest, time.monotonic() - asked)
+                return writer.done()
+            mm.until('the file is written', look, 240)
+            writer.result()
+        took = time.monotonic() - began
+        print(f'\n{preset}: {blocks} MiB, {" ".join(machine.name for machine in slow)} at 5 Mbit/s: {took:.1f} s; {reads} reads meanwhile, the '
+              f'longest {longest:.1f} s; sent for each byte: {sum(map(sent_bytes, slow)) / blocks / MIB:.2f}')
+        for machine in slow:
+            machine.heal_network()
+        self.check(there, 'file', blocks)
+
+    def test_slow_writer_is_read(self):
+        for preset in PRESETS:
+            with self.subTest(preset):
+                self.write_while_read(preset, self.clients[:1], 12 if SOAK else 4 if preset == 'strong' else 2)
+                self.end()
+
+    def test_one_stream_to_very_slow_nodes(self):
+        for preset in PRESETS if SOAK else PRESETS[:1]:
+            with self.subTest(preset):
+                self.write_while_read(preset, self.nodes, 4 if SOAK else 2)
+                self.end()
+
+    def test_failure_and_catch_up(self):
+        """A backup that stops under load is expelled. It catches up over the slow link, and that changes the view once."""
+        where, = self.begin('strong', 1)
+        blocks = 48 if SOAK else 6
+        backup = next(node for node in self.nodes[1:] if node.number != self.view['primary'])
+        for machine in self.nodes:
+            shape(machine, '100mbit' if SOAK else '20mbit')
+        with ThreadPoolExecutor(1) as pool:
+            writer = pool.submit(write, f'{where}/file', blocks)
+            mm.until('records are sent', lambda: max(map(sent_bytes, self.nodes)) > 2 * MIB)
+            backup.stop([backup.pid])
+            self.addCleanup(backup.go_on)
+            began = time.monotonic()
+            mm.until('the backup is expelled', lambda: any(f'node {backup.number} is to leave the view: it says nothing' in node.log()
+                                                           for node in self.nodes))
+            print(f'\na stopped backup was suspected after {time.monotonic() - began:.2f} s')
+            writer.result()
+        backup.go_on()
+        mm.until('the backup is back', lambda: self.show()['view']['number'] >= self.view['number'] + 2)
+        self.view = dict(self.view, number=self.view['number'] + 2)
+        self.end()
+
+
+if __name__ == '__main__':
+    missing = mm.why_not()
+    if missing:
+        print(missing)
+        sys.exit(77)
+    unittest.main(verbosity=2)
