@@ -18,13 +18,13 @@ _pactfs() {
         return
     fi
     case $command in
-    up) options='--mount --cache --allow-other --rebuild-index --rescue-registry --listen --log --slow --json --help' ;;
-    serve) options='--mount --last-mount --cache --allow-other --rebuild-index --log --slow --help' ;;
+    up) options='--mount --cache --allow-other --nosuid --nodev --noexec --rebuild-index --rescue-registry --listen --log --slow --json --help' ;;
+    serve) options='--mount --last-mount --cache --allow-other --nosuid --nodev --noexec --rebuild-index --log --slow --help' ;;
     top) options='--sort --home --json --help' ;;
     metrics) options='--home --help' ;;
     log) options='--log --slow --home --help' ;;
     status | explain | scrub | clean) options='--home --json --help' ;;
-    mount) options='--all --at --committed --home --allow-other --help' ;;
+    mount) options='--all --at --committed --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --seal --state --at --only --volume --replace --home --json --help' ;;
     down) options='--force --help' ;;
@@ -63,6 +63,11 @@ _pactfs() {
     done
     if [[ $before == --on || $before == --node ]]; then
         _pactfs_names nodes
+    elif [ "$before" = --contract ]; then
+        compopt -o filenames 2>/dev/null
+        mapfile -t COMPREPLY < <(compgen -f -- "$word")
+        _pactfs_names presets
+        [ "$command" = demo ] && _pactfs_names keys
     elif [ "$before" = --log ]; then
         mapfile -t COMPREPLY < <(compgen -W 'error info debug' -- "$word")
     elif [ "$before" = --sort ]; then

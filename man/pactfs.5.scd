@@ -2,310 +2,410 @@ pactfs(5)
 
 # NAME
 
-contract - what a PactFS volume promises
+contract - the guarantees of a PactFS volume
 
 # DESCRIPTION
 
-A contract is a text with lines of the form _key_ = _value_. *pactfs volume create* takes a preset or a file of such lines, and single
-keys after it. *pactfs explain* says in sentences what the volume then promises.
+A contract declares the guarantees of a volume: who sees a write and when, when it is durable, and which faults the volume
+survives. It is a list of *key = value* lines. A preset gives every key a value, and single keys override it.
+*pactfs explain VOLUME* describes the result.
 
-*preset* comes first and gives every key a value; without it, the contract of a cell's volume is *strong*. A key occurs once. PactFS ignores
-empty lines, and everything after a *#*. Capitals and quotes do not matter. The file may be UTF-8 or UTF-16, with the line ends of any
-system.
+```
+pactfs volume create work                          # the preset strong
+pactfs volume create scratch replicas=2 failover=1s
+pactfs volume create diary --contract mirror       # another preset
+pactfs volume create archive --contract ./archive.contract
+pactfs volume set work replicas=5
+```
 
-The contract of a home with one volume on one machine is the file _HOME/contract_; without that file it is *local*. PactFS reads
-it when the volume starts.
+A *view* is the set of replicas that take part at one time; one of them is the primary. A *client* is the PactFS process
+behind a mount.
 
-PactFS refuses a contract that it could not keep, and names the line, the reason and the nearest legal line.
+*preset* must be the first key. Without it, the contract of a cell's volume is *strong*. Each key occurs once. Blank lines
+and everything after *#* are ignored, but a file without any key is refused. Case and quotes do not matter. A file may be
+UTF-8 or UTF-16, with any line endings. Durations are whole numbers with a unit: *500ms*, *2s*, *10m*, *1h*, *7d*.
 
-Some words below: the _view_ is the list of copies that take part at a time. One of them is the _primary_. A _mount_ is the process of
-PactFS on a machine that uses the volume.
+The contract of a local volume is the file *HOME/contract*, which is read at the start. Without that file it is *local*,
+where only *size* can be chosen.
+
+PactFS refuses a contract that it could not keep, and names the line, the reason and the nearest legal line. It knows the
+keys *guarantee* and *locate*, and values such as *access = whole-file*, only to refuse them with the reason.
 
 # PRESETS
 
+All presets but *local* and *strong* are experimental.
+; begin generated presets (scripts/contract_keys.py)
+
 *local*
-	One copy on one machine, mounted there: *pactfs up*.
+	one replica on one machine, without a cell (pactfs up). Its values: replicate=primary, replicas=1, read=primary, write=primary, share=unix, access=cache, cache=write-back, versions=none, server=stateful, mount=explicit
 
 *strong*
-	Several copies on the nodes of a cell, one of them the primary. Operations are linearisable. Any machine of the cell can mount
-	the volume.
+	primary-backup; linearisable, with client caches. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
 
-*mirror* (experimental)
-	Two copies and a witness that vote on each change, on the nodes of a cell: see *VOTES*. Any machine of the cell can mount the
-	volume.
+*mirror*
+	quorum consensus of two replicas and a witness. Its values: replicate=quorum, replicas=3, witness=1, least=1, read=quorum(2), write=quorum(2), share=unix, access=remote, failover=500ms, replace=10m, versions=none, server=stateless, mount=explicit, durable=answered
 
-*fast-read* (experimental)
-	Three copies, each of which answers reads. Changes need all of them: see *READING ANY COPY*.
+*fast-read*
+	read-one/write-all: every replica answers reads. Its values: replicate=write-all, replicas=3, least=3, read=one, write=all, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
 
-*config* (experimental)
-	Three copies, each of which answers reads, also when its machine is cut off: see *EVERY MACHINE ITS OWN COPY*.
+*config*
+	active replication: local reads, even in a network partition. Its values: replicate=active, replicas=3, least=2, read=one, write=all-available, share=unix, access=remote, failover=2s, replace=10m, versions=none, server=stateless, mount=explicit, durable=answered, order=total
 
-*offline* (experimental)
-	As *strong*, and machines may take the volume along: _apart = yes_.
+*offline*
+	strong, with disconnected operation for clients. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered, apart=yes
 
-*edge* (experimental)
-	Three copies, each of which takes changes alone, also when its machine is cut off: see *EACH COPY ALONE*.
+*edge*
+	lazy replication by gossip: every replica accepts writes. Its values: replicate=gossip, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, propagate=push-pull
 
-*calendar* (experimental)
-	As *edge*, and the copies commit one order of all changes: see *EACH COPY ALONE*.
+*bft*
+	Byzantine fault tolerance (PBFT): one of four replicas may be faulty. Its values: replicate=byzantine, replicas=4, read=latest, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, order=total
 
-*bft* (experimental)
-	Four copies, of which one may lie or be in the hands of an intruder: see *COPIES THAT MAY LIE*.
+*calendar*
+	edge, with one commit order (Bayou). Its values: replicate=bayou, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, propagate=push-pull
 
+; end generated presets
 # KEYS
+; begin generated keys (scripts/contract_keys.py)
 
-This section is about copies that have a primary. *VOTES* says what is different for copies that vote. What is marked "only strong" is for
-copies in a cell that have a primary.
-
-*preset* = local | strong | mirror | fast-read | config | offline | edge | bft | calendar
-
-*replicate* = primary | quorum | write-all | available | virtual-partition | active | gossip | bayou | available-optimistic |
-byzantine
-	*primary*: the primary orders all changes and sends them to the other copies, all of which have to take them. *quorum*: the
-	copies vote, see *VOTES*. *active*: see *EVERY MACHINE ITS OWN COPY*. *gossip*, *bayou*: see *EACH COPY ALONE*.
-	*available-optimistic*: see *BOTH SIDES OF A CUT*. *byzantine*: see *COPIES THAT MAY LIE*. The others: see *READING ANY COPY*. (local: primary)
-
-*replicas* = 2 to 16
-	How many copies; 3 by default. (local: 1)
-
-*least* = 1 to _replicas_
-	With fewer copies in the view, changes wait. The default is half of the replicas, rounded up. So each change that was
-	answered is on at least so many disks. Not with local.
-
-*read* = primary | one
-	*primary*: the primary answers reads, and a read returns the latest write. *one*: any copy answers; operations are sequentially
-	consistent, not linearisable. (local: primary)
-
-*write* = primary
-	The primary takes changes, and answers when all copies of the view have them on their disks.
-
-*share* = unix | session | transaction | immutable
-	When other machines see a write.
+*replicate* = primary, quorum, write-all, available, virtual-partition, active, gossip, bayou, available-optimistic, byzantine
+	The replication scheme. It is fixed when the volume is created.
 
-	- *unix*: at once.
-	- *session*: when the writer has closed or synced the file. Programs that open it afterwards see all of the write. A program
-	  that has the file open goes on with what it opened.
-	- *transaction*: when the writer has closed the file. If another machine has changed the file since it was opened, *close*(2) fails with
-	  ESTALE, and nothing has happened.
-	- *immutable*: at once. When a file has been closed, nobody can change it again (EPERM).
+*replicas* = a number, as 3
+	The number of replicas, witnesses included.
 
-	(local: unix)
+*witness* = a number, as 1
+	How many replicas, or which node, vote without storing data. It is fixed when the volume is created.
 
-*conflict* = abort | ignore | keep-both | serial
-	With _share = session_: what happens when another machine has changed a file since it was opened here.
+*votes* = nodes and their votes, as alpha:2 beta:1
+	The votes of single nodes; the others have one each. It is fixed when the volume is created.
 
-	- *abort*: *close*(2) and *fsync*(2) fail with ESTALE, and PactFS drops what was written here.
-	- *ignore*: the last writer wins, with its whole file.
-	- *keep-both*: PactFS keeps what was written here beside the other file, under a name with the machine and the time.
-	- *serial*: as *ignore* when a program here emptied the file before anybody here read it, else as *abort*.
+*least* = a number, as 2
+	The fewest replicas that must have a write.
 
-*access* = cache | remote
-	*cache*: a mount answers names, attributes and small files from its memory, until another machine changes them. *remote*: it asks a
-	copy each time. With _read = one_ or _server = stateless_ it is remote. Only strong.
+*read* = primary, one, quorum(2), latest
+	Which replicas answer a read.
 
-*cache* = write-back | write-through+invalidate | write-through+update | expire(duration)
-	When the copies have a change, and how other mounts learn of it.
+*write* = primary, quorum(3), all, all-available, gossip
+	Which replicas must acknowledge a write. It is fixed when the volume is created.
 
-	- *write-back*: the mount answers a change itself, and the disks of all copies in the view have it soon afterwards, with *fsync*(2) at
-	  the latest. When the machine crashes, its last changes without fsync are lost.
-	- *write-through+invalidate*: all these disks have the change before it is answered. That is several times slower for many
-	  small files.
-	- *write-through+update*: the same, and when another machine has changed what a mount had looked at, the mount asks for the new
-	  state at once, before a program wants it.
-	- *expire(5s)*: a mount keeps what it has looked at for that time (100ms to 1h), whatever others change. So it sees the changes of
-	  others late, and its own at once; and nobody waits for it.
+*share* = unix, session, transaction, immutable
+	The sharing semantics: when other machines see a write. It is fixed when the volume is created.
 
-	Only with *expire* can a program see an old state. Only strong.
+*access* = cache, remote
+	Whether clients cache.
 
-*failover* = 500ms to 5m
-	How long it takes at most until another copy takes over when a machine fails; 2s by default. Leases and suspicion derive from
-	it: a primary serves for two fifths of this time after it last heard of the others, and a copy that is silent for half of it
-	counts as failed. Not with local.
+*cache* = write-through+invalidate, write-back, write-through+update, expire(5s)
+	The write policy and coherence of the clients' caches.
 
-*replace* = duration | never
-	When a copy has been away for longer, the cell makes a new one on a spare node; 10m by default. Not with local.
+*failover* = a time, as 2s
+	The longest pause until another replica takes over. It is fixed when the volume is created.
 
-*versions* = none | write(duration) | close | close(duration) | close\*N
-	Whether the volume keeps versions of files that others have replaced.
+*replace* = a time, as 10m, never
+	How long a replica may be away before a spare node replaces it.
 
-	- *none*: PactFS keeps only the newest version of a file.
-	- *write(7d)*: it keeps what was overwritten or deleted for that time (1s to 366d), and the disk space with it. *pactfs mount --at*
-	  shows the volume as it was. That reaches back as far as the copy that answers has kept versions: not to before this was chosen,
-	  nor to before a repair that copied files. Not with local.
-	- *close(30d)*: likewise, and each close of a file that was written makes a version with a number. *pactfs versions* lists them, and
-	  brings one back. *close* alone keeps them for 30 days. Not with local, *replicate* = active and *apart* = yes.
-	- *close\*20*, *close(1d)\*20*: and of each file that is there, the last 20 (1 to 100) of these stay however old they are.
+*versions* = none, write(7d), close(30d)
+	Whether, and how long, overwritten and deleted data is kept.
 
-*snapshots* = none | hourly\*N daily\*N weekly\*N monthly\*N
-	How many snapshots the volume takes by itself and keeps, of each hour, day, week and month of UTC: 200 together at most. It deletes
-	the oldest of these, and never one that a person took. Not with local.
+*snapshots* = none, hourly\*24 daily\*7
+	How many scheduled snapshots are kept.
 
-*size* = unlimited | amount
-	How much of each disk the volume takes at most: 500M, 100G, 2T. Old versions count, too. When it is full, calls that need more fail with
-	ENOSPC; files can still be rewritten in place, cut and removed.
+*size* = an amount, as 100G, unlimited
+	The most that the volume takes of each disk.
 
-*server* = stateful | stateless
-	With *stateless* the copies remember nothing of the machines that use the volume. Any number of machines may come and go,
-	and a machine that reaches any copy reaches the volume. The machines keep nothing either (_access = remote_), and there
-	are no transactions. Only strong.
+*server* = stateful, stateless
+	Whether replicas keep state about their clients. It is fixed when the volume is created.
 
-*mount* = explicit | auto | boot
-	*explicit*: *pactfs mount* mounts the volume. *auto*: it is in /pactfs/CELL on all machines that run *pactfs mount --all*, and is
-	mounted when a program goes there. *boot*: there it is mounted at once. (local: explicit)
+*mount* = explicit, auto, boot
+	Whether machines mount the volume by themselves.
 
-*guests* = none | read
-	*read*: machines that joined with a code of *pactfs invite --guest* may read the volume, as nobody. Others do not see that it is
-	there. (local: none)
+*isolate* = optimistic, 2pl, timestamp
+	The concurrency control of transactions.
 
-*apart* = no | yes | yes(90d)
-	*yes*: a machine may keep a whole copy of the volume (*pactfs take*), and work on with it where the cell is out of reach. Back in reach, its
-	changes go to the cell. Longer than 90 days, or than the time in parentheses, a machine should not be away: what was written there comes
-	into a directory of its own then. It cannot be changed back. Only strong, not with _cache = expire_, and with
-	*read*, *share*, *access*, *server* and *durable* as in the preset _strong_.
+*commit* = 2pc, 3pc
+	The commit protocol of transactions over several volumes.
 
-*isolate* = optimistic | 2pl | timestamp
-	How transactions (*pactfs txn*) are kept apart.
+*durable* = answered, synced
+	Whether an acknowledged write is on the disks, or in memory until fsync. It is fixed when the volume is created.
 
-	- *optimistic*: a transaction reads one state of the volume, and commits if nothing that it read has changed since.
-	- *2pl* (two-phase locking) and *timestamp* (timestamp ordering): others that want to change what a transaction has read wait until it
-	  ends, for the time of _failover_ at most. When two transactions are in each other's way, PactFS ends one of them, which has to be
-	  tried again: with 2pl the younger one, with timestamp the one that comes too late. Only strong.
+*conflict* = abort, ignore, keep-both, serial
+	What close does after a concurrent change, with share = session.
 
-*commit* = 2pc | 3pc
-	Who decides about a transaction over several volumes when its client is lost in the middle of the commit.
+*guests* = none, read
+	Whether guests may read the volume.
 
-	- *2pc* (two-phase commit): the first volume that it had changed; the others wait for that one.
-	- *3pc* (three-phase commit): more than half of the volumes, if the contracts of all of them say so. Only strong.
+*apart* = no, yes, yes(90d)
+	Whether clients may work offline, and for how long.
 
-*durable* = answered | synced
-	What the copies in the view have when a change is answered.
+*order* = total, causal, fifo
+	The order in which machines see writes, with replicate = active. It is fixed when the volume is created.
 
-	- *answered*: they have it on their disks.
-	- *synced*: they have it in memory, and write it to their disks with *fsync*(2), or within a second. With many small files that is about
-	  twice as fast as _answered_ with the same _cache_. What was not synced is lost only when all copies fail at once. Not with
-	  _cache = write-back_. Only strong.
+*sync* = always, weak, release, entry
+	Whether writes become visible only at locks, with replicate = active. It is fixed when the volume is created.
 
-PactFS also knows the keys *guarantee*, *propagate* and *locate*, and refuses them with the reason.
+*propagate* = push-pull, push, pull, rumour(3)
+	The gossip style, with replicate = gossip or bayou.
 
-Durations are whole numbers with a unit: 500ms, 2s, 10m, 1h, 7d.
+; end generated keys
+# THE KEYS IN DETAIL
 
-While a volume lives, *pactfs volume set* can change *replicas*, *least*, *read*, *isolate*, *commit*, *replace*, *versions*, *snapshots*,
-*size*, *mount* and *guests*, and *apart* to yes; and *access*, *cache* and *conflict* for mounts that are made from then on. The other keys stay as they are.
+## replicate
 
-# VOTES
+The preset chooses the scheme; the section on schemes says which keys each one has.
 
-With _replicate = quorum_, a change is done when replicas with enough votes have it on their disks. Nobody waits for one that is dead,
-slow or cut off, as long as the others have enough votes. These keys are for that scheme only, or differ there:
+- *primary*: primary-backup. The primary orders all writes, and every member of the view must acknowledge them.
+- *quorum*: quorum consensus with weighted votes.
+- *write-all*, *available*, *virtual-partition*: read-one/write-all, available copies and virtual partitions. Every replica
+  answers reads.
+- *active*: active replication. Every replica applies all writes and answers reads, even in a network partition.
+- *gossip*, *bayou*: lazy replication. Every replica accepts writes on its own.
+- *available-optimistic*: optimistic replication. Both sides of a network partition continue.
+- *byzantine*: Byzantine agreement (PBFT).
 
-*replicas* = 2 to 16
-	How many nodes vote, witnesses included; 3 by default.
+## replicas
 
-*witness* = number | node
-	How many replicas, or which one, vote and keep which version is the latest, but no data. At least two replicas have the data.
-	(mirror: 1, else 0)
+2 to 16, and 3 by default. *byzantine* takes 3f + 1 replicas to tolerate f faulty ones: 4, 7, 10, 13 or 16. One replica is
+refused: *preset = local* is for that.
 
-*votes* = node:votes ...
-	Votes of single nodes, 0 to 15, with blanks or commas between them: _votes = alpha:2 beta:1_. The others have one each. Each node
-	that is named here or as *witness* has a replica, and is not replaced by itself.
+## witness
 
-*write* = quorum(votes)
-	How many votes a change needs: more than half of all, which is the default.
+For *quorum* only: a number, or the name of a node. The default is 0, and 1 in *mirror*. A witness votes and records which
+version is the latest, but stores no data, so it needs a few MiB and cannot restore data. At least two replicas must have the
+data.
 
-*read* = quorum(votes)
-	How many votes have to confirm a read: together with those of *write* more than there are. The default is the smallest such number.
+## votes
 
-*least* = number
-	How many copies with data must have a change. The default is half of them, rounded up.
+For *quorum* only: 0 to 15 votes for each named node, separated by blanks or commas. A node that *votes* or *witness* names
+always has a replica, and *replace* is then *never*.
 
-*failover* = 500ms to 5m
-	How long programs wait at most until the copies have chosen another primary, when that has failed; 500ms by default.
+## least
 
-The machines that use the volume keep nothing of what they read (_access = remote_, _server = stateless_, _share = unix_), and there are no
-transactions. While the volume lives, only *replace*, *versions*, *snapshots*, *size*, *mount* and
-*guests* can change.
+1 to *replicas*; by default half of them, rounded up. With fewer members in the view, writes wait and reads continue. A
+durable write is on all disks while no replica is away, and never on fewer than *least*.
 
-# READING ANY COPY
+So *replicas* minus *least* replicas can fail while writes continue, and *least* minus 1 disks can be destroyed at any time
+without losing a durable write. With 3 replicas and *least = 2*, writes continue on two disks after one failure. After a
+second failure they wait until a replica is back or replaced. A new view also needs a majority of the registry.
 
-With these values of *replicate* each copy answers reads, and a read returns the latest write all the same. A machine that has a copy reads
-large files from its own disk, and with _access = remote_ everything. A change needs more copies for that:
+With *quorum*, *least* counts the replicas with data, and defaults to half of those. In *mirror* a write can therefore be on
+one disk only, and is lost if that disk fails before the other replica has caught up. With *least = 2* it is on both disks,
+and writes wait while one is away.
 
-- *write-all*: all of them. While one is away, changes wait.
-- *virtual-partition*: all that are there, and these must be more than half of all.
-- *available*: all that are there, even if that is one.
+## read
 
-*read* is one, and *write* and *least* follow from the scheme. *cache* is write-through+invalidate or write-through+update, *share* is unix
-or immutable.
+- *primary*: the primary answers. Operations are linearisable.
+- *one*: any replica answers. With *primary* and *active* replication, operations are then sequentially consistent: a read
+  can miss another machine's latest write. With *write-all*, *available* and *virtual-partition* they stay linearisable.
+- *quorum(N)*: for *quorum*. N votes confirm each read. The votes of *read* and *write* together must exceed all votes; the
+  default is the smallest such number.
+- *latest*: for *active* and *byzantine*. A read returns the latest write, and a partitioned machine stops reading.
 
-# EVERY MACHINE ITS OWN COPY
+With *replicate = primary*, *read = one* implies *access = remote*.
 
-With _replicate = active_, a machine that has a copy reads from its own disk and asks nobody. All copies apply all changes in one order. A change
-is answered when all copies that are there have it on their disks, at least *least*. These keys are different:
+## write
 
-*read* = one | latest
-	*one*: a machine sees its own changes at once, and those of others a moment later. It goes on reading when it is cut off, and after it
-	has started alone; changes fail then, after five times _failover_. *latest*: a read returns the latest write; a machine that is cut off
-	stops reading.
+It follows from *replicate*, except with *quorum*. There *quorum(N)* is the number of votes that a write needs: more than
+half of all votes, by default the smallest such number. With 3 votes, writes and reads need 2; with 5 votes, 3; with votes of
+2, 1 and 1, writes need 3 and reads 2.
 
-*order* = total | causal | fifo
-	*total*: all machines see all changes in one order. *causal*: they see what may have caused a change before it. *fifo*: they see the changes
-	of each machine in its order. With the last two a change is answered at once, and is on the disks when *fsync*(2) returns.
+## share
 
-*sync* = always | weak | release | entry
-	With _order = total_: *always*: others see a change without a lock. *release*: who locks a file sees all that others had written before they
-	unlocked any. *entry*: the same, of the locked file alone. *weak*: each lock, unlock and *fsync*(2) shows others what this machine has
-	written, and shows it what they have. Changes are answered at once, as with _order = causal_.
+- *unix*: other machines see a write at once.
+- *session*: they see it when the writer has closed or synced the file, and they open it afterwards. A program that has the
+  file open keeps the version that it opened.
+- *transaction*: they see it when the writer has closed the file. If another machine has changed the file since it was
+  opened, *close* fails with ESTALE and nothing is written.
+- *immutable*: as *unix*, but a file cannot be changed after it was closed (EPERM).
 
-*cache* = write-back
-	A change is answered at once, and is on the disks when *fsync*(2) returns; all see all changes in one order all the same. Without this
-	key each change waits for the disks.
+*session* and *transaction* imply *cache = write-through+invalidate*, and need *read = primary*, *access = cache*,
+*server = stateful* and *isolate = optimistic*.
 
-Without *cache* and with _order = total_ and _sync = always_, the machines that use the volume keep next to nothing of what they read (_access = remote_,
-_server = stateless_), *share* is unix or immutable, and transactions (*pactfs txn*) run on the copy nearby, and go over one such volume alone.
+## access
 
-With another *order* or *sync*, or with _cache = write-back_, *read* is one, *share* is unix, and transactions run at the primary. A machine that has started alone cannot mount the
-volume before it reaches the others.
+- *cache*: a client answers from its cache of names, attributes and small files, under leases, until another machine changes
+  them.
+- *remote*: a client asks a replica each time. *cache* cannot be chosen then.
 
-*read*, *order*, *sync* and *cache* cannot be changed while the volume lives.
+## cache
 
-# EACH COPY ALONE
+- *write-back*: a write returns when the client has it in memory. The client sends it at once and holds at most 16 MiB.
+  *fsync* returns when all members of the view have it. Other machines never read stale data, because the primary recalls the
+  lease first. Writes without *fsync* are lost if the machine crashes, or if it is partitioned while others want those files
+  and it has not hoarded the volume.
+- *write-through+invalidate*: a write returns when all members of the view have it, after the leases of other clients were
+  recalled. This is several times slower for many small files.
+- *write-through+update*: the same, and other clients fetch the new state at once.
+- *expire(5s)*: write-through, and a client keeps what it has read for that time, 100ms to 1h. Reads can be that stale; a
+  machine sees its own writes at once, and no writer waits for other clients.
 
-With _replicate = gossip_ or _bayou_, each copy answers the machines that use it alone, reads and changes, also when it is cut off. The copies tell each other of
-changes a moment later, and end with the same tree. Of a file that two machines changed at once, the later version has the name and the other lies
-beside it; *pactfs conflicts* lists such files, and merges them. These keys are different:
+## failover
 
-*propagate* = push-pull | push | pull | rumour(_K_)
-	How the copies tell each other of changes. _rumour_: a copy passes on what it has heard until it has told copies that knew it, and loses
-	interest each time with a chance of 1 in _K_, 1 to 9.
+500ms to 5m. The default is 2s, and 500ms in *mirror*. Leases and failure detection derive from it: a primary serves for two
+fifths of this time after it last heard from the others, and a replica that is silent for half of it counts as failed. Below
+500ms, an election in the registry would make healthy replicas look dead.
 
-Beside it *replicas*, *failover*, *size* and *mount* can be chosen. There are no transactions, snapshots, earlier versions or limits.
+## replace
 
-With _bayou_, more than half of the copies commit one order of all changes. *getfattr -n system.pactfs.state* _FILE_ says whether what a file holds is
-committed or tentative, and *pactfs mount --committed* shows only what is committed.
+A duration of at least *failover*, or *never*. The default is 10m.
 
-In a directory with the attribute _user.pactfs.update_ (*setfattr*(1)) names exist once on all machines, as bookings and locks need it. With the value
-_forced_ more than half of the copies decide each change of a name there, and the change waits while fewer are in reach. With _immediate_ all of them have
-to take part, and the change has one place among all others. _causal_ ends that.
+## versions
 
-# BOTH SIDES OF A CUT
+- *none*: only the newest version of a file is kept.
+- *write(7d)*: overwritten and deleted data is kept for that time, 1s to 366d, and takes its disk space. *pactfs mount --at*
+  shows past states. They reach back as far as the answering replica has kept versions: not before this was chosen, and not
+  before a repair that copied files.
+- *close(30d)*: the same, and each close after a write makes a numbered version for *pactfs versions*. *close* alone means 30
+  days. Not with *apart = yes* or *replicate = active*.
+- *close\*20*, *close(1d)\*20*: the last 20 numbered versions (1 to 100) of each existing file stay, however old they are.
 
-With _replicate = available-optimistic_, copies that reach each other are as one: a read returns the latest write. Copies that are cut off from each other go on
-on both sides. When they meet, of a file that both changed the later version has the name and the other lies beside it. A transaction (*pactfs txn*) that does
-not fit in with what the other side had done is undone, whole, and so are those that had read from it; what it wrote is kept in a directory in the root of
-the volume. *pactfs conflicts* lists all of this.
+## snapshots
 
-Only *replicas*, *failover*, *size* and *mount* can be chosen besides. There are no snapshots, earlier versions or limits, and a transaction changes 1 MiB at most.
+*none*, or any of *hourly\*N*, *daily\*N*, *weekly\*N* and *monthly\*N*, in UTC, with at most 200 in all. The volume deletes
+the oldest scheduled snapshots, and never one that a user took.
 
-# COPIES THAT MAY LIE
+## size
 
-With _replicate = byzantine_, a machine asks all copies, and believes what more than two thirds of them answer alike. *replicas* is 4, 7, 10, 13 or
-16, of which 1 to 5 may lie; it cannot be changed. Only *failover*, *share* (unix or immutable) and *size* can be chosen besides. Whoever has the key
-_tls/owner.key_ of the home in which the volume was made may use it. There are no transactions, snapshots, old versions, guests or spare copies.
-_docs/byzantine.md_ has more.
+*unlimited*, or 64M to 1048576T, old versions included. *df* shows this size. In a full volume, calls that need space fail
+with ENOSPC; files can still be overwritten in place, truncated and deleted.
+
+## server
+
+- *stateful*: replicas track their clients' leases, transactions and open files.
+- *stateless*: they do not, so any number of clients may come and go, and any replica takes any request. It implies
+  *access = remote*, and rules out *isolate*, *commit*, and *share = session* or *transaction*. Only *active* and
+  *available-optimistic* have transactions then.
+
+## mount
+
+- *explicit*: a user mounts the volume.
+- *auto*: on machines that run *pactfs mount --all*, it is below */pactfs/CELL* and is mounted on first access.
+- *boot*: it is mounted there at once.
+
+## isolate
+
+- *optimistic*: a transaction reads one state of the volume, and commits if nothing that it read has changed since.
+- *2pl* (two-phase locking) and *timestamp* (timestamp ordering): others that want to change what a transaction has read wait
+  for it, at most for *failover*. When two transactions conflict, one is aborted and has to be tried again: the younger with
+  *2pl*, the one that comes too late with *timestamp*.
+
+## commit
+
+It says who decides a transaction over several volumes when its client fails during the commit.
+
+- *2pc* (two-phase commit): the first volume that it changed. The others wait for that one.
+- *3pc* (three-phase commit): a majority of the volumes, if all of their contracts say so.
+
+## durable
+
+- *answered*: the members of the view acknowledge a write when it is on their disks.
+- *synced*: they acknowledge it from memory, and write it to disk on *fsync* or within a second. With many small files this
+  is about twice as fast. Unsynced writes are lost only if all members fail at once. It implies
+  *cache = write-through+invalidate*, and is refused with *write-back*.
+
+## conflict
+
+With *share = session* only. It applies when another machine has changed a file since it was opened here.
+
+- *abort*: *close* and *fsync* fail with ESTALE, and the local writes are discarded.
+- *ignore*: the last writer wins, with its whole file.
+- *keep-both*: the local version becomes a conflict copy, named after the machine and the time.
+- *serial*: as *ignore* if a program here emptied the file before any program here read it; otherwise as *abort*.
+
+## guests
+
+With *read*, machines that joined with a code from *pactfs invite --guest* can read the volume as the user nobody. Their
+mounts are always *nosuid* and *nodev*. With *none* they do not see that the volume exists.
+
+## apart
+
+With *yes*, a machine can hoard the volume (*pactfs take*), work on its copy while the cell is unreachable, and reintegrate
+its changes afterwards. It should be back within 90 days, or the time in parentheses; later, its changes go into a directory
+of their own. It needs *replicate = primary*, with *read*, *share*, *access*, *server* and *durable* as in *strong*, and a
+*cache* other than *expire*. It cannot be changed back to *no*, because clients may be offline.
+
+## order
+
+For *active* only.
+
+- *total*: all machines see all writes in one order.
+- *causal*: they see the possible causes of a write before it.
+- *fifo*: they see each machine's writes in that machine's order.
+
+With *causal* and *fifo* a write returns at once and is durable after *fsync*, and *sync* must be *always*.
+
+## sync
+
+For *active* with *order = total* only.
+
+- *always*: other machines see a write without a lock.
+- *weak*: each lock, unlock and *fsync* publishes this machine's writes, and shows it those that others have published.
+- *release*: taking any lock shows all that others wrote before they released any lock.
+- *entry*: the same, for the locked file only.
+
+Except with *always*, a write returns at once and is durable after *fsync*.
+
+## propagate
+
+For *gossip* and *bayou* only. It changes the messages that replicas send, but not the state that they converge to.
+
+- *push-pull*, *push*, *pull*: anti-entropy in both directions, by the replica that has news, or by the one that asks.
+- *rumour(K)*: a replica passes news on. Each time it tells one that knew already, it stops with a probability of 1 in K,
+  from 1 to 9.
+
+# KEYS BY SCHEME
+
+The sections above describe *primary*. The other schemes are experimental, and differ as follows.
+
+- *quorum*: clients cache nothing (*access = remote*, *server = stateless*, *share = unix*), so reads are slower, and there
+  are no transactions. Nobody waits for a dead or slow replica while the others have enough votes, unless it was the primary.
+- *write-all*, *available*, *virtual-partition*: *read* is *one*, and a machine with a replica reads large files from its own
+  disk, or everything with *access = remote*. A write needs all replicas with *write-all*, all reachable ones and a majority
+  with *virtual-partition*, and all reachable ones with *available*. *least* follows from that, and can be raised with the
+  last two. *cache* is *write-through+invalidate* or *write-through+update*, *share* is *unix* or *immutable*, and *server*
+  is *stateful*. With the last two, a view change aborts running transactions.
+- *active*: by default a write waits for the disks of all reachable replicas, *access* is *remote*, *server* is *stateless*,
+  and *share* is *unix* or *immutable*. A transaction runs on the nearest replica, in this volume only. With *read = one*, a
+  partitioned machine keeps reading, even after a restart; its writes fail after five times *failover*. With
+  *cache = write-back*, a write returns at once and is durable after *fsync*, still in total order. With that, or with
+  another *order* or *sync*, *read* is *one*, *share* is *unix*, transactions run at the primary, and a machine cannot mount
+  the volume until it reaches the others.
+- *gossip*, *bayou*: only *replicas*, *propagate*, *failover*, *size* and *mount* can be chosen. *failover* is how long a
+  client waits before it asks another replica. Of two concurrent versions of a file, the later keeps the name and the other
+  becomes a conflict copy. There are no transactions, snapshots, versions or quotas. With *bayou*, a majority commits one
+  order: the attribute *system.pactfs.state* says whether a file is committed or tentative, and *pactfs mount --committed*
+  shows only committed data. In a directory with the attribute *user.pactfs.update* set to *forced*, a majority decides each
+  change of a name; with *immediate*, all replicas do; *causal* is the default.
+- *available-optimistic*: only *replicas*, *failover*, *size* and *mount* can be chosen. After a network partition,
+  concurrent versions become conflict copies. A transaction that cannot be serialised with the other side's is undone, with
+  those that read from it, and its writes are kept in a directory in the volume's root. A transaction writes at most 1 MiB.
+  There are no snapshots, versions or quotas.
+- *byzantine*: only *replicas*, *failover*, *share* (*unix* or *immutable*) and *size* can be chosen. A client accepts an
+  answer that more than two thirds of the replicas give. Using the volume needs the key *tls/owner.key* from the home in
+  which it was created. There are no transactions, snapshots, versions, quotas, backups, guests or spare replicas.
+
+# CHANGING A VOLUME
+
+*pactfs volume set NAME KEY=VALUE...* changes a volume that is in use.
+
+- *replicas* changes at once; the cell then adds or removes one replica after another. *least* stays unless you change it
+  too.
+- *replace*, *versions*, *size*, *mount* and *guests* take effect at once. With *versions = close*, numbering starts about a
+  minute later.
+- *least*, *read*, *isolate*, *snapshots* and *apart* take effect as each replica reopens the volume: one at a time, the
+  primary last, with a pause of *failover* and a second between two.
+- *commit* applies to transactions that begin afterwards.
+- *access*, *cache* and *conflict* apply to mounts that are made afterwards.
+
+To change any other key, create a new volume and copy the files. *preset* and *replicate* determine how files are stored and
+replicated. Two values of *failover* at once could produce two primaries. A restarting replica has to know which *durable*
+the others relied on. Clients' state depends on *server*, and open files on *share*.
+
+Keys on which all replicas must always agree are fixed too: *replicas*, *witness*, *votes*, *least*, *read* and *write* with
+*quorum*; *read*, *order*, *sync* and *cache* with *active*; *replicas* with *byzantine*.
 
 # EXAMPLE
 
 ```
-# five copies, of which three have to be there
+# five replicas, of which three must have each write
 preset = strong
 replicas = 5
 failover = 5s

@@ -52,6 +52,8 @@ static bool is_literal(const char *text)
     return dl_iterate_phdr(find_literal, &address) == 1;
 }
 
+/* The analyser does not follow a va_list into a struct. */
+/* NOLINTBEGIN(clang-analyzer-valist.Uninitialized) */
 static int read_number(const char **at, struct message *m)
 {
     int number = 0;
@@ -150,6 +152,8 @@ static void convert(struct message *m, const struct conversion *c)
         add_number(m, c);
     }
 }
+
+/* NOLINTEND(clang-analyzer-valist.Uninitialized) */
 
 static void insert_data(const struct message *m, const char *words, struct text *out)
 {

@@ -30,6 +30,7 @@ int output_vprint(FILE *stream, const char *format, va_list arguments)
 {
     struct text text = {0};
     if (stream != stdout && stream != stderr)
+        /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): the caller has started it */
         return (vfprintf)(stream, format, arguments);
     format_escaped(&text, NULL, format, arguments);
     int len = fputs(text_string(&text), stream) < 0 ? -1 : (int)text.len;

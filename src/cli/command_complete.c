@@ -56,8 +56,35 @@ static void print_mounts(const struct cell_home *home)
 static void print_keys(void)
 {
     struct contract_key key;
-    for (unsigned place = 0; contract_next_key(PRESET_STRONG, &place, &key);)
+    for (unsigned place = 0; contract_next_key(PRESETS, &place, &key);)
         printf("%s=\n", key.name);
+}
+
+static void print_presets(void)
+{
+    for (enum contract_preset preset = 0; preset < PRESETS; preset++)
+        puts(contract_preset_name(preset));
+}
+
+/* For scripts/contract_keys.py, which puts it into the manual. */
+static int print_table(void)
+{
+    json_t *presets = json_array(), *keys = json_array();
+    char text[CONTRACT_PRINT_MAX];
+    struct contract_key key;
+    for (enum contract_preset preset = 0; preset < PRESETS; preset++) {
+        struct contract contract = contract_of(preset);
+        contract_print(&contract, text, sizeof text);
+        json_array_append_new(
+            presets, json_pack("{s:s, s:s, s:s}", "name", contract_preset_name(preset), "meaning",
+                               contract_preset_meaning(preset), "contract", text));
+    }
+    for (unsigned place = 0; contract_next_key(PRESETS, &place, &key);)
+        json_array_append_new(keys,
+                              json_pack("{s:s, s:s, s:s, s:b}", "name", key.name, "meaning",
+                                        key.meaning, "values", key.values, "changes", key.changes));
+    print_json(json_pack("{s:o, s:o}", "presets", presets, "keys", keys));
+    return EXIT_DONE;
 }
 
 static int command_complete(const struct arguments *arguments)
@@ -68,12 +95,16 @@ static int command_complete(const struct arguments *arguments)
     } of_cell[] = {{"volumes", print_volumes}, {"nodes", print_nodes}, {"mounts", print_mounts}};
     const struct itimerval patience = {.it_value = {.tv_usec = PATIENCE_MS * 1000}};
     const char *word = arguments->words[0];
+    if (strcmp(word, "contract-table") == 0)
+        return print_table();
     signal(SIGALRM, give_up);
     setitimer(ITIMER_REAL, &patience, NULL);
     if (strcmp(word, "scenarios") == 0)
         print_scenario_names();
     if (strcmp(word, "keys") == 0)
         print_keys();
+    if (strcmp(word, "presets") == 0)
+        print_presets();
     for (size_t i = 0; i < sizeof of_cell / sizeof *of_cell; i++) {
         struct cell_home *home =
             strcmp(word, of_cell[i].word) == 0 ? cell_home_look(arguments) : NULL;
@@ -87,7 +118,7 @@ static int command_complete(const struct arguments *arguments)
 static const struct option options[] = {{"--home", "~/cell"}, {"--help", NULL}, {NULL, NULL}};
 
 const struct command complete_command = {
-    "complete", "complete volumes|nodes|mounts|scenarios|keys [--home HOME]",
+    "complete", "complete volumes|nodes|mounts|scenarios|keys|presets|contract-table [--home HOME]",
     NULL,       "What the completion of a shell asks: names, one a line.",
     options,    1,
     1,          command_complete};

@@ -187,10 +187,14 @@ static int explain_at_rest(const char *home, enum home_kind kind, json_t **out)
 static void print_topics(const json_t *answer)
 {
     size_t i, j;
-    json_t *topic, *sentence;
+    json_t *summary = json_object_get(answer, "summary"), *line, *topic, *sentence;
+    json_array_foreach(summary, i, line)
+    {
+        printf("%-12s %s\n", answer_text(line, "label"), answer_text(line, "text"));
+    }
     json_array_foreach(json_object_get(answer, "topics"), i, topic)
     {
-        if (i)
+        if (i || summary)
             putchar('\n');
         print_heading(json_get_string(topic, "heading"));
         json_array_foreach(json_object_get(topic, "sentences"), j, sentence)

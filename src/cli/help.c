@@ -18,13 +18,18 @@ static void print_group(const struct command_group *group)
             printf("  pactfs %-13s %s\n", c->name, c->summary);
 }
 
-/* The keys of a contract, from the parser. */
+/* The presets and keys of a contract, from the parser's table. */
 static void print_keys(void)
 {
     struct contract_key key;
-    printf("\nKEY=VALUE (pactfs(5) says what each means; set takes those with a *):\n");
-    for (unsigned place = 0; contract_next_key(PRESET_STRONG, &place, &key);)
-        printf(" %c %-9s %s\n", key.changes ? '*' : ' ', key.name, key.values);
+    printf("\nPRESET:\n");
+    for (enum contract_preset preset = 0; preset < PRESETS; preset++)
+        printf("   %-10s %s\n", contract_preset_name(preset), contract_preset_meaning(preset));
+    printf("\nKEY=VALUE (pactfs(5) says which go with which preset; set takes those with a *):\n");
+    for (unsigned place = 0; contract_next_key(PRESETS, &place, &key);) {
+        printf(" %c %-10s %s\n", key.changes ? '*' : ' ', key.name, key.meaning);
+        print_wrapped("                ", key.values);
+    }
 }
 
 /* The options that the text does not mention. */

@@ -97,7 +97,7 @@ class Quota(volume.Case):
             self.good('quota', 'set', self.path(path[1:]), '1G')
         self.assertEqual(set(self.accounts(self.mount)), {('directory', path) for path in made})
         self.assertNotIn('two\nlines', self.good('quota', self.mount))
-        self.assertIn('Limits are set in it', self.good('explain', self.home))
+        self.assertIn('Quotas are set', self.good('explain', self.home))
         self.assertEqual(self.accounts(self.home), self.accounts(self.mount))
 
     def test_user(self):

@@ -136,6 +136,7 @@ class Round(volume.Case):
     def test_explain(self):
         self.up()
         live = self.good('explain', self.home)
+        self.assertEqual([line.split()[0] for line in live.splitlines()[:5]], ['Replication', 'Consistency', 'Durability', 'Partition', 'Faults'])
         for words in ('fsync', 'syncfs', 'at most 1 s', 'one disk', self.mount):
             self.assertIn(words, ' '.join(live.split()))
         topics = json.loads(self.good('explain', '--json', self.home))['topics']

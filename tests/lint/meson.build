@@ -10,3 +10,5 @@ foreach tool : ['clang-tidy', 'shellcheck', 'pyflakes', 'mypy']
     args: [files('linters.py'), tool, meson.project_source_root(), meson.project_build_root()])
 endforeach
 test('linters_test', python, suite: 'lint', args: files('linters_test.py'), timeout: 120)
+# The manual's lists of presets and keys are those of the parser.
+test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])

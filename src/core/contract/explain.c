@@ -14,14 +14,14 @@
 static const struct {
     const char *name, *heading;
 } topics[EXPLAIN_TOPICS] = {
-    [EXPLAIN_SEE] = {"see", "Who sees a write, and when"},
-    [EXPLAIN_DURABLE] = {"durable", "What is on the disk, and when"},
-    [EXPLAIN_CRASH] = {"crash", "What a crash leaves"},
-    [EXPLAIN_LOSS] = {"loss", "Which loss it survives"},
-    [EXPLAIN_PARTITION] = {"partition", "When machines are cut off from each other"},
-    [EXPLAIN_VERSIONS] = {"versions", "What is kept of the past"},
-    [EXPLAIN_PROOF] = {"proof", "How far this has been shown"},
-    [EXPLAIN_NOW] = {"now", "Right now"},
+    [EXPLAIN_SEE] = {"see", "Consistency: who sees a write, and when"},
+    [EXPLAIN_DURABLE] = {"durable", "Durability: what is on the disk, and when"},
+    [EXPLAIN_CRASH] = {"crash", "Crash recovery"},
+    [EXPLAIN_LOSS] = {"loss", "Fault tolerance"},
+    [EXPLAIN_PARTITION] = {"partition", "Network partitions"},
+    [EXPLAIN_VERSIONS] = {"versions", "Snapshots and versions"},
+    [EXPLAIN_PROOF] = {"proof", "How this was tested"},
+    [EXPLAIN_NOW] = {"now", "Current state"},
 };
 
 const char *explain_topic_name(enum explain_topic topic)
@@ -63,15 +63,15 @@ static void say_guests(struct speaker *s, const struct contract *contract)
     s->topic = EXPLAIN_SEE;
     if (contract->guests == GUESTS_READ)
         say(s, "Guests may read the volume (guests = read): machines that joined with a code of "
-               "pactfs invite --guest, which may be published. They read what everybody may read "
-               "by the modes of files and directories, and see a change within a few seconds.");
+               "pactfs invite --guest, which may be published. They can read what is "
+               "world-readable, and see a change within a few seconds.");
 }
 
 static void say_limits(struct speaker *s, const struct explain_state *state)
 {
     s->topic = EXPLAIN_NOW;
     if (state->limits)
-        say(s, "Limits are set in it, for users, groups or directories: who exceeds one gets an "
+        say(s, "Quotas are set for users, groups or directories: a call that exceeds one gets an "
                "error (Disk quota exceeded). pactfs quota lists them.");
 }
 

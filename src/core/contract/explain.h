@@ -68,6 +68,15 @@ struct explain_state {
 void explain(const struct contract *contract, const struct explain_state *state,
              void (*say)(void *ctx, enum explain_topic topic, const char *sentence), void *ctx);
 
+/* One line of the summary. */
+struct explain_aspect {
+    const char *name, *label; /* "replication", "Replication"; static */
+    char text[160];
+};
+/* Replication, consistency model, durability, behaviour in a partition, faults tolerated. */
+#define EXPLAIN_ASPECTS 5u
+void explain_summary(const struct contract *contract, struct explain_aspect out[EXPLAIN_ASPECTS]);
+
 /* The promise in three sentences, for the end of `pactfs up` and `pactfs volume create`:
  * EXPLAIN_SEE, _DURABLE, _LOSS. */
 void explain_brief(const struct contract *contract, const struct explain_state *state,

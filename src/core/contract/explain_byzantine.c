@@ -15,19 +15,19 @@ static void say_see(struct speaker *s, const struct contract *c)
     uint32_t f = liars(c);
     s->topic = EXPLAIN_SEE;
     say(s,
-        "Programs see right data, whatever %u of the %u replicas %s: %s, give wrong answers, tell "
-        "some this and others that, or work together (replicate = byzantine).",
-        f, c->replicas, plural(f, "does", "do"), plural(f, "it may lie", "they may lie"));
+        "Programs see right data, whatever %u of the %u replicas %s: %s, give wrong answers, "
+        "equivocate or collude (replicate = byzantine).",
+        f, c->replicas, plural(f, "does", "do"),
+        plural(f, "it may be Byzantine", "they may be Byzantine"));
     say(s,
-        "A machine asks all replicas, and believes what %u of them answer alike. So a read returns "
-        "the latest write, whichever machine made it (linearisability).",
+        "A machine asks all replicas, and accepts an answer that %u of them give. So a read "
+        "returns the latest write, whichever machine made it (linearisability).",
         c->least);
     explain_operations(s, c);
-    say(s,
-        "Locks (flock, fcntl) hold among the programs of all machines. A machine that reaches too "
-        "few replicas has lost its own after 15 seconds, and its programs get an error; others "
-        "get them three minutes after it was last heard of. There are no transactions over "
-        "several operations (pactfs txn), no snapshots and no limits for users.");
+    say(s, "Locks (flock, fcntl) hold among the programs of all machines. A machine that reaches "
+           "too few replicas has lost its own after 15 seconds, and its programs get an error; "
+           "others get them three minutes after it was last heard of. There are no transactions "
+           "over several operations (pactfs txn), no snapshots and no quotas.");
 }
 
 static void say_rest(struct speaker *s, const struct contract *c)
@@ -44,24 +44,23 @@ static void say_rest(struct speaker *s, const struct contract *c)
            "answered, and no operation half done.");
     s->topic = EXPLAIN_LOSS;
     say(s,
-        "Any %u of the %u replicas may be lost, or broken into, without losing or changing an "
+        "Any %u of the %u replicas may be lost or compromised without losing or changing an "
         "answered change. With more, nothing is promised.",
         f, c->replicas);
-    say(s, "Who has the key of the volume's owner may do everything in it. Root on a machine that "
-           "mounts the volume sees what it may see; root on a replica's machine reads all files.");
+    say(s, "The holder of the owner's key may do everything in it. Root on a machine that mounts "
+           "the volume sees what it may see; root on a replica's machine reads all files.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
     s->topic = EXPLAIN_PARTITION;
     say(s,
         "A machine that reaches %u replicas, which reach each other, goes on; others wait. When "
-        "the replica fails that leads the others, or does not do its part, calls wait for about "
-        "%s.",
+        "the primary fails or misbehaves, calls wait for about %s.",
         c->least, failover);
     s->topic = EXPLAIN_VERSIONS;
     say(s, "Only the newest version of each file is kept.");
     s->topic = EXPLAIN_PROOF;
-    say(s, "Shown by trial, in simulated cells whose replicas lie in several ways, crash and are "
-           "cut off. What clients saw is held against this promise. pactfs sim repeats it: "
-           "scenarios byzantine-*.");
+    say(s, "Tested in simulated cells whose replicas have several kinds of Byzantine faults, crash "
+           "and are partitioned. The clients' histories are checked against these guarantees. "
+           "pactfs sim repeats it: scenarios byzantine-*.");
     say(s, "Experimental: everything else.");
 }
 
@@ -79,10 +78,10 @@ void explain_byzantine_brief(struct speaker *s, const struct contract *contract,
     uint32_t f = liars(contract);
     (void)state;
     s->topic = EXPLAIN_SEE;
-    say(s, "A read returns the latest write, also when %u of the %u replicas %s.", f,
-        contract->replicas, plural(f, "lies", "lie"));
+    say(s, "A read returns the latest write, also when %u of the %u replicas %s Byzantine.", f,
+        contract->replicas, plural(f, "is", "are"));
     s->topic = EXPLAIN_DURABLE;
     say(s, "What was answered is on the disks of %u replicas.", contract->least);
     s->topic = EXPLAIN_LOSS;
-    say(s, "Any %u of them may be lost or broken into, and nothing is lost or changed.", f);
+    say(s, "Any %u of them may be lost or compromised, and nothing is lost or changed.", f);
 }

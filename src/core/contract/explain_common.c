@@ -48,28 +48,27 @@ void explain_stateless(struct speaker *s, const struct contract *c)
     rounded(timing.visit + timing.failover, gone);
     say(s,
         "The replicas remember nothing of the machines that use the volume (server = stateless): "
-        "any number may come, and go without a word. Each request says all that is needed to "
-        "carry it out, so any replica takes it: a machine that reaches one of them reaches the "
-        "volume.");
+        "any number may come and go without notice. Each request says all that is needed to carry "
+        "it out, so any replica takes it: a machine that reaches one of them reaches the volume.");
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines, and outlive the primary: "
         "they are leases, which a machine renews. One that could not for %s has lost them; its "
-        "programs get an error (EIO) when they go on as if they had them. Others may have them %s "
+        "programs get an error (EIO) if they continue to rely on them. Others may have them %s "
         "after it was last heard of; for so long nobody gets a new lock after a failover.",
         visit, gone);
     say(s,
-        "A file that is removed stays for programs that have it open, unless their machine is cut "
-        "off for longer than %s.",
+        "A file that is removed stays for programs that have it open, unless their machine is "
+        "partitioned for longer than %s.",
         gone);
     if (!contract_certifies(c)) {
         say(s, "There are no transactions over several operations (pactfs txn).");
         return;
     }
     say(s,
-        "What one command does to many files can take effect at one moment, or not at all: pactfs "
-        "txn. A transaction runs on the copy nearby, without locks. When it ends, its place in the "
-        "order of all changes decides: if others have changed what it had read, nothing of it has "
-        "happened. %s It goes over this volume alone.",
+        "A command's changes to many files can be one atomic transaction: pactfs txn. A "
+        "transaction runs on the nearest replica, without locks. When it ends, its place in the "
+        "order of all changes decides: if others have changed what it had read, it is aborted. %s "
+        "It goes over this volume alone.",
         contract_reads_here(c)
             ? "Transactions and single operations are strictly serialisable."
             : "Transactions are serialisable; one that only reads may see an earlier state.");
@@ -97,19 +96,19 @@ void explain_crash(struct speaker *s, const struct contract *c)
         c->cache == CACHE_WRITE_BACK || c->durable == DURABLE_SYNCED ? "synced" : "answered");
     if (c->durable == DURABLE_SYNCED)
         say(s,
-            "When all replicas start anew at once, they wait for one another, for %s at most: the "
-            "one with the most changes goes on.",
+            "When all replicas restart at once, they wait for one another, for %s at most: the one "
+            "with the most changes goes on.",
             rounded(contract_timing(c).lapse, lapse));
     say(s, "A call that is under way when the primary fails is asked again of the next one, and "
            "takes effect once.");
     if (c->cache == CACHE_WRITE_BACK)
-        say(s, "If only the pactfs of a mount is killed, programs there get an error (Transport "
-               "endpoint is not connected), they do not hang; the last changes may be lost.");
+        say(s, "If only the client process of a mount is killed, programs there get an error "
+               "(Transport endpoint is not connected), they do not hang; the last changes may be "
+               "lost.");
     else
-        say(s,
-            "If a machine that mounts the volume crashes, each of its calls that was not answered "
-            "is either done or not. If only its pactfs is killed, programs on that mount get an "
-            "error (Transport endpoint is not connected), they do not hang.");
+        say(s, "If a machine that mounts the volume crashes, each of its calls that was not "
+               "answered is either done or not. If only its client process is killed, programs on "
+               "that mount get an error (Transport endpoint is not connected), they do not hang.");
 }
 
 void explain_care(struct speaker *s, const struct contract *c)
@@ -122,9 +121,10 @@ void explain_care(struct speaker *s, const struct contract *c)
             "is one (replace = %s).",
             replace, replace);
     else
-        say(s, "A replica that is lost for good is not replaced by itself (replace = never).");
+        say(s,
+            "A replica that is permanently lost is not replaced automatically (replace = never).");
     say(s, "Every byte has a checksum: damaged data is never served; pactfs scrub finds it and "
-           "has it fetched anew from another replica.");
+           "repairs it from another replica.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
 }
 
@@ -143,13 +143,13 @@ static void explain_snapshots(struct speaker *s, const struct contract *c)
     char kept[KEPT_TEXT_MAX];
     bool below = c->share != SHARE_SESSION && c->share != SHARE_TRANSACTION;
     say(s,
-        "The volume can be kept as it is now, by a name, until somebody deletes that: pactfs "
-        "snapshot VOLUME NAME. %s",
+        "A named snapshot keeps the volume as it is now, until it is deleted: pactfs snapshot "
+        "VOLUME NAME. %s",
         below ? "Below each directory, .snapshots/NAME shows it as it was then."
               : "pactfs mount --at NAME shows it as it was then.");
     if (kept_any(c->snapshots))
         say(s,
-            "Snapshots are also taken by themselves, and deleted when there are more than: %s "
+            "Snapshots are also taken on a schedule, and deleted when there are more than: %s "
             "(snapshots).",
             kept_print(c->snapshots, kept));
 }
@@ -160,7 +160,8 @@ void explain_versions(struct speaker *s, const struct contract *c)
     s->topic = EXPLAIN_VERSIONS;
     explain_snapshots(s, c);
     if (c->versions == VERSIONS_NONE) {
-        say(s, "Beside snapshots, only the newest version of each file is kept (versions = none).");
+        say(s, "Apart from snapshots, only the newest version of each file is kept (versions = "
+               "none).");
         return;
     }
     duration_print_days(c->versions_ns, kept);
@@ -246,7 +247,7 @@ void explain_there(struct speaker *s, const struct contract *c, const struct exp
 {
     s->topic = EXPLAIN_NOW;
     if (!state->running) {
-        say(s, "Nothing is known of it right now.");
+        say(s, "Its current state is not known.");
         return;
     }
     uint32_t there = explain_members(state);

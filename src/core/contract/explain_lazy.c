@@ -9,17 +9,16 @@ static void say_see(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_SEE;
     say(s,
-        "Each replica answers its machines alone and at once, from its own copy (replicate = %s). "
-        "A "
-        "machine sees its own changes at once, and those of others when its replica has heard of "
-        "them: a moment later, while the replicas reach each other.",
+        "Each replica answers its clients on its own, without waiting for others (replicate = %s). "
+        "A machine sees its own changes at once, and those of others when gossip has brought them "
+        "to its replica: a moment later, while the replicas reach each other.",
         c->replicate == REPLICATE_BAYOU ? "bayou" : "gossip");
     say(s, "Changes are seen in causal order: whoever sees one also sees all that its author had "
            "seen, or what is later and has taken its place. A mount never goes back in time and "
            "never misses its own changes, also when it has to ask another replica.");
     say(s, "Two machines may change the same file without knowing of each other. Then the later "
-           "version has the name, and the other lies beside it; what one removes and the other "
-           "changes stays. pactfs conflicts lists what met, and merges versions.");
+           "version keeps the name, and the other becomes a conflict copy; what one removes and "
+           "the other changes stays. pactfs conflicts lists the conflicts, and merges versions.");
     if (c->replicate == REPLICATE_BAYOU)
         say(s,
             "A change is tentative until more than half of the replicas have it and have decided "
@@ -54,26 +53,25 @@ static void say_rest(struct speaker *s)
            "half done. Its machines ask another one meanwhile; a call that was under way takes "
            "effect once.");
     s->topic = EXPLAIN_LOSS;
-    say(s,
-        "When a disk is lost, the changes are lost that its replica had told nobody: those of the "
-        "last moment, or of all the time for which it was cut off. pactfs volume show says what "
-        "only one replica has.");
+    say(s, "When a disk is lost, the changes that only its replica had are lost: those of the last "
+           "moment, or of a whole network partition. pactfs volume show says what only one replica "
+           "has.");
     say(s, "Every byte has a checksum: damaged data is never served.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
     s->topic = EXPLAIN_PARTITION;
     say(s, "Everything goes on: each machine that reaches one replica reads and writes, for "
-           "however long. When the replicas reach each other again, also by way of a third, all "
-           "get what the others did, and end with the same tree.");
+           "however long. When the replicas reach each other again, also by way of a third, "
+           "anti-entropy brings all changes to all of them, and they converge to the same tree "
+           "(eventual consistency).");
     s->topic = EXPLAIN_VERSIONS;
-    say(s, "Only the newest version of each file is kept, and of two that met, both. There are no "
-           "snapshots.");
+    say(s, "Only the newest version of each file is kept, and both versions of a conflict. There "
+           "are no snapshots.");
     s->topic = EXPLAIN_PROOF;
-    say(s,
-        "Shown by trial, in simulated cells of three and five replicas that are cut off from each "
-        "other, crash and lose messages. What clients saw is held against this promise. pactfs "
-        "sim repeats it: scenarios gossip-* and bayou-*.");
-    say(s, "Experimental: everything else. It rests on clocks that are right to some seconds where "
-           "it says which of two versions is the later.");
+    say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
+           "lose messages. The clients' histories are checked against these guarantees. pactfs sim "
+           "repeats it: scenarios gossip-* and bayou-*.");
+    say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
+           "are right to a few seconds.");
 }
 
 void explain_lazy(struct speaker *s, const struct contract *contract,
@@ -97,7 +95,6 @@ void explain_lazy_brief(struct speaker *s, const struct contract *contract,
         "What was answered is on the disk of one replica, and a moment later on those of all %u.",
         contract->replicas);
     s->topic = EXPLAIN_LOSS;
-    say(s,
-        "Machines that are cut off go on, and nothing is lost when they meet; a disk that is lost "
-        "takes with it what its replica had told nobody.");
+    say(s, "Partitioned machines continue, and nothing is lost when they reconnect; a lost disk "
+           "takes with it the changes that only its replica had.");
 }

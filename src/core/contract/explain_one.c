@@ -73,30 +73,30 @@ static void say_crash(struct speaker *s)
 static void say_loss(struct speaker *s)
 {
     s->topic = EXPLAIN_LOSS;
-    say(s, "There is one copy, on one disk: if the disk is lost, the volume is lost. Keep "
+    say(s, "There is one replica, on one disk: if the disk is lost, the volume is lost. Keep "
            "backups.");
     say(s, "Every byte has a checksum: damaged data gives an input/output error and is never "
-           "served; with one copy it cannot be repaired. pactfs scrub looks for damage.");
+           "served; with one replica it cannot be repaired. pactfs scrub looks for damage.");
     say(s, "When the disk under it is full, writes fail with ENOSPC; reading and deleting go on.");
 }
 
 static void say_rest(struct speaker *s)
 {
     s->topic = EXPLAIN_PARTITION;
-    say(s, "Nothing: no other machine takes part.");
+    say(s, "None can occur: no other machine takes part.");
     s->topic = EXPLAIN_VERSIONS;
-    say(s, "The volume can be kept as it is now, by a name, until somebody deletes that: mkdir "
+    say(s, "A named snapshot keeps the volume as it is now, until it is deleted: mkdir "
            ".snapshots/NAME, in any directory. Below each directory, .snapshots/NAME shows it as "
            "it was then; rmdir .snapshots/NAME deletes it.");
-    say(s, "Beside snapshots, only the newest version of each file is kept (versions = none).");
+    say(s, "Apart from snapshots, only the newest version of each file is kept (versions = none).");
     s->topic = EXPLAIN_PROOF;
     say(s,
-        "Proven, by trial: the same code runs in a simulated world under power cuts, kills, rot, "
-        "full and failing disks and clocks that jump, and what clients saw is held against this "
-        "promise; pactfs sim repeats it with as many seeds as you like.");
-    say(s, "What real programs see on the mount can be written down and judged: pactfs record, "
+        "Tested in the simulator, where the same code runs under power failures, kills, bit rot, "
+        "full and failing disks and clocks that jump, and the clients' histories are checked "
+        "against these guarantees; pactfs sim repeats it with as many seeds as you like.");
+    say(s, "Histories of real programs on the mount can be recorded and checked: pactfs record, "
            "pactfs check.");
-    say(s, "It rests on the disk and the kernel keeping fdatasync's word.");
+    say(s, "It assumes that the disk and the kernel honour fdatasync.");
 }
 
 static void say_now(struct speaker *s, const struct explain_state *state)
@@ -151,5 +151,5 @@ void explain_one_brief(struct speaker *s, const struct contract *contract,
         "was not synced may be lost in a crash.",
         seconds(state->unsynced_ms, bound, sizeof bound));
     s->topic = EXPLAIN_LOSS;
-    say(s, "One copy: the loss of the disk loses the volume.");
+    say(s, "One replica: the loss of the disk loses the volume.");
 }

@@ -14,15 +14,14 @@ static void say_see(struct speaker *s, const struct contract *c)
     say(s, "Machines whose replicas reach each other see one copy: a read returns the latest "
            "write, whichever of them made it (replicate = available-optimistic). One replica "
            "orders all changes, and another takes its place when it fails.");
-    say(s, "What one command does to many files can take effect at one moment, or not at all: "
-           "pactfs txn. If others have changed what it had read, nothing of it has happened. A "
-           "transaction changes at most 1 MiB, goes over this volume alone, and may be undone "
-           "after a cut (see below).");
+    say(s, "A command's changes to many files can be one atomic transaction: pactfs txn. If others "
+           "have changed what it had read, it is aborted. A transaction changes at most 1 MiB, "
+           "goes over this volume alone, and may be undone after a network partition (see below).");
     explain_operations(s, c);
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines that reach each other. On "
-        "the other side of a cut somebody else may have the same lock. Where another replica has "
-        "taken over, nobody gets a new lock for %s.",
+        "the other side of a network partition somebody else may have the same lock. Where another "
+        "replica has taken over, nobody gets a new lock for %s.",
         rounded(timing.visit + timing.failover, gone));
     say(s, "There are no files without a name (O_TMPFILE).");
 }
@@ -32,7 +31,7 @@ static void say_durable(struct speaker *s, const struct contract *c)
     s->topic = EXPLAIN_DURABLE;
     say(s,
         "When a call that changes something returns, the change is on the disks of all replicas "
-        "that are there: of all %u, unless some are away or cut off.",
+        "that are there: of all %u, unless some are away or partitioned.",
         c->replicas);
     say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync on.");
     explain_size(s, c);
@@ -45,8 +44,8 @@ static void say_rest(struct speaker *s)
            "half done. The others go on meanwhile; a call that was under way takes effect once.");
     s->topic = EXPLAIN_LOSS;
     say(s, "What was answered is lost only with the disks of all replicas that were there then. If "
-           "one was cut off and alone, that is its own disk. pactfs volume show says what only one "
-           "replica has.");
+           "one was partitioned from all others, that is its own disk. pactfs volume show says "
+           "what only one replica has.");
     say(s, "Every byte has a checksum: damaged data is never served.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
 }
@@ -61,14 +60,15 @@ static void say_partition(struct speaker *s, const struct contract *c,
         "%s until it is clear that somebody is gone.",
         rounded(c->failover_ns, wait));
     explain_patience(s, state);
-    say(s, "When the sides meet, all replicas get what the others did. Of two machines that "
-           "changed the same file, the later version has the name, and the other lies beside it.");
-    say(s, "Transactions of the two sides may not fit into one order, such as when both have "
-           "raised one count. Then one of them is undone, whole, though it had ended well; so are "
-           "transactions that have read what it wrote. pactfs txn warns of that while a replica "
-           "is away. What single operations did is never undone.");
+    say(s, "When the partition heals, all replicas get what the others did. Of two machines that "
+           "changed the same file, the later version keeps the name, and the other becomes a "
+           "conflict copy.");
+    say(s, "Transactions of the two sides may not be serialisable, such as when both have "
+           "incremented one counter. Then one of them is undone, whole, although it had committed; "
+           "so are transactions that have read what it wrote. pactfs txn warns of that while a "
+           "replica is away. What single operations did is never undone.");
     say(s, "Nothing is undone in silence: pactfs conflicts lists each transaction that was, and "
-           "what it had written lies in a directory in the root of the volume (found...). When "
+           "what it had written is kept in a directory in the root of the volume (found...). When "
            "getfattr -n system.pactfs.state FILE says \"stable\", what was done to the file is not "
            "undone any more.");
 }
@@ -76,14 +76,14 @@ static void say_partition(struct speaker *s, const struct contract *c,
 static void say_past(struct speaker *s)
 {
     s->topic = EXPLAIN_VERSIONS;
-    say(s, "Only the newest version of each file is kept, and of two that met, both. There are no "
-           "snapshots.");
+    say(s, "Only the newest version of each file is kept, and both versions of a conflict. There "
+           "are no snapshots.");
     s->topic = EXPLAIN_PROOF;
-    say(s, "Shown by trial, in simulated cells of three replicas that are cut off from each other, "
-           "crash and lose messages. What clients saw is held against this promise. pactfs sim "
+    say(s, "Tested in simulated cells of three replicas that are partitioned, crash and lose "
+           "messages. The clients' histories are checked against these guarantees. pactfs sim "
            "repeats it: scenarios optimist-*.");
-    say(s, "Experimental: everything else. It rests on clocks that are right to some seconds where "
-           "it says which of two versions is the later.");
+    say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
+           "are right to a few seconds.");
 }
 
 void explain_optimist(struct speaker *s, const struct contract *contract,
@@ -102,8 +102,8 @@ void explain_optimist_brief(struct speaker *s, const struct contract *contract,
 {
     (void)state;
     s->topic = EXPLAIN_SEE;
-    say(s, "Machines that reach each other see each write at once. Machines that are cut off go "
-           "on; when they meet, transactions that do not fit together are undone, and listed by "
+    say(s, "Machines that reach each other see each write at once. Partitioned machines continue; "
+           "when they reconnect, transactions that are not serialisable are undone, and listed by "
            "pactfs conflicts.");
     s->topic = EXPLAIN_DURABLE;
     say(s,

@@ -48,14 +48,14 @@ static void say_copies(struct speaker *s, const struct contract *c, const struct
     if (c->read == READ_LATEST) {
         say(s,
             "A read returns the latest write, whichever machine made it: operations are "
-            "linearisable (read = latest). So a replica answers by itself only while the primary, "
-            "at most %s ago, has promised it to change nothing without it.",
+            "linearisable (read = latest). So a replica answers by itself only under a lease from "
+            "the primary, which lasts %s.",
             t->lease);
         return;
     }
     say(s, "Operations are sequentially consistent (read = one): a machine sees its own changes at "
            "once, never goes back in time, and may see another machine's change a moment late. "
-           "With read = latest it would not, and would stop reading when it is cut off.");
+           "With read = latest it would not, and would stop reading in a network partition.");
 }
 
 static void say_reads(struct speaker *s, const struct contract *c, const struct times *t)
@@ -68,8 +68,8 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
             "= "
             "expire).",
             rounded(c->expire_ns, expire));
-        say(s, "Nobody waits for what others keep. Where a program has to see the newest, choose "
-               "another contract, or a transaction (pactfs txn).");
+        say(s, "No writer waits for other clients' caches. Where a program has to see the newest, "
+               "choose another contract, or a transaction (pactfs txn).");
     } else if (contract_has_tokens(c)) {
         explain_tokens(s, c);
     } else if (c->replicate == REPLICATE_ACTIVE) {
@@ -78,20 +78,17 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
         say(s, "A read returns the latest write, whichever machine made it: operations are "
                "linearisable. Any replica answers it from its own copy (read = one). A machine "
                "that has one reads large files there, and with access = remote everything.");
-        say(s,
-            "A replica does so only while the primary, at most %s ago, has promised it to change "
-            "nothing without it.",
-            t->lease);
+        say(s, "A replica does so only under a lease from the primary, which lasts %s.", t->lease);
     } else if (c->read == READ_PRIMARY) {
         say(s, "A read returns the latest write, whichever machine made it: operations are "
                "linearisable (read = primary).");
         say(s,
-            "The primary answers reads, and only while every other member of the view confirmed "
-            "less than %s ago that it is the primary.",
+            "The primary answers reads only under a lease: every other member of the view must "
+            "have confirmed it less than %s ago.",
             t->lease);
     } else {
         say(s, "Operations are sequentially consistent, not linearisable (read = one): any one "
-               "replica answers a read, and it may be behind the primary.");
+               "replica answers a read, and it may lag behind the primary.");
         say(s, "All machines see the writes in one order; each sees its own at once and never goes "
                "back in time, but may see another machine's write late.");
     }
@@ -101,23 +98,22 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
 static void say_joint(struct speaker *s, const struct contract *c)
 {
     say(s,
-        "A transaction may go over several volumes: in all of them it takes effect, or in none "
-        "(commit = %s). %s",
+        "A transaction may go over several volumes, and commits in all of them or in none (commit "
+        "= %s). %s",
         c->commit == COMMIT_3PC ? "3pc" : "2pc",
         c->commit == COMMIT_3PC
-            ? "Should its client be lost in the middle, the volumes settle it as soon as more than "
-              "half of them can talk to each other; until then others wait for what it had used. "
-              "All its volumes have to say so; else it is as with commit = 2pc."
-            : "Should its client be lost in the middle, the volumes settle it as soon as they "
-              "reach the first that it had changed; until then others wait for what it had used.");
+            ? "If its client fails during the commit, the volumes decide as soon as more than half "
+              "of them reach each other; until then its files are blocked. All of its volumes need "
+              "this setting; otherwise it is as with commit = 2pc."
+            : "If its client fails during the commit, the volumes decide as soon as they reach the "
+              "first that it had changed; until then its files are blocked.");
 }
 
 static void say_transactions(struct speaker *s, const struct contract *c, const struct times *t)
 {
     say(s,
-        "What one command does to many files can take effect at one moment, or not at all: "
-        "pactfs txn (isolate = %s). Transactions and single operations are strictly "
-        "serialisable%s.",
+        "A command's changes to many files can be one atomic transaction: pactfs txn (isolate = "
+        "%s). Transactions and single operations are strictly serialisable%s.",
         c->isolate == ISOLATE_2PL         ? "2pl"
         : c->isolate == ISOLATE_TIMESTAMP ? "timestamp"
                                           : "optimistic",
@@ -127,14 +123,12 @@ static void say_transactions(struct speaker *s, const struct contract *c, const 
     if (c->isolate != ISOLATE_OPTIMISTIC)
         say(s,
             "What a transaction has read stays as it is until it ends: others that want to change "
-            "it wait, for %s at most; then the transaction is ended, and nothing of it has "
-            "happened.",
+            "it wait, for %s at most; then the transaction is aborted.",
             t->failover);
     else
-        say(s, "A transaction is ended, and nothing of it has happened, when others have changed "
-               "what it had read.");
+        say(s, "A transaction is aborted when others have changed what it had read.");
     if (contract_ends_with_view(c))
-        say(s, "The same becomes of one while which a replica fails or comes back.");
+        say(s, "A transaction is also aborted when a replica fails or comes back.");
 }
 
 static void say_see(struct speaker *s, const struct contract *c, const struct times *t)
@@ -146,14 +140,13 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
         explain_share(s, c);
     if (c->access == ACCESS_CACHE && c->cache != CACHE_EXPIRE && !contract_has_tokens(c))
         say(s,
-            "What a machine has been told of names, attributes and small files it answers by "
-            "itself, until another machine changes them: that change waits until it has been "
-            "called back (access = cache). A machine that does not answer is waited for until its "
-            "lease has ended, for %s at most.",
+            "Each client caches names, attributes and small files under leases. A change by "
+            "another machine waits until these are called back (access = cache). A machine that "
+            "does not answer is waited for until its lease has ended, for %s at most.",
             t->suspect);
     if (c->access == ACCESS_CACHE && c->cache == CACHE_UPDATE)
-        say(s, "What a mount has looked at, and another machine changes, it asks for again at "
-               "once, so that it is there when a program wants it (cache = write-through+update).");
+        say(s, "When another machine changes cached data, the client fetches the new state at once "
+               "(cache = write-through+update).");
     if (is_seen_at_once(c))
         explain_operations(s, c);
     if (c->server == SERVER_STATELESS) {
@@ -162,8 +155,8 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
     }
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines, and outlive the primary. A "
-        "machine that is not heard of for %s loses them to others that want them; its programs "
-        "get an error (EIO) when they go on as if they had them.",
+        "machine that is not heard of for %s loses them to others that want them; its programs get "
+        "an error (EIO) if they continue to rely on them.",
         t->silence);
     say_transactions(s, c, t);
     say_joint(s, c);
@@ -180,15 +173,15 @@ static void say_written_back(struct speaker *s, const struct contract *c, const 
         c->replicas, c->least, c->least);
     if (contract_has_tokens(c))
         say(s, "A machine that wants to change what another has changed waits until that one has "
-               "written it back; who only reads does not wait.");
+               "written it back; a reader does not wait.");
     else
         say(s, "Other machines see it as if it had been there at once: a machine that wants what "
                "another has changed waits until that one has written it back.");
     say(s,
-        "If the machine that mounts the volume crashes, or is cut off for longer than %s while "
+        "If the machine that mounts the volume crashes, or is partitioned for longer than %s while "
         "others want what it has changed%s, the last of its changes without fsync are lost; the "
         "next fsync there says so.",
-        t->suspect, c->apart ? " and it has not taken the volume along" : "");
+        t->suspect, c->apart ? " and it has not hoarded the volume" : "");
 }
 
 static void say_synced(struct speaker *s, const struct contract *c)
@@ -199,9 +192,9 @@ static void say_synced(struct speaker *s, const struct contract *c)
         "is on the disk of every member: of all %u replicas while none is away, and never of fewer "
         "than %u (least = %u). Without fsync it gets there within a second.",
         c->replicas, c->least, c->least);
-    say(s, "What was not synced is lost only when all members of the view fail, are cut off or are "
-           "started anew within that second; then the next fsync on a mount that had changed "
-           "something fails.");
+    say(s, "What was not synced is lost only when all members of the view fail, are partitioned or "
+           "restart within that second; then the next fsync on a mount that had changed something "
+           "fails.");
 }
 
 static void say_answered(struct speaker *s, const struct contract *c)
@@ -235,15 +228,15 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
 static void say_losses(struct speaker *s, const struct contract *c)
 {
     if (c->replicas == 2)
-        say(s, "There are 2 copies. While both are in the view, either may be lost, and no "
+        say(s, "There are 2 replicas. While both are in the view, either may be lost, and no "
                "answered change is lost with it.");
     else
         say(s,
-            "There are %u copies. While all are in the view, any %u of them may be lost, at once "
+            "There are %u replicas. While all are in the view, any %u of them may be lost, at once "
             "or one after another, and no answered change is lost with them.",
             c->replicas, c->replicas - 1);
     if (c->least == 1)
-        say(s, "While others are away, one copy alone takes changes (least = 1): if its disk is "
+        say(s, "While others are away, one replica alone takes changes (least = 1): if its disk is "
                "lost before another has caught up, what was answered meanwhile is lost.");
     else
         say(s,
@@ -259,8 +252,7 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct t
     if (c->replicas > c->least)
         say(s,
             "Up to %u %s fail or stop at once, and calls go on within %s, without an error to "
-            "programs; meanwhile they wait. For that the registry has to be in reach: more than "
-            "half of its nodes.",
+            "programs; meanwhile they wait. This needs a majority of the registry's nodes.",
             c->replicas - c->least, plural(c->replicas - c->least, "replica may", "replicas may"),
             t->failover);
     else
@@ -274,8 +266,8 @@ static void say_partition(struct speaker *s, const struct contract *c, const str
 {
     s->topic = EXPLAIN_PARTITION;
     say(s,
-        "The side goes on, within %s, that reaches the registry's majority and has a member of the "
-        "view; with fewer than %u %s there, only its reads.",
+        "Within %s, the side continues that reaches the registry's majority and has a member of "
+        "the view; with fewer than %u %s there, it can only read.",
         t->failover, c->least, plural(c->least, "member", "members"));
     if (contract_has_tokens(c))
         say(s,
@@ -287,43 +279,43 @@ static void say_partition(struct speaker *s, const struct contract *c, const str
                 : ", but for files that it was just changing");
     else if (contract_reads_alone(c))
         say(s, "On every other side, changes wait, and a machine that has a replica goes on "
-               "reading what that has: also when it is alone, and after it has started anew.");
+               "reading what that has: also when it is alone, and after a restart.");
     else if (is_newest(c))
         say(s,
-            "On every other side, calls wait: a primary that is cut off answers nothing from %s "
-            "after it last heard of the others on, before anybody takes over (%s).",
+            "On every other side, calls wait: a partitioned primary stops answering when its lease "
+            "ends after %s, before another takes over (%s).",
             t->lease, t->suspect);
     else
-        say(s, "On every other side, changes wait, and reads may be answered from a copy that is "
-               "behind.");
+        say(s, "On every other side, changes wait, and reads may be answered from a replica that "
+               "lags.");
     if (c->apart)
         explain_apart(s, c);
     explain_patience(s, state);
     say(s, "Without the registry everything goes on as long as the members of the view reach each "
-           "other; only who belongs to the view cannot change until it is back.");
+           "other; only the membership of the view cannot change until it is back.");
     say(s,
         "A process that is stopped, or whose disk stands still for more than %s, counts as lost. "
-        "When it is back it has no say until it has caught up.",
+        "When it is back, it takes no part until it has caught up.",
         t->suspect);
     say(s, "A replica that comes back, after however long, is brought up to date by the others "
-           "while calls go on; it needs no person.");
+           "while calls continue, without an administrator.");
 }
 
 static void say_rest(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_PROOF;
     say(s,
-        "Shown by trial, in simulated cells of three and five replicas: kills, power cuts, "
-        "stopped processes, disks that freeze, fail, fill and get lost, partitions of all kinds, "
-        "clocks that drift, outages of the registry. What clients saw is held against this "
-        "promise. pactfs sim repeats it: scenarios %s.",
+        "Tested in simulated cells of three and five replicas: kills, power failures, stopped "
+        "processes, disks that freeze, fail, fill and get lost, partitions of all kinds, clocks "
+        "that drift, outages of the registry. The clients' histories are checked against these "
+        "guarantees. pactfs sim repeats it: scenarios %s.",
         c->replicate == REPLICATE_ACTIVE ? "active-*"
         : contract_reads_here(c)         ? "copies-*"
                                          : "primary-*");
-    say(s, "Experimental: real networks and disks of several machines. What real programs see can "
-           "be written down and judged: pactfs record, pactfs check.");
-    say(s, "It rests on the disks and the kernels keeping fdatasync's word, and on clocks that "
-           "measure a few seconds alike to a tenth.");
+    say(s, "Experimental: real networks and disks of several machines. Histories of real programs "
+           "can be recorded and checked: pactfs record, pactfs check.");
+    say(s, "It assumes that disks and kernels honour fdatasync, and that clock rates differ by a "
+           "tenth at most.");
 }
 
 /* --- now --- */
@@ -333,7 +325,7 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
     s->topic = EXPLAIN_NOW;
     INVARIANT(state->replica_count <= GROUP_MAX);
     if (!state->running) {
-        say(s, "Nothing is known of it right now.");
+        say(s, "Its current state is not known.");
         return;
     }
     uint32_t there = explain_members(state);
@@ -349,7 +341,7 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
             there, c->replicas);
     explain_replicas(s, state);
     if (!state->registry)
-        say(s, "The registry is out of reach: the view stands as it is.");
+        say(s, "The registry is unreachable: the view cannot change.");
     if (c->replace_ns && state->spares == 0)
         say(s, "There is no spare node: a replica that is lost is replaced when another node has "
                "joined (pactfs invite).");
@@ -357,7 +349,7 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
         say(s, "%u spare %s could take the place of a lost replica.", state->spares,
             plural(state->spares, "node", "nodes"));
     if (state->problems)
-        say(s, "%llu damaged places were found since the start; pactfs scrub has them mended.",
+        say(s, "%llu damaged places were found since the start; pactfs scrub repairs them.",
             (unsigned long long)state->problems);
 }
 
@@ -385,7 +377,8 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     char expire[DURATION_TEXT_MAX];
     s->topic = EXPLAIN_SEE;
     if (!is_seen_at_once(contract))
-        say(s, "Who opens a file sees what was last closed, whichever machine wrote it.");
+        say(s,
+            "A program that opens a file sees what was last closed, whichever machine wrote it.");
     else if (contract->cache == CACHE_EXPIRE)
         say(s, "What another machine has changed may be seen up to %s late.",
             rounded(contract->expire_ns, expire));
@@ -405,12 +398,13 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     s->topic = EXPLAIN_LOSS;
     if (contract->replicas > contract->least)
         say(s,
-            "While all %u copies are there, any %u may be lost without losing an answered change; "
-            "when a machine fails, calls wait for at most %s.",
+            "While all %u replicas are there, any %u may be lost without losing an answered "
+            "change; when a machine fails, calls wait for at most %s.",
             contract->replicas, contract->replicas - 1, t.failover);
     else
         say(s,
-            "While all %u copies are there, any %u may be lost without losing an answered change; "
-            "when a machine fails, changes wait until it is back or replaced (least = replicas).",
+            "While all %u replicas are there, any %u may be lost without losing an answered "
+            "change; when a machine fails, changes wait until it is back or replaced (least = "
+            "replicas).",
             contract->replicas, contract->replicas - 1);
 }

@@ -48,6 +48,16 @@ void explain_optimist(struct speaker *s, const struct contract *contract,
 void explain_optimist_brief(struct speaker *s, const struct contract *contract,
                             const struct explain_state *state);
 
+/* What votes come to, counted in replicas. */
+struct quorum_counts {
+    uint32_t votes;  /* all */
+    uint32_t copies; /* with data */
+    uint32_t need;   /* votes with which everything goes on */
+    uint32_t spared; /* so many replicas may be away, whichever they are */
+    uint32_t disks;  /* that have the data of a change when it is answered, at least */
+};
+struct quorum_counts quorum_counts_of(const struct contract *contract);
+
 const char *plural(uint64_t n, const char *one, const char *many);
 /* A time in whole milliseconds, rounded up: a bound that is said must hold. Returns buf. */
 const char *rounded(uint64_t ns, char buf[DURATION_TEXT_MAX]);

@@ -8,18 +8,9 @@
 #include "core/base/assert.h"
 #include "core/contract/votes.h"
 
-/* What votes come to, counted in replicas. */
-struct counts {
-    uint32_t votes;  /* all */
-    uint32_t copies; /* with data */
-    uint32_t need;   /* votes with which everything goes on */
-    uint32_t spared; /* so many replicas may be away, whichever they are */
-    uint32_t disks;  /* that have the data of a change when it is answered, at least */
-};
-
-static struct counts counts_of(const struct contract *c)
+struct quorum_counts quorum_counts_of(const struct contract *c)
 {
-    struct counts n = {.votes = contract_votes(c), .copies = c->replicas - c->witnesses};
+    struct quorum_counts n = {.votes = contract_votes(c), .copies = c->replicas - c->witnesses};
     n.need = c->read_votes > c->write_votes ? c->read_votes : c->write_votes;
     n.spared = votes_fewest(c, n.votes - n.need + 1) - 1;
     if (n.spared > n.copies - c->least)
@@ -29,23 +20,23 @@ static struct counts counts_of(const struct contract *c)
     return n;
 }
 
-static void say_see(struct speaker *s, const struct contract *c, const struct counts *n)
+static void say_see(struct speaker *s, const struct contract *c, const struct quorum_counts *n)
 {
     s->topic = EXPLAIN_SEE;
     say(s, "A read returns the latest write, whichever machine made it: operations are "
            "linearisable.");
     say(s,
         "A write needs %u of %u votes (write = quorum(%u)), and each read asks for %u (read = "
-        "quorum(%u)): so a read always meets somebody who knows the latest write.",
+        "quorum(%u)): so the quorums overlap, and a read always sees the latest write.",
         c->write_votes, n->votes, c->write_votes, c->read_votes, c->read_votes);
-    say(s, "That costs a question to other replicas for each read, and machines keep nothing of "
-           "what they have read (access = remote). Where reads have to be fast, and a pause when a "
-           "machine fails does no harm, preset strong is better.");
+    say(s, "That adds a round trip to the latency of each read, and clients cache nothing (access "
+           "= remote). Where reads have to be fast, and a pause when a machine fails does no harm, "
+           "preset strong is better.");
     explain_operations(s, c);
     explain_stateless(s, c);
 }
 
-static void say_durable(struct speaker *s, const struct contract *c, const struct counts *n)
+static void say_durable(struct speaker *s, const struct contract *c, const struct quorum_counts *n)
 {
     s->topic = EXPLAIN_DURABLE;
     say(s,
@@ -70,7 +61,7 @@ static void say_witness(struct speaker *s, const struct contract *c)
            "space, and brings no data back.");
 }
 
-static void say_disks(struct speaker *s, const struct counts *n)
+static void say_disks(struct speaker *s, const struct quorum_counts *n)
 {
     if (n->disks > 1)
         say(s,
@@ -79,22 +70,22 @@ static void say_disks(struct speaker *s, const struct counts *n)
     if (n->disks > 1 && n->disks > n->spared)
         return;
     say(s,
-        "While another copy is away or behind, the data of a change may be on %u %s only. If %s "
+        "While another replica is away or lags, the data of a change may be on %u %s only. If %s "
         "before another has caught up, calls wait until it is back; if the data is lost, so is "
         "what was answered meanwhile, and nothing old is served in its place.",
         n->disks, plural(n->disks, "disk", "disks"),
         plural(n->disks, "that machine fails", "those machines fail"));
 }
 
-static void say_loss(struct speaker *s, const struct contract *c, const struct counts *n)
+static void say_loss(struct speaker *s, const struct contract *c, const struct quorum_counts *n)
 {
     char failover[DURATION_TEXT_MAX];
     s->topic = EXPLAIN_LOSS;
-    say(s, "There are %u copies of the data.", n->copies);
+    say(s, "There are %u replicas with data.", n->copies);
     say_witness(s, c);
     if (n->spared)
         say(s,
-            "Any %u of the %u replicas may fail, stand still, be slow or be cut off: the others "
+            "Any %u of the %u replicas may fail, freeze, be slow or be partitioned: the others "
             "outvote %s, and calls go on without a pause that one would notice. Only when the "
             "primary is among them, calls wait until the others have chosen another: for %s at "
             "most.",
@@ -103,32 +94,33 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct c
     else
         say(s,
             "There are replicas without which calls wait until they are back: the others have too "
-            "few votes, or too few copies (least = %u).",
+            "few votes, or too few replicas with data (least = %u).",
             c->least);
     say_disks(s, n);
     explain_care(s, c);
 }
 
-static void say_partition(struct speaker *s, const struct contract *c, const struct counts *n,
-                          const struct explain_state *state)
+static void say_partition(struct speaker *s, const struct contract *c,
+                          const struct quorum_counts *n, const struct explain_state *state)
 {
     s->topic = EXPLAIN_PARTITION;
     say(s,
-        "The side goes on that has replicas with %u of %u votes, and %u %s of the data among them. "
-        "On every other side, calls wait.",
-        n->need, n->votes, c->least, plural(c->least, "copy", "copies"));
+        "The side continues that has %u of %u votes, and %u %s of the data. On every other side, "
+        "calls wait.",
+        n->need, n->votes, c->least, plural(c->least, "replica", "replicas"));
     explain_patience(s, state);
-    say(s, "That needs no registry: while it is out of reach, only who has a copy cannot change.");
+    say(s, "That needs no registry: while it is unreachable, only the placement of replicas cannot "
+           "change.");
     say(s, "A replica that comes back, after however long, is brought up to date by the others "
-           "while calls go on; it needs no person.");
+           "while calls continue, without an administrator.");
 }
 
 static void say_proof(struct speaker *s)
 {
     s->topic = EXPLAIN_PROOF;
-    say(s, "Experimental: replicas that vote are new in PactFS. Keep what matters elsewhere, too.");
-    say(s, "What real programs see can be written down and judged: pactfs record, pactfs check.");
-    say(s, "It rests on the disks and the kernels keeping fdatasync's word.");
+    say(s, "Experimental: quorum consensus is new in PactFS. Keep what matters elsewhere, too.");
+    say(s, "Histories of real programs can be recorded and checked: pactfs record, pactfs check.");
+    say(s, "It assumes that disks and kernels honour fdatasync.");
 }
 
 static void say_now(struct speaker *s, const struct explain_state *state)
@@ -136,11 +128,11 @@ static void say_now(struct speaker *s, const struct explain_state *state)
     s->topic = EXPLAIN_NOW;
     INVARIANT(state->replica_count <= GROUP_MAX);
     if (!state->running) {
-        say(s, "Nothing is known of it right now.");
+        say(s, "Its current state is not known.");
         return;
     }
     if (!state->serves)
-        say(s, "Calls wait: too few votes are in reach.");
+        say(s, "Calls wait: too few votes are reachable.");
     else if (!state->writes)
         say(s, "Reads are answered; changes wait for more replicas.");
     else
@@ -151,7 +143,7 @@ static void say_now(struct speaker *s, const struct explain_state *state)
 void explain_quorum(struct speaker *s, const struct contract *contract,
                     const struct explain_state *state)
 {
-    struct counts n = counts_of(contract);
+    struct quorum_counts n = quorum_counts_of(contract);
     /* These sentences are true of this contract only. */
     INVARIANT(contract->share == SHARE_UNIX && contract->access == ACCESS_REMOTE);
     say_see(s, contract, &n);
@@ -167,7 +159,7 @@ void explain_quorum(struct speaker *s, const struct contract *contract,
 void explain_quorum_brief(struct speaker *s, const struct contract *contract,
                           const struct explain_state *state)
 {
-    struct counts n = counts_of(contract);
+    struct quorum_counts n = quorum_counts_of(contract);
     (void)state;
     s->topic = EXPLAIN_SEE;
     say(s, "A read returns the latest write, whichever machine made it.");
@@ -177,7 +169,8 @@ void explain_quorum_brief(struct speaker *s, const struct contract *contract,
     s->topic = EXPLAIN_LOSS;
     if (n.spared)
         say(s,
-            "Any %u of %u replicas may fail, be slow or be cut off, and calls go on. Experimental.",
+            "Any %u of %u replicas may fail, be slow or be partitioned, and calls go on. "
+            "Experimental.",
             n.spared, contract->replicas);
     else
         say(s, "When a replica fails, calls may wait until it is back. Experimental.");

@@ -27,9 +27,9 @@ static void say_conflict(struct speaker *s, const struct contract *c)
             c->versions == VERSIONS_CLOSE ? "stays as a version: pactfs versions FILE"
                                           : "is lost, and nobody is told");
     else if (c->conflict == CONFLICT_KEEP_BOTH)
-        say(s, "When another machine has changed a file since it was opened here, what was written "
-               "here is kept beside it on close, under a name that says machine and time (conflict "
-               "= keep-both).");
+        say(s, "When another machine has changed a file since it was opened here, close keeps the "
+               "local version as a conflict copy, named after the machine and the time (conflict = "
+               "keep-both).");
     else
         say(s,
             "When another machine has changed a file since it was opened here, close and fsync "
@@ -45,9 +45,10 @@ static void say_session(struct speaker *s, const struct contract *c)
 {
     bool session = c->share == SHARE_SESSION;
     say(s,
-        "Who opens a file sees what was last closed, on whichever machine, and goes on seeing that "
-        "until it closes the file (share = %s). What is written is seen on other machines when "
-        "it has been closed%s, all of it at once, by those who open the file afterwards.",
+        "A program that opens a file sees what was last closed, on whichever machine, and goes on "
+        "seeing that until it closes the file (share = %s). What is written is seen on other "
+        "machines when it has been closed%s, all of it at once, by those who open the file "
+        "afterwards.",
         session ? "session" : "transaction", session ? " or synced" : "");
     say(s, "The programs of one machine share what they have open: they see at once what another "
            "of them writes. Names, and files that are made, renamed or removed, are seen "

@@ -9,15 +9,15 @@ static void say_synchronised(struct speaker *s, const struct contract *c)
 {
     char kept[DURATION_TEXT_MAX];
     if (c->sync == SYNC_ENTRY)
-        say(s, "Who locks a file (flock, fcntl) sees in it all that others had written before they "
-               "gave the lock back (sync = entry). Other files may be seen as they were.");
+        say(s, "A program that locks a file (flock, fcntl) sees in it all that others wrote before "
+               "they released the lock (sync = entry). Other files may be seen as they were.");
     else if (c->sync == SYNC_RELEASE)
-        say(s, "Who locks any file (flock, fcntl) sees all that others had written, wherever, "
-               "before they gave a lock back (sync = release).");
+        say(s, "A program that locks any file (flock, fcntl) sees all that others wrote anywhere "
+               "before they released a lock (sync = release).");
     else
         say(s, "At each lock, unlock and fsync, others see what this machine has written, and it "
                "sees what others had made visible in the same way (sync = weak).");
-    say(s, "Fsync counts as a lock on everything that is given back at once.");
+    say(s, "Fsync counts as a lock on everything that is released at once.");
     say(s,
         "Without a lock, a program may see what another machine has changed up to %s late, one "
         "file earlier than the other; no file goes back. Programs that lock whatever they share "
@@ -45,7 +45,7 @@ void explain_tokens(struct speaker *s, const struct contract *c)
         say(s, "The changes of each machine are seen in the order in which it made them (order = "
                "fifo). It sees its own at once, those of others a moment late, and never goes back "
                "in time.");
-    say(s, "All replicas end alike: they apply all changes in one order.");
+    say(s, "All replicas converge: they apply all changes in one order.");
 }
 
 void explain_tokens_brief(struct speaker *s, const struct contract *c)
@@ -53,7 +53,7 @@ void explain_tokens_brief(struct speaker *s, const struct contract *c)
     if (contract_has_total_tokens(c))
         say(s, "All machines see writes in one order, each its own at once (cache = write-back).");
     else if (c->sync != SYNC_ALWAYS)
-        say(s, "Who locks %s sees what others had written before they gave the lock back.",
+        say(s, "A program that locks %s sees what others wrote before they released the lock.",
             c->sync == SYNC_ENTRY ? "a file" : "something");
     else
         say(s, "Each machine sees its own writes at once, and those of others a moment late, %s.",

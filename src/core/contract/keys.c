@@ -17,8 +17,8 @@ static const char *const examples[] = {"5", "1", "3s", NULL};
 static const char *const beside[] = {"", "share=session", "replicate=quorum", NULL};
 
 /* Takes the parser the value? *choice: and is the contract then another one? */
-static bool taken(struct contract_key *key, enum contract_preset preset, const char *value,
-                  bool *choice)
+static bool taken_by(struct contract_key *key, enum contract_preset preset, const char *value,
+                     bool *choice)
 {
     char word[192], before_text[CONTRACT_PRINT_MAX], after_text[CONTRACT_PRINT_MAX];
     const char *words[] = {word, NULL}, *const none[] = {NULL};
@@ -43,6 +43,17 @@ static bool taken(struct contract_key *key, enum contract_preset preset, const c
     return taken;
 }
 
+/* The same; with PRESETS, by any preset. */
+static bool taken(struct contract_key *key, enum contract_preset preset, const char *value,
+                  bool *choice)
+{
+    bool any = false;
+    for (unsigned i = 0; i < PRESETS; i++)
+        if (preset == PRESETS || preset == i)
+            any = taken_by(key, (enum contract_preset)i, value, choice) || any;
+    return any;
+}
+
 static void add_value(struct contract_key *key, enum rule_kind kind, const char *value)
 {
     static const char *const as[] = {[RULE_WORD] = "",
@@ -52,6 +63,12 @@ static void add_value(struct contract_key *key, enum rule_kind kind, const char 
                                      [RULE_SIZE] = "an amount, as "};
     size_t used = strlen(key->values);
     snprintf(key->values + used, sizeof key->values - used, "%s%s", used ? ", " : as[kind], value);
+}
+
+const char *contract_preset_meaning(enum contract_preset preset)
+{
+    INVARIANT((unsigned)preset < PRESETS);
+    return preset_meanings[preset];
 }
 
 const char *contract_preset_list(char buf[CONTRACT_LIST_MAX])
@@ -67,7 +84,7 @@ bool contract_next_key(enum contract_preset preset, unsigned *place, struct cont
     while (*place < KEY_BUILT) {
         const struct rule *rule = &rules[(*place)++];
         bool choice = false;
-        *key = (struct contract_key){.name = rule->key};
+        *key = (struct contract_key){.name = rule->key, .meaning = rule->meaning};
         for (size_t i = 0; rule != &rules[KEY_PRESET] && i < RULE_VALUES && rule->values[i]; i++)
             if (taken(key, preset, rule->values[i], &choice) &&
                 (i == 0 || strcmp(rule->values[i - 1], rule->values[i]) != 0))

@@ -11,14 +11,17 @@
 #include "core/contract/contract.h"
 
 struct contract_key {
-    const char *name;
+    const char *name, *meaning;
     char values[160]; /* "unix, session, transaction, immutable"; "a number, as 3" */
     bool changes;     /* while the volume lives, too */
 };
 
-/* The next key of a volume with that preset; *place is 0 at first. False: there is none left. */
+/* The next key of a volume with that preset; with PRESETS, of any volume. *place is 0 at first.
+ * False: there is none left. */
 bool contract_next_key(enum contract_preset preset, unsigned *place, struct contract_key *key);
 
+/* One line about a preset; static. */
+const char *contract_preset_meaning(enum contract_preset preset);
 /* "local, strong, ...": all presets. Returns buf. */
 #define CONTRACT_LIST_MAX 160u
 const char *contract_preset_list(char buf[CONTRACT_LIST_MAX]);

@@ -25,6 +25,7 @@ enum rule_kind {
 
 struct rule {
     const char *key;
+    const char *meaning; /* for help and the manual; see scripts/contract_keys.py */
     enum rule_kind kind;
     /* Its values in the order of the contract's enum, those with parentheses as an example; of
      * numbers and durations: an example. */
@@ -33,6 +34,7 @@ struct rule {
 };
 
 extern const struct rule rules[RULES];
+extern const char *const preset_meanings[PRESETS];
 
 struct speaker;
 

@@ -9,9 +9,8 @@
 #define FINAL       "every change is final when it is acknowledged"
 #define ORDERED     "all changes are put in one order before they take effect"
 #define ALONE       "each replica accepts changes on its own"
-#define SIDES       "both sides of a network partition accept changes"
 #define REORDERED   "a change can be ordered before earlier ones, so there is no fixed past state"
-#define UNCOUNTED   ", so no replica knows the total usage"
+#define UNCOUNTED   "replicas accept changes independently, so none knows the total usage"
 #define UNVERIFIED  "a past state cannot be verified against all replicas"
 #define NOT_HOARDED "the changes of offline clients could not be reintegrated"
 #define NO_DIGEST   "the replicas need not hold the same state at any one moment"
@@ -23,7 +22,7 @@
     [FEATURE_SNAPSHOTS] = REORDERED, [FEATURE_VERSIONS] = REORDERED, [FEATURE_AGREE] = NO_DIGEST, \
     [FEATURE_OFFLINE] = "each replica works offline by itself"
 #define ALONE_LACKS \
-    LAZY_LACKS, [FEATURE_QUOTAS] = ALONE UNCOUNTED, [FEATURE_MOVE] = ALONE, \
+    LAZY_LACKS, [FEATURE_QUOTAS] = UNCOUNTED, [FEATURE_MOVE] = ALONE, \
     [FEATURE_TRANSACTIONS] = ALONE, [FEATURE_JOINT_TRANSACTIONS] = ALONE
 #define READ_ANY(called, led_by) \
     {.name = (called), .leader = (led_by), .replicated = true, \
@@ -62,11 +61,12 @@ static const struct traits table[] = {
         .name = "optimistic replication", .leader = "the primary", .replicated = true,
         .optimistic = true,
         .lacks = {LAZY_LACKS,
-                  [FEATURE_QUOTAS] = SIDES UNCOUNTED,
+                  [FEATURE_QUOTAS] = UNCOUNTED,
                   [FEATURE_JOINT_TRANSACTIONS] = "a transaction can be undone after a partition",
                   [FEATURE_RULES] = "changes are undone after a partition, and never run again",
                   [FEATURE_COMMITTED_READS] = "no order of changes is committed",
-                  [FEATURE_MOVE] = "the replicas that reach each other choose their own leader"}},
+                  [FEATURE_MOVE] =
+                      "replicas that reach each other choose one that orders the changes"}},
     [REPLICATE_BYZANTINE] = {
         .name = "Byzantine agreement (PBFT)", .leader = "the primary", .replicated = true,
         .byzantine = true,

@@ -684,7 +684,7 @@ static void explains_strong(void **state)
     says(tell(&c, &s, &h),
          (const char *[]){"linearisable", "any 2 of them", "least = 2", "within 2s", "800ms", "1s",
                           "on 2 disks at least", "Up to 1 replica may", "10m",
-                          "wait for 10m at most", "mmap", "Nothing is known", NULL},
+                          "wait for 10m at most", "mmap", "state is not known", NULL},
          (const char *[]){"sequentially", "least = 1", NULL});
     c.cache = CACHE_INVALIDATE;
     c.durable = DURABLE_SYNCED;
@@ -700,8 +700,8 @@ static void explains_strong(void **state)
     c.failover_ns = 500 * DURATION_MS;
     says(tell(&c, &s, &h),
          (const char *[]){"sequentially consistent, not linearisable", "either may be lost",
-                          "one copy alone takes changes", "500ms", "not replaced by itself",
-                          "a copy that is behind", NULL},
+                          "one replica alone takes changes", "500ms", "not replaced automatically",
+                          "a replica that lags", NULL},
          (const char *[]){"latest write", "operations are linearisable", "spare node, if", NULL});
     c.replicas = c.least = 5;
     says(tell(&c, &s, &h),
@@ -729,8 +729,8 @@ static void explains_strong_now(void **state)
                           "alpha is the primary",
                           "beta is being brought up to date: 7 MiB, about "
                           "90 s",
-                          "gamma has been away for 2 h", "registry is out of reach",
-                          "no spare node", "4 damaged", NULL},
+                          "gamma has been away for 2 h", "registry is unreachable", "no spare node",
+                          "4 damaged", NULL},
          (const char *[]){"It answers", NULL});
     replicas[1].part = "backup";
     replicas[1].lag_ms = 3000;
@@ -739,7 +739,7 @@ static void explains_strong_now(void **state)
     says(tell(&c, &s, &h),
          (const char *[]){"It answers. View 9 has 2 of 3", "beta is a backup, 3 s behind",
                           "2 spare nodes", NULL},
-         (const char *[]){"changes wait, because", "out of reach", NULL});
+         (const char *[]){"changes wait, because", "unreachable", NULL});
     s.serves = false;
     says(tell(&c, &s, &h), (const char *[]){"no primary answers", NULL},
          (const char *[]){"It answers", NULL});
@@ -764,7 +764,7 @@ static void explains_briefly(void **state)
     memset(&h, 0, sizeof h);
     c = contract_default();
     explain_brief(&c, &s, hear, &h);
-    assert_non_null(strstr(h.all, "One copy"));
+    assert_non_null(strstr(h.all, "One replica"));
 }
 
 int main(void)

@@ -119,8 +119,8 @@ static void explains(void **state)
     static const struct {
         const char *text, *says, *never;
     } cases[] = {
-        {"preset = fast-read", "Changes wait while any replica is away", "may be behind"},
-        {"preset = fast-read\nreplicate = available", "one copy alone takes changes",
+        {"preset = fast-read", "Changes wait while any replica is away", "may lag behind"},
+        {"preset = fast-read\nreplicate = available", "one replica alone takes changes",
          "sequentially"},
         {"preset = strong\nreplicate = virtual-partition", "replica fails or comes back",
          "with fewer than 1 "},

@@ -5,3 +5,4 @@ test('contract_kept', executable('kept_test', 'kept_test.c', dependencies: [core
 test('contract_active', executable('active_test', 'active_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('contract_optimist', executable('optimist_test', 'optimist_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('contract byzantine', executable('byzantine_contract_test', 'byzantine_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
+test('contract_traits', executable('traits_test', 'traits_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')

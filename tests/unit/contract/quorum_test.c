@@ -217,7 +217,7 @@ static void explains(void **state)
          {"on 2 disks at least", "replicas without which calls wait", "any 1 may be lost"},
          "disk only"},
         {"preset = mirror\nreplicas = 5\nwitness = 0",
-         {"on 3 disks", "Any 2 of the 5", "any 2 may be lost", "3 of 5 votes, and 3 copies"},
+         {"on 3 disks", "Any 2 of the 5", "any 2 may be lost", "3 of 5 votes, and 3 replicas"},
          "witness ="},
         {"preset = mirror\nreplicas = 5",
          {"on 2 disks", "Any 2 of the 5", "any 1 may be lost", "on 2 disks only"},

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * traits_test.c: the traits agree with the parser; the summary, and the list of all keys.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "core/contract/keys.h"
+#include "core/contract/rules.h"
+#include "core/contract/traits.h"
+
+static bool compose(const char *text, const char *word, struct contract *out)
+{
+    const char *words[] = {word, NULL};
+    struct contract_fault fault;
+    return contract_compose_for(PRESET_STRONG, bytes_from(text), words, out, &fault) == OK;
+}
+
+/* A refusal never denies what the parser would accept, nor the other way round. */
+static void features_match_the_parser(void **state)
+{
+    static const struct {
+        enum feature feature;
+        const char *word;
+    } pairs[] = {{FEATURE_VERSIONS, "versions=write(7d)"},
+                 {FEATURE_SNAPSHOTS, "snapshots=daily*7"},
+                 {FEATURE_OFFLINE, "apart=yes"}};
+    (void)state;
+    for (unsigned scheme = REPLICATE_PRIMARY; scheme <= REPLICATE_BYZANTINE; scheme++) {
+        char text[64];
+        struct contract plain, with;
+        (void)snprintf(text, sizeof text, "replicate = %s", rules[KEY_REPLICATE].values[scheme]);
+        assert_true(compose(text, NULL, &plain));
+        for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+            struct store_error why = {""};
+            bool offered = contract_offers(&plain, pairs[i].feature, "work", &why) == OK;
+            assert_int_equal(offered, compose(text, pairs[i].word, &with));
+            assert_true(offered || (strstr(why.text, "'work'") && strstr(why.text, text)));
+        }
+    }
+}
+
+static void other_keys_are_named_as_the_cause(void **state)
+{
+    struct contract c;
+    struct store_error why;
+    (void)state;
+    assert_true(compose("server = stateless", NULL, &c));
+    assert_int_equal(contract_offers(&c, FEATURE_TRANSACTIONS, "work", &why), ERR_NOTSUP);
+    assert_non_null(strstr(why.text, "(server = stateless)"));
+    c = contract_of(PRESET_CONFIG);
+    assert_int_equal(contract_offers(&c, FEATURE_TRANSACTIONS, "work", NULL), OK);
+    assert_int_equal(contract_offers(&c, FEATURE_JOINT_TRANSACTIONS, "work", NULL), ERR_NOTSUP);
+    assert_int_equal(contract_offers(&c, FEATURE_CONFLICTS, "work", NULL), ERR_NOTSUP);
+    c = contract_of(PRESET_OFFLINE);
+    assert_int_equal(contract_offers(&c, FEATURE_CONFLICTS, "work", NULL), OK);
+}
+
+static void summaries(void **state)
+{
+    static const char *const samples[][1 + EXPLAIN_ASPECTS] = {
+        {"preset = local", "1 replica", "linearisable", "fsync", "does not apply", "not the loss"},
+        {"", "primary-backup", "linearisable", "fsync", "CP: writes need 2 of 3", "1 of 3"},
+        {"replicas = 5\nread = one", "5 replicas", "sequential", "the call", "stale", "2 of 5"},
+        {"share = session", "primary", "close-to-open", "when close", "CP", "1 of 3"},
+        {"cache = expire(5s)", "primary", "5s out of date", "the call", "CP", "1 of 3"},
+        {"preset = offline", "disconnected", "eventual", "fsync", "AP for offline", "1 of 3"},
+        {"preset = mirror", "1 witness", "linearisable", "least 1 disk", "2 of 3 votes", "1 of 3"},
+        {"preset = fast-read", "write-all", "linearisable", "all 3 disks", "3 of 3", "can stop"},
+        {"preset = config\norder = causal", "active", "causal", "fsync", "stale", "1 of 3"},
+        {"preset = config\nsync = entry", "active", "entry", "fsync", "CP", "1 of 3"},
+        {"preset = edge", "gossip", "eventual", "one disk", "AP", "2 of 3"},
+        {"preset = calendar", "Bayou", "commit order", "one disk", "AP", "2 of 3"},
+        {"replicate = available-optimistic", "optimistic", "within", "least 1", "undone", "2 of 3"},
+        {"preset = bft\nreplicas = 7", "PBFT", "linearisable", "5 disks", "5 of 7",
+         "Byzantine faults of 2"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
+        struct contract c;
+        struct explain_aspect lines[EXPLAIN_ASPECTS];
+        assert_true(compose(samples[i][0], NULL, &c));
+        explain_summary(&c, lines);
+        for (unsigned k = 0; k < EXPLAIN_ASPECTS; k++)
+            if (!strstr(lines[k].text, samples[i][1 + k]))
+                fail_msg("'%s': '%s' lacks '%s'", samples[i][0], lines[k].text, samples[i][1 + k]);
+    }
+}
+
+static void all_keys_and_presets_are_listed(void **state)
+{
+    struct contract_key key;
+    unsigned expected = KEY_PRESET + 1;
+    (void)state;
+    for (unsigned place = 0; contract_next_key(PRESETS, &place, &key); expected++) {
+        assert_string_equal(key.name, rules[expected].key);
+        assert_non_null(key.meaning);
+        for (unsigned i = 0; i < RULE_VALUES && rules[expected].values[i]; i++)
+            assert_non_null(strstr(key.values, rules[expected].values[i]));
+    }
+    assert_int_equal(expected, KEY_BUILT);
+    for (enum contract_preset preset = 0; preset < PRESETS; preset++) {
+        assert_non_null(contract_preset_meaning(preset));
+        assert_non_null(strstr(PRESETS_BUILT, contract_preset_name(preset)));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(features_match_the_parser),
+                                       cmocka_unit_test(other_keys_are_named_as_the_cause),
+                                       cmocka_unit_test(summaries),
+                                       cmocka_unit_test(all_keys_and_presets_are_listed)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
