@@ -108,6 +108,7 @@ static void a_follower_stands_still(void **state)
 static void cut_off_it_is_told_in_time(void **state)
 {
     struct cluster *c = *state;
+    uint64_t deadline = c->w.a->deadline_ns;
     put_at_last(&c->w, c->w.a, "k", "v");
     for (unsigned i = 0; i < 3; i++)
         member_signal(c, i, SIGSTOP);
@@ -118,6 +119,9 @@ static void cut_off_it_is_told_in_time(void **state)
         assert_true(err == ERR_TIMEOUT || err == ERR_REGISTRY);
         assert_true(registry_etcd_trouble(c->w.a)[0] != 0);
     }
+    for (int i = 0; i < 5 && c->w.a->deadline_ns <= deadline; i++)
+        get(&c->w, c->w.a, "k");
+    assert_true(c->w.a->deadline_ns > deadline); /* it backs off: etcd may only be slow */
     for (unsigned i = 0; i < 3; i++)
         member_signal(c, i, SIGCONT);
     wait_until_there(c, c->w.a);

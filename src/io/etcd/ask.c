@@ -7,6 +7,9 @@
  *       that one said that it did not make the change.
  *   A2  TIMEOUT when it may have been received, REGISTRY when not.
  *   A3  An endpoint that failed is left, for all asks; the one that answered last is stayed with.
+ *   A4  The deadline doubles, BACKOFF_MOST times at most, while tries keep timing out, and halves
+ *       when they have stopped. A timeout closes the connection, and each retry costs a slow etcd
+ *       another TLS handshake: with a fixed deadline it would never catch up.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +27,10 @@
 #define CODE_UNIMPLEMENTED    12
 #define CODE_UNAUTHENTICATED  16
 
+#define BACKOFF_MOST  2u
+#define BACKOFF_AFTER 3u  /* deadlines: longer than etcd takes to elect a leader */
+#define BACKOFF_CALM  10u /* likewise, without a timeout */
+
 static void ask_try(struct ask *ask);
 static bool ready(const struct ask *ask);
 static void set_again(struct client *client);
@@ -32,6 +39,39 @@ static uint64_t time_left(const struct ask *ask)
 {
     uint64_t now = uv_hrtime();
     return ask->until > now ? ask->until - now : 0;
+}
+
+/* --- A4 --- */
+
+static void note_timeout(struct client *client)
+{
+    uint64_t now = uv_hrtime(), deadline = client->registry.deadline_ns;
+    if (now - client->backoff.last > 2 * deadline)
+        client->backoff.since = now;
+    client->backoff.last = now;
+    if (now - client->backoff.since < BACKOFF_AFTER * deadline ||
+        client->backoff.doublings == BACKOFF_MOST)
+        return;
+    client->backoff.doublings++;
+    client->backoff.since = now;
+    client->registry.deadline_ns *= 2;
+}
+
+static void note_answer(struct client *client)
+{
+    uint64_t now = uv_hrtime();
+    if (!client->backoff.doublings ||
+        now - client->backoff.last < BACKOFF_CALM * client->registry.deadline_ns)
+        return;
+    client->backoff.doublings--;
+    client->backoff.since = client->backoff.last = now;
+    client->registry.deadline_ns /= 2;
+}
+
+void client_reset_backoff(struct client *client)
+{
+    client->registry.deadline_ns >>= client->backoff.doublings;
+    client->backoff.doublings = 0;
 }
 
 /* --- endpoints --- */
@@ -62,6 +102,7 @@ static void client_good(struct client *client, size_t at)
     if (at < client->url_count)
         client->current = at;
     client->trouble[0] = 0;
+    note_answer(client);
 }
 
 /* --- asks --- */
@@ -170,6 +211,8 @@ static const char *reason(const struct ask *ask)
 static void not_answered(struct ask *ask)
 {
     client_rotate(ask->client, ask->at, reason(ask));
+    if (ask->call.late)
+        note_timeout(ask->client);
     if (ask->call.outcome != HTTP_NOT_SENT)
         ask->maybe = true;
     if (ask->maybe && ask->kind->once)

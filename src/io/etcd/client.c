@@ -306,6 +306,7 @@ enum err registry_etcd_urls(struct registry *registry, const char *urls, struct 
     memcpy(client->urls, fresh, count * sizeof *fresh);
     client->url_count = count;
     client->current = 0;
+    client_reset_backoff(client);
     watching_moved(client);
     return OK;
 }

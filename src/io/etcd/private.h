@@ -98,6 +98,11 @@ struct client {
     uv_timer_t again, keep;
     uint64_t base, lease;
     bool base_known, base_asked, lease_asked;
+    struct {                /* ask.c, A4 */
+        unsigned doublings; /* of registry.deadline_ns */
+        uint64_t since;     /* tries have been timing out since then */
+        uint64_t last;      /* the latest timeout, or the latest halving */
+    } backoff;
     struct watching watching;
     char trouble[HTTP_WHY_MAX + 256];
     bool closing;
@@ -126,6 +131,7 @@ void ask_free(struct ask *ask);
 void asks_kick(struct client *client);
 /* How long one endpoint may take before the next is tried, in milliseconds. */
 uint32_t client_share_ms(const struct client *client);
+void client_reset_backoff(struct client *client);
 void client_rotate(struct client *client, size_t from, const char *why);
 
 /* --- client.c --- */
