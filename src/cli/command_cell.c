@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
@@ -18,6 +19,7 @@
 #include "core/base/settings.h"
 #include "core/discovery/srv.h"
 #include "core/registry/invitation.h"
+#include "core/registry/membership.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/machines/discovery.h"
@@ -26,7 +28,8 @@
 #include "node/discovery/homes.h"
 
 #define START_MS      60000
-#define KNOWN_MS      20000
+#define PROGRESS_MS   120000u /* that join waits for each step */
+#define ABSENT_MS     10000u  /* and for another node that does not run */
 #define KNOWN_STEP_MS 50
 #define JOIN_MS       10000u
 #define MINUTES       30u    /* that an invitation is good for */
@@ -183,35 +186,83 @@ static int check_code(const struct arguments *arguments, const char *code)
     return EXIT_DONE;
 }
 
-/* The node has told the registry that it runs: from then on it gets replicas. */
-static bool node_is_known(const json_t *nodes, uint32_t number)
+/* How far a new node and the registry are, by that node's answer to `nodes`. */
+struct joining_state {
+    bool known; /* the registry knows that the node runs: from then on it gets replicas */
+    unsigned nodes, running, members;
+};
+
+static struct joining_state joining_state(const struct cell_home *home)
 {
+    json_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS), *node;
+    struct joining_state state = {.known = false};
     size_t i;
-    json_t *node;
-    json_array_foreach(json_object_get(nodes, "nodes"), i, node)
+    json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
-        if (answer_number(node, "number") == number)
-            return json_get_true(node, "alive");
+        bool alive = json_get_true(node, "alive");
+        state.known |= alive && answer_number(node, "number") == home->file.node;
+        if (json_get_true(node, "leaving"))
+            continue;
+        state.nodes++;
+        state.running += alive;
+        state.members += json_get_true(node, "registry");
     }
-    return false;
+    json_decref(answer);
+    return state;
 }
 
-/* So that what is asked of the cell next finds the new node. */
-static void wait_until_known(const struct arguments *arguments, const char *home, uint32_t number)
+/* With the third node etcd grows from one member to three. In between it has two, and needs both. */
+static bool registry_grows(const struct cell_home *home, const struct joining_state *state)
 {
-    struct cell_home *cell = cell_home_find(arguments, home);
-    bool known = false;
-    for (int waited = 0; cell && !known && waited < KNOWN_MS; waited += KNOWN_STEP_MS) {
-        json_t *nodes = cell_ask(cell, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-        known = node_is_known(nodes, number);
-        json_decref(nodes);
-        if (!known)
-            poll(NULL, 0, KNOWN_STEP_MS);
+    bool third = state->nodes == REGISTRY_MEMBERS || home->file.node == REGISTRY_MEMBERS;
+    return home->file.registry == CELL_REGISTRY_ETCD && third && state->members < REGISTRY_MEMBERS;
+}
+
+/* Until the cell knows the new node, and the registry has grown; PROGRESS_MS for each step. */
+static int wait_until_joined(const struct cell_home *home)
+{
+    uint64_t progressed = uv_hrtime(), all_ran = progressed;
+    for (unsigned best = 0;; poll(NULL, 0, KNOWN_STEP_MS)) {
+        struct joining_state state = joining_state(home);
+        uint64_t now = uv_hrtime();
+        if (state.known && !registry_grows(home, &state))
+            return EXIT_DONE;
+        if (state.known + state.running + state.members > best) {
+            best = state.known + state.running + state.members;
+            progressed = now;
+        }
+        if (!state.known || state.running >= REGISTRY_MEMBERS)
+            all_ran = now;
+        if ((now - all_ran) / 1000000 > ABSENT_MS) {
+            complain("only %u of the nodes run: the registry gets its three members when three "
+                     "do. Until then it survives no failure; see: pactfs nodes",
+                     state.running);
+            return EXIT_DONE;
+        }
+        if ((now - progressed) / 1000000 <= PROGRESS_MS)
+            continue;
+        if (!state.known)
+            return complain("the node has joined and runs, but does not reach the cell's registry. "
+                            "It keeps trying; see: pactfs status");
+        return complain("the node has joined and runs, but only %u of the registry's three members "
+                        "vote, so no node may fail yet. Look at registry/etcd.log in the nodes' "
+                        "homes, and see: pactfs nodes",
+                        state.members);
     }
-    if (cell && !known)
-        complain("the node runs, but the cell's registry does not know of it yet; see: pactfs "
-                 "nodes");
-    free(cell);
+}
+
+static int wait_for_node(const struct arguments *arguments, const char *path)
+{
+    struct cell_home *home = cell_home_find(arguments, path);
+    int code = home ? wait_until_joined(home) : EXIT_FAILED;
+    free(home);
+    return code;
+}
+
+static void say_join_waits(const char *why)
+{
+    fprintf(stderr, "pactfs: the cell is slow; asking again for up to %u s. (%s)\n",
+            PROGRESS_MS / 1000, why);
 }
 
 static int joined(const struct arguments *arguments, const char *home,
@@ -230,10 +281,10 @@ static int joined(const struct arguments *arguments, const char *home,
         warn_of_name(home);
     if (made->node && !option_given(arguments, "--no-start"))
         code = cell_start(home, json);
+    if (code == EXIT_DONE && made->node && !option_given(arguments, "--no-start"))
+        code = wait_for_node(arguments, home);
     if (code != EXIT_DONE)
         return code;
-    if (made->node && !option_given(arguments, "--no-start"))
-        wait_until_known(arguments, home, made->node);
     if (json)
         return made_json(home, made);
     if (made->role == ROLE_GUEST)
@@ -259,7 +310,9 @@ int command_join(const struct arguments *arguments)
                                   .code = invitation,
                                   .listen = option_value(arguments, "--listen"),
                                   .name = option_value(arguments, "--name"),
-                                  .timeout_ms = JOIN_MS};
+                                  .timeout_ms = JOIN_MS,
+                                  .patience_ms = PROGRESS_MS,
+                                  .waits = say_join_waits};
         enum err err = setup_join(&join, &made, &error);
         code = err == OK ? joined(arguments, home, &made) : complain_error(&error, err);
     }

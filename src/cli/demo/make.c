@@ -25,11 +25,12 @@
 #include "node/cell/machines/setup.h"
 #include "node/cell/ports.h"
 
-#define GATHER_MS 30000 /* until all nodes see each other */
-#define STEP_MS   50
-#define PORTS     3u
-#define STOP_MS   10000
-#define WAIT_MS   30000
+#define PROGRESS_MS 120000 /* that the demo waits without any progress */
+#define RETRY_MS    500
+#define STEP_MS     50
+#define PORTS       3u
+#define STOP_MS     10000
+#define WAIT_MS     30000
 
 static volatile sig_atomic_t interrupted;
 
@@ -109,6 +110,26 @@ static json_t *ask(const struct demo *demo, unsigned node, json_t *request, int 
     return answer;
 }
 
+static bool refused_with(const json_t *answer, enum err err)
+{
+    return strcmp(answer_text(answer, "code"), err_name(err)) == 0;
+}
+
+/* As ask() of the first node, again and again while that runs and its registry is too slow. */
+static json_t *ask_patiently(const struct demo *demo, json_t *request)
+{
+    for (uint64_t began = now_ms();; poll(NULL, 0, RETRY_MS)) {
+        json_t *answer = ask(demo, 0, json_incref(request), PROGRESS_MS);
+        bool slow = refused_with(answer, ERR_TIMEOUT) || refused_with(answer, ERR_REGISTRY) ||
+                    refused_with(answer, ERR_CONFLICT);
+        if (!slow || interrupted || now_ms() - began > PROGRESS_MS) {
+            json_decref(request);
+            return answer;
+        }
+        json_decref(answer);
+    }
+}
+
 static int make_node(struct demo *demo, unsigned node)
 {
     struct store_error error = {""};
@@ -120,10 +141,8 @@ static int make_node(struct demo *demo, unsigned node)
         enum err err = setup_init(&init, &made, &error);
         return err == OK ? EXIT_DONE : complain_error(&error, err);
     }
-    json_t *answer = ask(demo, 0,
-                         json_pack("{s:s, s:s, s:i, s:i}", "request", "invite", "role", "node",
-                                   "minutes", 10, "uid", -1),
-                         CELL_ASK_MS);
+    json_t *answer = ask_patiently(demo, json_pack("{s:s, s:s, s:i, s:i}", "request", "invite",
+                                                   "role", "node", "minutes", 10, "uid", -1));
     if (!answer_ok(answer)) {
         int code = complain_answer(answer);
         json_decref(answer);
@@ -133,7 +152,8 @@ static int make_node(struct demo *demo, unsigned node)
                               .code = answer_text(answer, "code"),
                               .listen = n->address,
                               .name = demo_name(node),
-                              .timeout_ms = WAIT_MS};
+                              .timeout_ms = WAIT_MS,
+                              .patience_ms = PROGRESS_MS};
     enum err err = setup_join(&join, &made, &error);
     json_decref(answer);
     return err == OK ? EXIT_DONE : complain_error(&error, err);
@@ -203,15 +223,29 @@ static unsigned copies(const struct demo *demo)
     return count > silent ? count - silent : 0;
 }
 
-/* Until it counts as many as are wanted; how many it counted. */
+static bool all_run(const struct demo *demo)
+{
+    for (unsigned i = 0; i < demo->node_count; i++)
+        if (demo_life(&demo->nodes[i].process) == DEMO_GONE)
+            return false;
+    return true;
+}
+
+/* Until it counts as many as are wanted, while the count grows; how many it counted. */
 static unsigned wait_for(const struct demo *demo, unsigned (*counted)(const struct demo *demo),
                          unsigned wanted)
 {
-    for (uint64_t began = now_ms();;) {
+    unsigned best = 0;
+    for (uint64_t progressed = now_ms();;) {
         unsigned count = counted(demo);
-        if (count >= wanted || interrupted || now_ms() - began > GATHER_MS)
+        if (count > best) {
+            best = count;
+            progressed = now_ms();
+        }
+        uint64_t waited = now_ms() - progressed;
+        if (count >= wanted || interrupted || waited > (all_run(demo) ? PROGRESS_MS : WAIT_MS))
             return count;
-        poll(NULL, 0, STEP_MS);
+        poll(NULL, 0, waited < STOP_MS ? STEP_MS : RETRY_MS); /* slow nodes have other work */
     }
 }
 
@@ -243,7 +277,14 @@ static int make_volume(const struct demo *demo, const struct contract *contract)
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", DEMO_VOLUME,
                                 "contract", text);
     int code = volume_add_owner(demo->nodes[0].home, text, request);
-    json_t *answer = ask(demo, 0, request, WAIT_MS);
+    json_t *answer = ask_patiently(demo, request);
+    if (refused_with(answer, ERR_EXIST) || refused_with(answer, ERR_NO_VIEW)) {
+        /* An earlier try may have made it, or its replicas are slow to start. */
+        json_t *made = ask_patiently(demo, cell_request("volume-show", "volume", DEMO_VOLUME));
+        bool there = answer_ok(made);
+        json_decref(there ? answer : made);
+        answer = there ? made : answer;
+    }
     if (code == EXIT_DONE)
         code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
     if (code == EXIT_DONE)
@@ -270,7 +311,8 @@ static int mount_one(struct demo *demo, unsigned number)
         return code;
     mount->made |= made;
     demo_save(demo);
-    struct mount_start start = {.home = home, .volume = DEMO_VOLUME, .dir = mount->dir};
+    struct mount_start start = {
+        .home = home, .volume = DEMO_VOLUME, .dir = mount->dir, .wait_s = PROGRESS_MS / 1000};
     json_t *answer = mounts_start(&start, &pid);
     if (answer_ok(answer))
         mount->agent = demo_process_of(pid);

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "core/base/assert.h"
 #include "core/registry/invitation.h"
@@ -38,6 +39,7 @@ struct joining {
     const char *names[2]; /* of the certificates that the role gets */
     unsigned name_count;
     uint32_t timeout_ms;
+    bool unsure;   /* a try may have used the invitation up */
     bool any_name; /* none was asked for: the cell may number the machine's */
     int held;      /* listens where the node will, so that the cell can try it; -1: nothing does */
 };
@@ -116,18 +118,32 @@ static enum err ask(struct joining *joining, json_t **answer, struct store_error
     return err_say(error, code_of(code), "%s", why ? why : "the cell refused.");
 }
 
-/* A course begins, and all want to join at once: guests wait for their turn. */
-static enum err ask_in_turn(struct joining *joining, json_t **answer, struct store_error *error)
+/* A node has taken the request, or said that its registry is slow. */
+static bool cell_is_slow(enum err err)
 {
-    enum err err = ask(joining, answer, error);
-    for (unsigned i = 0; i < TURNS && err == ERR_BUSY && joining->invitation.role == ROLE_GUEST;
-         i++) {
+    return err == ERR_TIMEOUT || err == ERR_REGISTRY || err == ERR_CONFLICT;
+}
+
+/* Asks again while the cell is slow. Guests also wait for their turn: a course begins, and all want
+ * to join at once. */
+static enum err ask_in_turn(const struct setup_join *options, struct joining *joining,
+                            json_t **answer, struct store_error *error)
+{
+    uint64_t until = uv_hrtime() + options->patience_ms * UINT64_C(1000000);
+    bool slow = false;
+    for (unsigned turns = 0;; poll(NULL, 0, TURN_MS)) {
+        enum err err = ask(joining, answer, error);
+        bool queued = err == ERR_BUSY && joining->invitation.role == ROLE_GUEST && turns++ < TURNS;
+        bool passes = cell_is_slow(err) || (slow && (err == ERR_UNREACHABLE || err == ERR_BUSY));
+        if (!queued && (!passes || uv_hrtime() >= until))
+            return err;
+        if (passes && !slow && options->waits)
+            options->waits(error->text);
+        slow |= passes;
+        joining->unsure |= err == ERR_TIMEOUT;
         json_decref(*answer);
         *answer = NULL;
-        poll(NULL, 0, TURN_MS);
-        err = ask(joining, answer, error);
     }
-    return err;
 }
 
 /* --- what was given --- */
@@ -341,12 +357,12 @@ static enum err run(const struct setup_join *options, struct joining *joining,
         return err;
     err = take_address(joining, error);
     if (err == OK)
-        err = ask_in_turn(joining, &answer, error);
+        err = ask_in_turn(options, joining, &answer, error);
     if (err == ERR_UNREACHABLE && !answer)
         explain_loopback(joining, error);
     if (joining->held >= 0)
         close(joining->held);
-    bool nothing = !may_have_joined(err) && !joining->setup.again;
+    bool nothing = !may_have_joined(err) && !joining->unsure && !joining->setup.again;
     if (err == OK)
         err = keep_certificates(joining, answer, error);
     if (err == OK)

@@ -31,6 +31,9 @@ struct setup_join {
     const char *listen;  /* as above; NULL for one that is not to be a node */
     const char *name;    /* NULL: the machine's */
     uint32_t timeout_ms; /* 0: 10 s */
+    /* So long it asks again while the cell is reached, but too slow to answer; 0: it asks once. */
+    uint32_t patience_ms;
+    void (*waits)(const char *why); /* called before the first retry; may be NULL */
 };
 
 /* What came of it, for people. */

@@ -12,7 +12,8 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager_private.h"
 
-#define READY_MS     20000u /* for an etcd that was just started */
+#define READY_MS     20000u  /* for an etcd that was just started */
+#define SLOW_MS      120000u /* while it keeps running: it may be short of processor time */
 #define READY_STEP   (100 * CELL_MS)
 #define CHILD_END_MS 3000u
 
@@ -240,7 +241,8 @@ static void looked(struct registry_read *read)
         manager->growth = (struct registry_growth){
             .board = manager->board, .etcd = manager->etcd, .done = grown, .ctx = manager};
         registry_grow(&manager->growth);
-    } else if (cell_now(cell) < manager->until_ns) {
+    } else if (cell_now(cell) <
+               manager->until_ns + (manager->falls ? 0 : (SLOW_MS - READY_MS) * CELL_MS)) {
         manager->timer.fire = look_whether_ready;
         cell->env->ops->timer_start(cell->env, &manager->timer, READY_STEP);
     } else {

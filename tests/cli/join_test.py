@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs join waits for a slow registry, and the third one returns only when any node may fail."""
+import json
+import os
+import pathlib
+import random
+import shutil
+import signal
+import socket
+import subprocess
+import unittest.mock
+
+import volume
+
+
+def free_address():
+    """With the two ports behind it, for etcd."""
+    while True:
+        first = random.randrange(20000, 32000)
+        try:
+            for port in range(first, first + 3):
+                with socket.socket() as probe:
+                    probe.bind(('127.0.0.1', port))
+            return f'127.0.0.1:{first}'
+        except OSError:
+            pass
+
+
+class Join(volume.Case):
+    def setUp(self):
+        super().setUp()
+        if not shutil.which('etcd'):
+            self.skipTest('etcd is not installed')
+        self.enterContext(unittest.mock.patch.dict(os.environ, PACTFS_CELLS=os.path.join(self.top, 'cells')))
+        self.first = self.new_home('a')
+        self.good('init', self.first, '--listen', free_address(), '--name', 'a')
+        self.good(*self.join_words('b'))
+
+    def new_home(self, name):
+        home = os.path.join(self.top, name)
+        self.addCleanup(self.run_pactfs, 'down', home)
+        return home
+
+    def join_words(self, name):
+        code = self.good('invite', '--home', self.first).split()[0]
+        return 'join', code, self.new_home(name), '--listen', free_address(), '--name', name
+
+    def etcd_of(self, home):
+        node = json.loads(self.good('status', '--json', '--home', home))['pid']
+        children = ' '.join(path.read_text() for path in pathlib.Path(f'/proc/{node}/task').glob('*/children')).split()
+        etcd, = [int(pid) for pid in children if pathlib.Path(f'/proc/{pid}/comm').read_text() == 'etcd\n']
+        return etcd
+
+    def members(self, name):
+        nodes = json.loads(self.good('nodes', '--json', '--home', os.path.join(self.top, name)))['nodes']
+        return sum(node['registry'] for node in nodes)
+
+    def test_third_join_returns_with_three_voting_members(self):
+        self.good(*self.join_words('c'))
+        self.assertEqual(self.members('c'), 3)
+
+    def test_join_waits_for_a_stalled_registry(self):
+        words, etcd = self.join_words('c'), self.etcd_of(self.first)
+        os.kill(etcd, signal.SIGSTOP)
+        try:
+            join = subprocess.Popen([volume.BINARY, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            self.children.append(join)
+            said = join.stderr.readline()
+        finally:
+            os.kill(etcd, signal.SIGCONT)
+        self.assertIn('asking again', said)
+        self.assertEqual(join.wait(volume.TIMEOUT), 0, join.stderr.read())
+        self.assertEqual(self.members('c'), 3)
+
+
+if __name__ == '__main__':
+    unittest.main()
