@@ -211,7 +211,7 @@ static struct joining_state joining_state(const struct cell_home *home)
     return state;
 }
 
-/* With the third node etcd grows from one member to three. In between it has two, and needs both. */
+/* With the third node etcd grows from one member to three. While it has two, it needs both. */
 static bool registry_grows(const struct cell_home *home, const struct joining_state *state)
 {
     bool third = state->nodes == REGISTRY_MEMBERS || home->file.node == REGISTRY_MEMBERS;
