@@ -61,7 +61,8 @@ def main(tool, top, build, *named):
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         ran = pool.map(lambda line: subprocess.run(line, cwd=top, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True), lines)
         findings = [done.stdout for done in ran if done.returncode]
-    print(''.join(findings), end='')
+    for said in findings:  # without clang-tidy's pages of notes
+        print(''.join(re.findall(r'^.*\berror: .*\n', said, re.M)) or said, end='')
     return 1 if findings or gone else 0
 
 
