@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "check/convergence.h"
+#include "core/base/hash_table.h"
 
 /* --- which reads are final (V1) --- */
 
@@ -77,21 +78,6 @@ static void find_finals(struct converging *v, uint32_t window, uint64_t from)
 
 /* --- equal answers (V2) --- */
 
-static bool same_question(const struct history_act *a, const struct history_act *b)
-{
-    return a->key == b->key && a->code == b->code &&
-           (a->code == ACT_READ || memcmp(a->args, b->args, sizeof a->args) == 0);
-}
-
-/* By question, then by place in the history; the same with any sort. */
-static uint64_t mixed(const struct history_act *act)
-{
-    uint64_t h = act->key * UINT64_C(0x9e3779b97f4a7c15) + act->code;
-    for (uint32_t i = 0; act->code != ACT_READ && i < ACT_ARGS_MAX; i++)
-        h = (h ^ act->args[i]) * UINT64_C(0xbf58476d1ce4e5b9);
-    return h ^ h >> 32;
-}
-
 static int by_number(const void *x, const void *y)
 {
     const uint32_t *a = x, *b = y;
@@ -142,25 +128,26 @@ static void diverged(struct converging *v, const struct final *a, const struct f
 /* The first final read of each question after each event is what the others are compared with. */
 static void compare_all(struct converging *v)
 {
-    uint32_t size = 16;
-    while (size < 2 * v->count)
-        size *= 2;
-    uint32_t *table = arena_alloc(&v->arena, size * sizeof *table);
-    memset(table, 0xff, size * sizeof *table);
+    struct question {
+        uint32_t window, key, code, args[ACT_ARGS_MAX];
+        uint32_t first; /* the final read that asked it first */
+    };
+    const struct hash_shape shape = {offsetof(struct question, first), sizeof(struct question)};
+    struct hash_table table = {0};
     for (uint32_t i = 0; i < v->count; i++) {
         const struct final *f = &v->finals[i];
         const struct history_act *act = &v->history->acts[f->act];
-        uint32_t at = (uint32_t)(mixed(act) + f->window * UINT64_C(0x94d049bb)) & (size - 1);
-        for (; table[at] != NO_TXN; at = (at + 1) & (size - 1)) {
-            const struct final *g = &v->finals[table[at]];
-            if (g->window == f->window && same_question(&v->history->acts[g->act], act))
-                break;
-        }
-        if (table[at] == NO_TXN)
-            table[at] = i;
-        else if (!same_answer(v, &v->history->acts[v->finals[table[at]].act], act))
-            diverged(v, &v->finals[table[at]], f);
+        struct question asked = {.window = f->window, .key = act->key, .code = act->code};
+        bool fresh;
+        if (act->code != ACT_READ)
+            memcpy(asked.args, act->args, sizeof asked.args);
+        struct question *known = hash_add(&table, shape, &asked, &fresh);
+        if (fresh)
+            known->first = i;
+        else if (!same_answer(v, &v->history->acts[v->finals[known->first].act], act))
+            diverged(v, &v->finals[known->first], f);
     }
+    hash_free(&table);
 }
 
 /* --- what must be there (V3, V4) --- */
@@ -222,26 +209,14 @@ static unsigned weight(uint8_t outcome)
     return outcome == OUTCOME_DONE ? 3 : outcome == OUTCOME_UNKNOWN ? 2 : 1;
 }
 
-/* The writers of each (key, value), in a table of slots; see slot_for. */
-struct writers {
-    struct writers_slot {
-        uint32_t key_after, value; /* key + 1; 0: free */
-        struct value_writer writer;
-    } * slots;
-    uint32_t size;
+/* An entry of the table of writers. */
+struct writers_slot {
+    uint32_t key, value;
+    struct value_writer writer;
 };
+static const struct hash_shape by_value = {2 * sizeof(uint32_t), sizeof(struct writers_slot)};
 
-static struct writers_slot *slot_for(const struct writers *w, uint32_t key, uint32_t value)
-{
-    uint64_t h = ((uint64_t)key << 32 | value) * UINT64_C(0x9e3779b97f4a7c15);
-    for (uint32_t at = (uint32_t)(h >> 32) & (w->size - 1);; at = (at + 1) & (w->size - 1)) {
-        struct writers_slot *slot = &w->slots[at];
-        if (!slot->key_after || (slot->key_after == key + 1 && slot->value == value))
-            return slot;
-    }
-}
-
-static void find_writes(struct converging *v, struct written *written, struct writers *writers)
+static void find_writes(struct converging *v, struct written *written, struct hash_table *writers)
 {
     const struct history *history = v->history;
     for (uint32_t i = 0; i < history->txn_count; i++)
@@ -251,29 +226,30 @@ static void find_writes(struct converging *v, struct written *written, struct wr
                 continue;
             if (history->txns[i].outcome != OUTCOME_FAILED)
                 note_write(v, &written[act->key], i, act);
-            struct writers_slot *slot = slot_for(writers, act->key, value_written(act));
+            bool fresh;
+            struct writers_slot *slot =
+                hash_add(writers, by_value, (uint32_t[]){act->key, value_written(act)}, &fresh);
             uint8_t outcome = history->txns[i].outcome;
-            if (slot->key_after && weight(slot->writer.outcome) >= weight(outcome))
-                continue;
-            *slot = (struct writers_slot){act->key + 1, value_written(act), {i, outcome}};
+            if (fresh || weight(slot->writer.outcome) < weight(outcome))
+                slot->writer = (struct value_writer){i, outcome};
         }
 }
 
 /* V3 of one value; true when it was written by something acknowledged. */
-static bool look_at_value(struct converging *v, const struct writers *writers, uint32_t final,
+static bool look_at_value(struct converging *v, const struct hash_table *writers, uint32_t final,
                           uint32_t value)
 {
     const struct history_act *act = &v->history->acts[v->finals[final].act];
-    const struct writers_slot *slot = slot_for(writers, act->key, value);
-    if (!slot->key_after)
+    const struct writers_slot *slot = hash_find(writers, by_value, (uint32_t[]){act->key, value});
+    if (!slot)
         converging_lost(v, final, NO_TXN, ANOMALY_GARBAGE);
     else if (slot->writer.outcome == OUTCOME_FAILED)
         converging_lost(v, final, slot->writer.txn, ANOMALY_G1A);
-    return !slot->key_after || slot->writer.outcome != OUTCOME_UNKNOWN;
+    return !slot || slot->writer.outcome != OUTCOME_UNKNOWN;
 }
 
 static void look_at_final(struct converging *v, const struct written *written,
-                          const struct writers *writers, uint32_t final)
+                          const struct hash_table *writers, uint32_t final)
 {
     const struct history *history = v->history;
     const struct history_act *act = &history->acts[v->finals[final].act];
@@ -306,10 +282,7 @@ static void look_at_final(struct converging *v, const struct written *written,
 static void look_at_objects(struct converging *v)
 {
     const struct history *history = v->history;
-    struct writers writers = {.size = 16};
-    while (writers.size < 2 * history->act_count)
-        writers.size *= 2;
-    writers.slots = ARENA_ARRAY(&v->arena, struct writers_slot, writers.size);
+    struct hash_table writers = {0};
     struct written *written =
         arena_alloc(&v->arena, (history->key_count + (size_t)1) * sizeof *written);
     for (uint32_t key = 0; key < history->key_count; key++)
@@ -317,6 +290,7 @@ static void look_at_objects(struct converging *v)
     find_writes(v, written, &writers);
     for (uint32_t i = 0; i < v->count; i++)
         look_at_final(v, written, &writers, i);
+    hash_free(&writers);
 }
 
 bool converging_begin(struct converging *v, struct checking *c)

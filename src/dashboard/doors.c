@@ -7,14 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/hex.h"
+
 void secret_print(const uint8_t bytes[SECRET_BYTES], char out[SECRET_TEXT])
 {
-    static const char digits[] = "0123456789abcdef";
-    for (unsigned i = 0; i < SECRET_BYTES; i++) {
-        out[2 * i] = digits[bytes[i] >> 4];
-        out[2 * i + 1] = digits[bytes[i] & 15];
-    }
-    out[2 * SECRET_BYTES] = 0;
+    hex_print(bytes, SECRET_BYTES, out);
 }
 
 /* DR3 */

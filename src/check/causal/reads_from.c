@@ -5,9 +5,7 @@
  *
  * Law
  *   F1  Operations of one session have consecutive numbers, in the order in which it did them.
- *   F2  A slot of the table holds the source of one (key, value), or no key. Only values that
- *       something wrote are there; from the slot of its hash up to its own no slot is free, and at
- *       most half are in use.
+ *   F2  The table holds the source of each (key, value) that something wrote, and no other.
  *   F3  A value has the source SOURCE_UNDONE only when nothing that may have taken effect wrote it.
  */
 #include "check/causal/reads_from.h"
@@ -15,28 +13,18 @@
 #include <string.h>
 
 struct source_slot {
-    uint32_t key_after, value, source; /* key_after: the key + 1; 0: free */
+    uint32_t key, value, source;
 };
+static const struct hash_shape by_value = {2 * sizeof(uint32_t), sizeof(struct source_slot)};
 
 /* --- the table --- */
-
-static struct source_slot *slot_of(const struct reads_from *rf, uint32_t key, uint32_t value)
-{
-    uint32_t mask = rf->table_size - 1;
-    uint64_t h = ((uint64_t)key << 32 | value) * UINT64_C(0x9e3779b97f4a7c15);
-    for (uint32_t at = (uint32_t)(h >> 32) & mask;; at = (at + 1) & mask) {
-        struct source_slot *slot = &rf->table[at];
-        if (!slot->key_after || (slot->key_after == key + 1 && slot->value == value))
-            return slot;
-    }
-}
 
 /* Who wrote this value to this object: an operation or one of the above. */
 static uint32_t reads_from_source(const struct reads_from *rf, uint32_t key, uint32_t value)
 {
-    const struct source_slot *slot = slot_of(rf, key, value);
+    const struct source_slot *slot = hash_find(&rf->table, by_value, (uint32_t[]){key, value});
     bool nothing = value == VALUE_NONE && rf->history->keys[key].model == MODEL_REGISTER;
-    if (!slot->key_after)
+    if (!slot)
         return nothing ? SOURCE_NONE : SOURCE_NOBODY;
     if (nothing) /* somebody wrote "nothing" */
         return slot->source == SOURCE_UNDONE ? SOURCE_NONE : SOURCE_MANY;
@@ -45,10 +33,9 @@ static uint32_t reads_from_source(const struct reads_from *rf, uint32_t key, uin
 
 static void note_write(struct reads_from *rf, uint32_t key, uint32_t value, uint32_t source)
 {
-    struct source_slot *slot = slot_of(rf, key, value);
-    if (!slot->key_after)
-        *slot = (struct source_slot){key + 1, value, source};
-    else if (slot->source == SOURCE_UNDONE)
+    bool fresh;
+    struct source_slot *slot = hash_add(&rf->table, by_value, (uint32_t[]){key, value}, &fresh);
+    if (fresh || slot->source == SOURCE_UNDONE)
         slot->source = source;
     else if (source != SOURCE_UNDONE)
         slot->source = SOURCE_MANY;
@@ -211,10 +198,7 @@ bool reads_from_init(struct reads_from *rf, struct checking *c)
     }
     *rf = (struct reads_from){.history = c->history, .sessions = history->sessions};
     arena_init(&rf->arena);
-    rf->table_size = 16;
-    while (rf->table_size < 2 * history->act_count)
-        rf->table_size *= 2;
-    rf->table = ARENA_ARRAY(&rf->arena, struct source_slot, rf->table_size);
+    rf->table = (struct hash_table){0};
     rf->session_first = ARENA_ARRAY(&rf->arena, uint32_t, rf->sessions + 2);
     rf->ops = arena_alloc(&rf->arena, (2 * (size_t)history->act_count + 1) * sizeof *rf->ops);
     add_all(rf);
@@ -224,6 +208,7 @@ bool reads_from_init(struct reads_from *rf, struct checking *c)
 
 void reads_from_free(struct reads_from *rf)
 {
+    hash_free(&rf->table);
     arena_free(&rf->arena);
 }
 

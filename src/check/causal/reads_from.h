@@ -20,6 +20,7 @@
 #define PACTFS_CHECK_READS_FROM_H
 
 #include "check/checking.h"
+#include "core/base/hash_table.h"
 
 /* Sources that are no operation. */
 #define SOURCE_NONE   UINT32_MAX       /* nothing was read, and nothing is what nobody wrote */
@@ -50,8 +51,7 @@ struct reads_from {
     uint32_t *seen;
     uint32_t seen_count;
     struct arena arena; /* of all this */
-    struct source_slot *table;
-    uint32_t table_size;
+    struct hash_table table;
 };
 
 /* Makes it of a history of which history_sessions was called. False when that would take more than

@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/base/hash_table.h"
+
 #define INTERN_NONE UINT32_MAX
 
 struct intern_thing {
@@ -19,11 +21,13 @@ struct intern_thing {
 };
 
 struct intern {
-    struct intern_thing *things; /* by number */
-    uint32_t count, room;
-    uint32_t *places; /* number + 1, or 0: an open hash table of `mask` + 1 places */
-    uint32_t mask;
+    struct hash_table table; /* of things, by number */
 };
+
+static inline const struct intern_thing *intern_thing(const struct intern *table, uint32_t number)
+{
+    return (const struct intern_thing *)table->table.entries + number;
+}
 
 /* The number of (a, b); `fresh`, when not NULL, says whether it is new. */
 uint32_t intern(struct intern *table, uint64_t a, uint64_t b, bool *fresh);

@@ -75,7 +75,8 @@ static uint32_t set_add(struct models *m, uint32_t set, uint32_t value)
     learn_values(m);
     if (m->added[value] > 1 && set_holds(m, set, value))
         return set;
-    uint32_t node = set_node(m, sum_with(m->sets.things[set], value), m->set_nodes[set].size + 1);
+    uint32_t node =
+        set_node(m, sum_with(*intern_thing(&m->sets, set), value), m->set_nodes[set].size + 1);
     if (m->set_nodes[node].parent == node) {
         m->set_nodes[node].parent = set;
         m->set_nodes[node].value = value;

@@ -83,7 +83,7 @@ uint32_t model_step(struct models *models, const struct model_act *act, uint32_t
 
 static inline int64_t model_number(const struct models *models, uint32_t counter_state)
 {
-    return (int64_t)models->counters.things[counter_state].a;
+    return (int64_t)intern_thing(&models->counters, counter_state)->a;
 }
 
 /* tree_model.c */

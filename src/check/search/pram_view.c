@@ -112,8 +112,8 @@ static bool values_are_unique(const struct pram_views *v)
         if (act && act->code == ACT_READ && act->known && writer_of(v, act) == MANY)
             return false;
     }
-    for (uint32_t i = 0; i < v->written.count; i++)
-        if (v->written.things[i].b == VALUE_NONE)
+    for (uint32_t i = 0; i < v->written.table.count; i++)
+        if (intern_thing(&v->written, i)->b == VALUE_NONE)
             return false; /* nothing was written: a read of nothing may show that */
     return true;
 }

@@ -246,9 +246,9 @@ static void set_slots(struct build *b, struct item *item)
 
 static void count_slots(struct problem *p, const struct intern *classes)
 {
-    p->waiting = ARENA_ARRAY(&p->arena, uint32_t, p->slots.count + 1);
-    p->makers = ARENA_ARRAY(&p->arena, uint32_t, p->slots.count + 1);
-    p->classes = classes->count;
+    p->waiting = ARENA_ARRAY(&p->arena, uint32_t, p->slots.table.count + 1);
+    p->makers = ARENA_ARRAY(&p->arena, uint32_t, p->slots.table.count + 1);
+    p->classes = classes->table.count;
     p->class_sizes = ARENA_ARRAY(&p->arena, uint32_t, p->classes + 1);
     for (uint32_t i = 0; i < p->item_count; i++) {
         const struct item *item = &p->items[i];
@@ -407,7 +407,7 @@ static void mark_stages(struct build *b, const struct milestone *all, uint32_t c
 static void set_stages(struct build *b)
 {
     struct problem *p = b->p;
-    size_t levels = (size_t)b->adders.count * p->eras + 1;
+    size_t levels = (size_t)b->adders.table.count * p->eras + 1;
     struct milestone *all = arena_alloc(&p->arena, (p->act_count + 1) * sizeof *all);
     uint32_t count = collect(b, all);
     p->stages = ARENA_ARRAY(&p->arena, struct stage, (size_t)b->q->objects * p->eras + 1);

@@ -38,7 +38,7 @@ struct record {
 
 static const struct intern_thing *leaf_at(const struct tree_states *t, uint32_t ref)
 {
-    return &t->leaves.things[NODE(ref)];
+    return intern_thing(&t->leaves, NODE(ref));
 }
 
 static uint32_t leaf(struct tree_states *t, uint64_t key, uint64_t value)
@@ -53,12 +53,12 @@ static uint32_t branch(struct tree_states *t, unsigned bit, uint32_t zero, uint3
 
 static unsigned bit_of(const struct tree_states *t, uint32_t ref)
 {
-    return (unsigned)t->branches.things[NODE(ref)].b;
+    return (unsigned)intern_thing(&t->branches, NODE(ref))->b;
 }
 
 static uint32_t child(const struct tree_states *t, uint32_t ref, bool one)
 {
-    uint64_t children = t->branches.things[NODE(ref)].a;
+    uint64_t children = intern_thing(&t->branches, NODE(ref))->a;
     return one ? (uint32_t)children : (uint32_t)(children >> 32);
 }
 

@@ -30,23 +30,7 @@ bool act_writes(const struct history_act *act, uint32_t *value)
     }
 }
 
-static uint64_t hash_pair(uint32_t key, uint32_t value)
-{
-    uint64_t z = ((uint64_t)key << 32 | value) + UINT64_C(0x9e3779b97f4a7c15);
-    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-    return z ^ (z >> 31);
-}
-
-static struct writing *slot_of(const struct written *written, uint32_t key, uint32_t value)
-{
-    uint64_t mask = written->size - 1;
-    for (uint64_t at = hash_pair(key, value) & mask;; at = (at + 1) & mask) {
-        struct writing *slot = &written->slots[at];
-        if (!slot->acts || (slot->key == key && slot->value == value))
-            return slot;
-    }
-}
+static const struct hash_shape by_value = {2 * sizeof(uint32_t), sizeof(struct writing)};
 
 static void count_up(uint16_t *count)
 {
@@ -59,11 +43,8 @@ static void add(struct written *written, const struct history *history, uint32_t
     uint32_t value;
     if (!act_writes(&history->acts[act], &value))
         return;
-    struct writing *slot = slot_of(written, history->acts[act].key, value);
-    if (!slot->acts) {
-        slot->key = history->acts[act].key;
-        slot->value = value;
-    }
+    struct writing *slot =
+        hash_add(&written->table, by_value, (uint32_t[]){history->acts[act].key, value}, NULL);
     if (!slot->acts || (alive && !slot->alive))
         slot->act = act;
     count_up(&slot->acts);
@@ -73,14 +54,7 @@ static void add(struct written *written, const struct history *history, uint32_t
 
 void written_init(struct written *written, const struct history *history)
 {
-    uint64_t acts = 0, size = 16;
-    uint32_t value;
-    for (uint32_t i = 0; i < history->act_count; i++)
-        acts += act_writes(&history->acts[i], &value);
-    while (size * 3 < acts * 4 + 4)
-        size *= 2;
-    written->slots = allocated(calloc(size, sizeof *written->slots));
-    written->size = size;
+    *written = (struct written){0};
     for (uint32_t i = 0; i < history->txn_count; i++) {
         const struct history_txn *txn = &history->txns[i];
         for (uint32_t act = txn->first; act < txn->first + txn->count; act++)
@@ -90,11 +64,10 @@ void written_init(struct written *written, const struct history *history)
 
 void written_free(struct written *written)
 {
-    free(written->slots);
+    hash_free(&written->table);
 }
 
 struct writing *written_find(const struct written *written, uint32_t key, uint32_t value)
 {
-    struct writing *slot = slot_of(written, key, value);
-    return slot->acts ? slot : NULL;
+    return hash_find(&written->table, by_value, (uint32_t[]){key, value});
 }

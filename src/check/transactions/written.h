@@ -9,21 +9,21 @@
 #define PACTFS_CHECK_WRITTEN_H
 
 #include "check/history.h"
+#include "core/base/hash_table.h"
 
 #define COUNT_FULL UINT16_MAX /* a count that is no longer exact */
 
 struct writing {
-    uint32_t key, value; /* value is VALUE_NONE and acts 0: a free slot */
-    uint32_t act;        /* the first that wrote it; of a transaction that did not fail, if any */
-    uint16_t acts;       /* how many wrote it */
-    uint16_t alive;      /* how many of them in transactions that did not fail */
-    uint16_t shown;      /* how often the longest read of a list shows it; for the list's checker */
-    bool seen;           /* a read shows it */
+    uint32_t key, value;
+    uint32_t act;   /* the first that wrote it; of a transaction that did not fail, if any */
+    uint16_t acts;  /* how many wrote it */
+    uint16_t alive; /* how many of them in transactions that did not fail */
+    uint16_t shown; /* how often the longest read of a list shows it; for the list's checker */
+    bool seen;      /* a read shows it */
 };
 
 struct written {
-    struct writing *slots;
-    uint64_t size; /* a power of 2 */
+    struct hash_table table; /* of struct writing */
 };
 
 /* True, and the value, for an act that writes one: write, append, add, cas; unless it was answered

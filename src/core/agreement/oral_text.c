@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/agreement/oral.h"
+#include "core/base/hex.h"
 
 #define HEX_MAX 16u /* digits of a value */
 
@@ -67,13 +68,6 @@ size_t oral_print_all(const struct oral *o, char *buf, size_t size)
 }
 
 /* --- reading --- */
-
-static int hex_digit(uint8_t letter)
-{
-    if (letter >= '0' && letter <= '9')
-        return letter - '0';
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
 
 /* One word, up to a blank or the end. */
 static bool read_one(struct cursor *c, uint32_t count, struct oral_said *said)

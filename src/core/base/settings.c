@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/saved.h"
+#include "core/base/utf8.h"
 
 /* Letters of Unicode that stand for one of ASCII, or (0) for nothing. */
 static const struct {
@@ -32,21 +33,6 @@ static const struct {
     {0xfeff, 0xfeff, 0},   /* a byte-order mark in the middle: files were joined */
 };
 
-/* The letter of two or three bytes that a text begins with; 0: there is none. */
-static uint32_t wide_letter(const uint8_t *at, size_t left, size_t *len)
-{
-    *len = (*at & 0xe0) == 0xc0 ? 2 : (*at & 0xf0) == 0xe0 ? 3 : 0;
-    if (!*len || left < *len)
-        return 0;
-    uint32_t letter = *at & (0xffu >> (*len + 1));
-    for (size_t i = 1; i < *len; i++) {
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-        letter = letter << 6 | (at[i] & 0x3f);
-    }
-    return letter;
-}
-
 /* What a letter stands for; -1: for itself. */
 static int meant_by(uint32_t letter)
 {
@@ -71,7 +57,9 @@ bool settings_plain(struct bytes written, struct text *plain)
     bool whole = saved_text(written, plain);
     for (size_t from = to; from < plain->len; from += len) {
         const uint8_t *at = (const uint8_t *)plain->data + from;
-        uint32_t letter = *at < 0x80 ? 0 : wide_letter(at, plain->len - from, &len);
+        uint32_t letter = 0;
+        if (*at >= 0x80 && !(len = utf8_decode(at, plain->len - from, &letter)))
+            letter = 0;
         int meant = letter ? meant_by(letter) : *at;
         if (!letter || meant < 0) {
             len = 1;

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "core/contract/contract.h"
 #include "core/registry/registry.h"
 
@@ -43,39 +44,14 @@ const char *record_key_text(char *key, const char *kind, const char *text)
     return key_made(key, snprintf(key, REGISTRY_KEY_MAX + 1, "%s/%s", kind, text));
 }
 
-static int hexadecimal(char letter)
-{
-    if (letter >= '0' && letter <= '9')
-        return letter - '0';
-    if (letter >= 'a' && letter <= 'f')
-        return letter - 'a' + 10;
-    return letter >= 'A' && letter <= 'F' ? letter - 'A' + 10 : -1;
-}
-
 bool record_uuid(const char *text, uint8_t uuid[16])
 {
-    uint8_t read[16];
-    for (int i = 0; i < 16; i++) {
-        int high = hexadecimal(text[2 * i]);
-        int low = high < 0 ? -1 : hexadecimal(text[2 * i + 1]);
-        if (low < 0)
-            return false;
-        read[i] = (uint8_t)(high << 4 | low);
-    }
-    if (text[32])
-        return false;
-    memcpy(uuid, read, sizeof read);
-    return true;
+    return hex_read(text, uuid, 16);
 }
 
 void record_uuid_print(const uint8_t uuid[16], char out[33])
 {
-    static const char digits[] = "0123456789abcdef";
-    for (int i = 0; i < 16; i++) {
-        out[2 * i] = digits[uuid[i] >> 4];
-        out[2 * i + 1] = digits[uuid[i] & 15];
-    }
-    out[32] = 0;
+    hex_print(uuid, 16, out);
 }
 
 bool record_name_sound(const char *name)

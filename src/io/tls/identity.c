@@ -11,6 +11,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "core/base/hex.h"
 #include "io/tls/private.h"
 
 bool tls_name_sound(const char *name)
@@ -28,28 +29,12 @@ bool tls_name_sound(const char *name)
 
 void tls_cell_print(const uint8_t cell[16], char out[33])
 {
-    for (int i = 0; i < 16; i++)
-        snprintf(out + (ptrdiff_t)2 * i, 3, "%02x", cell[i]);
-}
-
-static int digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+    hex_print(cell, 16, out);
 }
 
 bool tls_cell_parse(const char *text, uint8_t cell[16])
 {
-    if (strlen(text) != 32)
-        return false;
-    for (int i = 0; i < 16; i++) {
-        int high = digit(text[2 * i]), low = digit(text[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        cell[i] = (uint8_t)(high * 16 + low);
-    }
-    return true;
+    return strspn(text, "0123456789abcdef") == 32 && hex_read(text, cell, 16); /* one spelling */
 }
 
 /* --- reading a certificate (law I3) --- */

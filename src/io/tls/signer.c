@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "io/tls/private.h"
 
 #define KNOWN 32u /* times WAYS keys are remembered */
@@ -194,17 +195,10 @@ void signer_free(struct signer *signer)
 
 void signer_key_print(const uint8_t key[SIGN_KEY], char out[2 * SIGN_KEY + 1])
 {
-    for (size_t i = 0; i < SIGN_KEY; i++)
-        snprintf(out + 2 * i, 3, "%02x", key[i]);
+    hex_print(key, SIGN_KEY, out);
 }
 
 bool signer_key_read(const char *text, uint8_t key[SIGN_KEY])
 {
-    if (strlen(text) != 2 * SIGN_KEY || strspn(text, "0123456789abcdef") != 2 * SIGN_KEY)
-        return false;
-    for (size_t i = 0; i < SIGN_KEY; i++) {
-        const char digits[3] = {text[2 * i], text[2 * i + 1], '\0'};
-        key[i] = (uint8_t)strtoul(digits, NULL, 16);
-    }
-    return true;
+    return hex_read(text, key, SIGN_KEY);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "core/client/routing/seen.h"
 #include "io/whole_file.h"
 #include "node/client/connection.h"
@@ -21,9 +22,9 @@
 
 static void path_of(const struct connection *connection, char out[PATH_ROOM])
 {
-    int used = snprintf(out, PATH_ROOM, "%s/seen/", connection->home);
-    for (size_t i = 0; i < sizeof connection->uuid; i++)
-        used += snprintf(out + used, PATH_ROOM - (size_t)used, "%02x", connection->uuid[i]);
+    char uuid[2 * sizeof connection->uuid + 1];
+    snprintf(out, PATH_ROOM, "%s/seen/%s", connection->home,
+             hex_print(connection->uuid, sizeof connection->uuid, uuid));
 }
 
 struct bytes seen_file_read(struct connection *connection)

@@ -23,7 +23,7 @@ static void merge(struct looked_files *looked)
 {
     uint64_t *all = zarray(LOOKED_FILES, sizeof *all);
     uint32_t count = 0;
-    for (uint32_t i = looked->in_fresh.count; i > 0; i--)
+    for (uint32_t i = looked->in_fresh.table.count; i > 0; i--)
         all[count++] = looked->fresh[i - 1];
     for (uint32_t i = 0; i < looked->count && count < LOOKED_FILES; i++)
         if (!ino_set_has(&looked->in_fresh, looked->inos[i]))
@@ -41,9 +41,9 @@ void copy_looked_note(struct copy_host *host, const struct fs_op *op)
         op->ino >= FS_VERSIONS_INO || ino_set_has(&looked->in_fresh, op->ino) ||
         follower_was_chosen(host->follower, op->ino))
         return;
-    looked->fresh[looked->in_fresh.count] = op->ino;
+    looked->fresh[looked->in_fresh.table.count] = op->ino;
     ino_set_add(&looked->in_fresh, op->ino);
-    if (looked->in_fresh.count == LOOKED_FILES)
+    if (looked->in_fresh.table.count == LOOKED_FILES)
         merge(looked);
     if (ino_set_has(&looked->judged, op->ino))
         return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * grants.c: the table of leases: by inode, with chains, and by session.
+ * grants.c: the table of leases: by inode and by session.
  */
 #include "core/replica/clients/grants.h"
 
@@ -8,74 +8,42 @@
 
 #include "core/replica/clients/private.h"
 
-#define SIZE_FIRST 256u
+struct entry {
+    uint64_t ino;
+    struct granted *inode;
+};
+static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct entry)};
 
 /* --- inodes --- */
 
-static struct granted **place_of(const struct grants *grants, uint64_t ino)
-{
-    uint64_t hash = ino * UINT64_C(0x9e3779b97f4a7c15);
-    return &grants->table[(uint32_t)(hash >> 32) & (grants->size - 1)];
-}
-
-static void table_grow(struct grants *grants)
-{
-    struct grants old = *grants;
-    grants->size = old.size ? old.size * 2 : SIZE_FIRST;
-    grants->table = calloc(grants->size, sizeof *grants->table);
-    INVARIANT(grants->table != NULL);
-    for (uint32_t i = 0; i < old.size; i++)
-        while (old.table[i]) {
-            struct granted *inode = old.table[i], **place = place_of(grants, inode->ino);
-            old.table[i] = inode->next;
-            inode->next = *place;
-            *place = inode;
-        }
-    free(old.table);
-}
-
 void grants_free(struct grants *grants)
 {
-    INVARIANT(grants->inodes == 0 && grants->count == 0);
-    free(grants->table);
+    INVARIANT(grants->table.count == 0 && grants->count == 0);
+    hash_free(&grants->table);
     *grants = (struct grants){0};
 }
 
 struct granted *grants_find(const struct grants *grants, uint64_t ino)
 {
-    if (!grants->size)
-        return NULL;
-    struct granted *inode = *place_of(grants, ino);
-    while (inode && inode->ino != ino)
-        inode = inode->next;
-    return inode;
+    const struct entry *entry = hash_find(&grants->table, by_ino, &ino);
+    return entry ? entry->inode : NULL;
 }
 
 struct granted *grants_need(struct grants *grants, uint64_t ino)
 {
-    struct granted *inode = grants_find(grants, ino);
-    if (inode)
-        return inode;
-    if (grants->inodes == grants->size)
-        table_grow(grants);
-    inode = malloc(sizeof *inode);
-    INVARIANT(inode != NULL);
-    struct granted **place = place_of(grants, ino);
-    *inode = (struct granted){.next = *place, .ino = ino};
-    *place = inode;
-    grants->inodes++;
-    return inode;
+    struct entry *entry = hash_add(&grants->table, by_ino, &ino, NULL);
+    if (!entry->inode) {
+        entry->inode = zalloc(sizeof *entry->inode);
+        entry->inode->ino = ino;
+    }
+    return entry->inode;
 }
 
 void grants_leave(struct grants *grants, struct granted *inode)
 {
     if (inode->first || inode->wanted)
         return;
-    struct granted **place = place_of(grants, inode->ino);
-    while (*place != inode)
-        place = &(*place)->next;
-    *place = inode->next;
-    grants->inodes--;
+    hash_remove(&grants->table, by_ino, &inode->ino);
     free(inode);
 }
 
@@ -181,7 +149,6 @@ static void check_inode(const struct grants *grants, const struct granted *inode
 {
     INVARIANT(inode->first || inode->wanted);
     INVARIANT(grants_find(grants, inode->ino) == inode);
-    counted->inodes++;
     for (const struct grant *grant = inode->first; grant; grant = grant->next) {
         INVARIANT(grant->inode == inode && grant_find(inode, grant->session) == grant);
         counted->count++;
@@ -194,9 +161,9 @@ static void check_inode(const struct grants *grants, const struct granted *inode
 void grants_check(const struct grants *grants)
 {
     struct grants counted = {0};
-    for (uint32_t i = 0; i < grants->size; i++)
-        for (const struct granted *inode = grants->table[i]; inode; inode = inode->next)
-            check_inode(grants, inode, &counted);
-    INVARIANT(counted.inodes == grants->inodes && counted.count == grants->count);
+    const struct entry *entries = grants->table.entries;
+    for (uint32_t i = 0; i < grants->table.count; i++)
+        check_inode(grants, entries[i].inode, &counted);
+    INVARIANT(counted.count == grants->count);
     INVARIANT(counted.recalled == grants->recalled && counted.exclusive == grants->exclusive);
 }

@@ -16,6 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/base/hash_table.h"
+
 #define GRANTS_MAX 131072u /* of one session: 15 MiB */
 
 struct session;
@@ -31,7 +33,6 @@ struct grant {
 };
 
 struct granted {
-    struct granted *next; /* in its place of the table */
     uint64_t ino;
     struct grant *first;
     uint32_t wanted; /* so many changes wait for it */
@@ -43,9 +44,8 @@ struct grant_list {
 };
 
 struct grants {
-    struct granted **table;
-    uint32_t size; /* a power of two, or 0 */
-    uint32_t inodes, count, recalled, exclusive;
+    struct hash_table table; /* by inode */
+    uint32_t count, recalled, exclusive;
 };
 
 void grants_free(struct grants *grants); /* no grant is left */

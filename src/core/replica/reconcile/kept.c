@@ -44,7 +44,7 @@ struct kept {
     bool lets_go; /* of all that is not kept */
     struct object_key let_go;
     struct ino_set loose, going; /* KP4: files that are not kept; and those that are let go now */
-    uint32_t gone;               /* so many places of `going` */
+    uint32_t gone;               /* so many of `going` */
     struct object_key go;
     bool (*owes)(void *ctx);
     void *owes_ctx;
@@ -156,9 +156,8 @@ void kept_choose(struct kept *k, const struct follower_part *part)
             look_later(k, one->dir);
         ino_set_add(&k->dirs, one->dir);
     }
-    for (uint32_t i = 0; i < k->also.room; i++)
-        if (k->also.slots[i])
-            look_later(k, k->also.slots[i]);
+    for (uint32_t i = 0; i < k->also.table.count; i++)
+        look_later(k, ino_set_at(&k->also, i));
 }
 
 void kept_also(struct kept *k, const uint64_t *inos, uint32_t count)
@@ -170,9 +169,9 @@ void kept_also(struct kept *k, const uint64_t *inos, uint32_t count)
             look_later(k, inos[i]);
         ino_set_add(&k->also, inos[i]);
     }
-    for (uint32_t i = 0; i < before.room; i++)
-        if (before.slots[i] && !is_kept(k, before.slots[i]))
-            ino_set_add(&k->loose, before.slots[i]);
+    for (uint32_t i = 0; i < before.table.count; i++)
+        if (!is_kept(k, ino_set_at(&before, i)))
+            ino_set_add(&k->loose, ino_set_at(&before, i));
     for (uint32_t i = 0; i < FETCHES; i++)
         if (!is_kept(k, k->fetches[i].block.ino))
             k->fetches[i] = (struct fetch){0};
@@ -301,17 +300,15 @@ static enum err let_go(struct kept *k, struct object_key *at)
 /* False: there is none. */
 static bool next_going(struct kept *k)
 {
-    if (k->gone == k->going.room) {
+    if (k->gone == k->going.table.count) {
         ino_set_free(&k->going);
         k->going = k->loose;
         k->loose = (struct ino_set){0};
         k->gone = 0;
     }
-    while (k->gone < k->going.room && !k->going.slots[k->gone])
-        k->gone++;
-    if (k->gone == k->going.room)
+    if (k->gone == k->going.table.count)
         return false;
-    k->go = (struct object_key){OBJECT_BLOCK, k->going.slots[k->gone++], 0};
+    k->go = (struct object_key){OBJECT_BLOCK, ino_set_at(&k->going, k->gone++), 0};
     return true;
 }
 
@@ -408,7 +405,7 @@ void kept_tick(struct kept *k, bool may)
     for (uint32_t i = 0; i < FETCHES && !k->full; i++)
         if (k->fetches[i].serial && now_ns(k) - k->fetches[i].asked > k->options.retry_ns)
             ask_again(k, &k->fetches[i]);
-    if (!has_all(k) || k->lets_go || k->loose.count || k->going.count)
+    if (!has_all(k) || k->lets_go || k->loose.table.count || k->going.table.count)
         go_on(k, 0);
 }
 

@@ -372,11 +372,6 @@ struct stamp rejoin_last(const struct rejoin *r)
     return r->last;
 }
 
-bool rejoin_gathers(const struct rejoin *r)
-{
-    return r->state == GATHERS;
-}
-
 bool rejoin_has_room(const struct rejoin *r)
 {
     return r->bytes < (r->used ? 1 : 2) * GATHERED_MOST;

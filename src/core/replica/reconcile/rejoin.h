@@ -62,8 +62,6 @@ struct rejoin *rejoin_new(const struct rejoin_options *options, enum rejoin_copy
 bool rejoin_let_go(struct rejoin *r);
 /* What it has of the primary's records, in the copy or in memory. */
 struct stamp rejoin_last(const struct rejoin *r);
-/* The copy is what it was: programs may go on with it. */
-bool rejoin_gathers(const struct rejoin *r);
 /* False: so much waits that the next record had better come later. */
 bool rejoin_has_room(const struct rejoin *r);
 /* The next record; copied. */

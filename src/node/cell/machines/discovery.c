@@ -176,11 +176,6 @@ static enum err discover_until(const char *home, const struct discovering *how,
     return err;
 }
 
-enum err discover_for_home(const char *home, struct store_error *error)
-{
-    return discover_until(home, &(struct discovering){0}, error);
-}
-
 struct discovery {
     pthread_t thread;
     int stop;

@@ -27,12 +27,9 @@ struct discovery;
 enum err discover_cell(const char *home, const char *at, struct cell_file *file,
                        struct store_error *error);
 
-/* The same for a home that is no node's, of which nobody else looks after the file: what is found
- * is kept there. NOTSUP: it is a node's. */
-enum err discover_for_home(const char *home, struct store_error *error);
-/* The same in the background, by a thread of its own that touches nothing but the home. Who wants
- * to know reads cell.json again. `alone`: it starts no other program. NULL: the system has no room
- * for a thread. */
+/* The same for a home that is no node's, in the background, by a thread of its own that touches
+ * nothing but the home. What is found is kept in its cell.json. `alone`: it starts no other
+ * program. NULL: the system has no room for a thread. */
 struct discovery *discovery_begin(const char *home, bool alone);
 /* It has looked everywhere, or found the cell: discovery_end does not wait. */
 bool discovery_over(const struct discovery *discovery);

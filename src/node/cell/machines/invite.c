@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "core/base/hex.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
 #include "node/cell/machines/certificates.h"
@@ -26,8 +27,7 @@ void certificate_digest(const void *data, size_t len, char out[65])
 {
     uint8_t digest[32];
     INVARIANT(EVP_Digest(data, len, digest, NULL, EVP_sha256(), NULL) == 1);
-    for (size_t i = 0; i < sizeof digest; i++)
-        snprintf(out + 2 * i, 3, "%02x", digest[i]);
+    hex_print(digest, sizeof digest, out);
 }
 
 struct inviting {
