@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "io/os/mountinfo.h"
+
 #define SYSTEMD "/run/systemd/system"
 
 /* Without the usual dependencies: at shutdown the mount is taken away first, by its own unit. */
@@ -71,41 +73,20 @@ bool group_self(char *path, size_t size)
 
 /* --- without systemd --- */
 
-/* The next word of a line. */
-static const char *next(char **rest)
-{
-    const char *word = strsep(rest, " \n");
-    return word ? word : "";
-}
-
-/* Where the groups with these controllers are shown: "ID PARENT DEV ROOT DIR ... - TYPE SOURCE
- * OPTIONS", of which the options name the controllers. */
-static bool shows(char *line, const char *controllers, char *dir, size_t size)
-{
-    char *end = strstr(line, " - "), *rest = line;
-    if (!end)
-        return false;
-    for (unsigned skipped = 0; skipped < 4; skipped++)
-        next(&rest);
-    snprintf(dir, size, "%s", next(&rest));
-    end += strlen(" - ");
-    const char *type = next(&end);
-    next(&end);
-    return controllers[0] ? strcmp(type, "cgroup") == 0 && strstr(next(&end), controllers)
-                          : strcmp(type, "cgroup2") == 0;
-}
-
+/* Where the groups with these controllers are shown; the file system's options name them. */
 static bool shown_at(const char *controllers, char *dir, size_t size)
 {
-    FILE *table = fopen("/proc/self/mountinfo", "re");
-    char *line = NULL;
-    size_t room = 0;
+    struct mount_table table;
+    struct mount_entry entry;
     bool found = false;
-    while (table && !found && getline(&line, &room, table) >= 0)
-        found = shows(line, controllers, dir, size);
-    free(line);
-    if (table)
-        fclose(table);
+    mount_table_open(&table, 0);
+    while (!found && mount_table_next(&table, &entry))
+        found = controllers[0]
+                    ? strcmp(entry.type, "cgroup") == 0 && strstr(entry.fs_options, controllers)
+                    : strcmp(entry.type, "cgroup2") == 0;
+    if (found)
+        snprintf(dir, size, "%s", entry.dir);
+    mount_table_close(&table);
     return found;
 }
 

@@ -15,7 +15,6 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #undef BLOCK_SIZE /* ours is meant */
-#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -24,6 +23,7 @@
 
 #include "admin/mounts.h"
 #include "cli/cli.h"
+#include "io/os/process.h"
 #include "node/mount/mounting.h"
 
 #define RETRY_MOST    1000000u
@@ -96,7 +96,6 @@ static void be_silent(struct mounting_transaction *transaction)
 _Noreturn static void carry_out(struct attempt *attempt)
 {
     struct mounting_transaction *transaction = &attempt->transaction;
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
     transaction->nice = getpriority(PRIO_PROCESS, 0);
     transaction->alone = attempt->number >= ALONE_AFTER;
     attempt->options.transaction = transaction;
@@ -113,7 +112,7 @@ static enum mounting_outcome try(struct attempt *attempt)
     int status;
     *end = (struct mounting_end){.outcome = TRANSACTION_NOT_BEGUN};
     fflush(NULL);
-    running = fork();
+    running = process_fork_tied(SIGTERM);
     if (running == 0)
         carry_out(attempt);
     if (running < 0)

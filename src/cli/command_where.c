@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/base/text.h"
 #include "io/json.h"
+#include "io/os/clock.h"
 #include "node/discovery/homes.h"
 
 #define QUICK_MS 700 /* for a cell that is well, when there are others to ask */
@@ -26,13 +27,6 @@ struct looking {
     struct text hints;
     int patience_ms; /* with one cell */
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* --- the steps --- */
 
@@ -181,7 +175,7 @@ static json_t *ask(struct looking *looking, const struct cell_home *home)
 {
     char whom[HOME_PATH_MAX + 32];
     struct cell_work work = {.note = noted, .ctx = looking, .timeout_ms = looking->patience_ms};
-    uint64_t begun = now_ms();
+    uint64_t begun = monotonic_ms();
     size_t before = json_array_size(looking->steps);
     looking->cell = home->file.name;
     looking->asked_ms = begun - looking->begun_ms;
@@ -197,8 +191,8 @@ static json_t *ask(struct looking *looking, const struct cell_home *home)
                                      .belief = !answer_ok(answer) && !is_elsewhere(answer) ? ""
                                                : here ? "yes: it is this machine"
                                                       : "yes: a node of the cell says it",
-                                     .at_ms = now_ms() - looking->begun_ms,
-                                     .took_ms = now_ms() - begun});
+                                     .at_ms = monotonic_ms() - looking->begun_ms,
+                                     .took_ms = monotonic_ms() - begun});
     return answer;
 }
 
@@ -324,7 +318,7 @@ int command_where(const struct arguments *arguments)
     struct looking looking = {.arguments = arguments,
                               .steps = json_array(),
                               .cell = "",
-                              .begun_ms = now_ms(),
+                              .begun_ms = monotonic_ms(),
                               .patience_ms = CELL_ASK_MS};
     int code = look(&looking);
     json_decref(looking.steps);

@@ -6,15 +6,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/os/process.h"
 #include "io/whole_file.h"
 #include "node/home.h"
 
@@ -36,19 +35,7 @@ static bool is_noted(const char *dir)
 /* Silently. False: it failed. */
 static bool run(const char *const *words)
 {
-    posix_spawn_file_actions_t silence;
-    pid_t pid;
-    int status = 0;
-    if (posix_spawn_file_actions_init(&silence) != 0)
-        return false;
-    posix_spawn_file_actions_addopen(&silence, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_addopen(&silence, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    int error =
-        posix_spawnp(&pid, words[0], &silence, NULL, (char *const *)(uintptr_t)words, environ);
-    while (!error && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    posix_spawn_file_actions_destroy(&silence);
-    return !error && status == 0;
+    return process_run(words, (struct streams){PROCESS_KEEP, PROCESS_NULL, PROCESS_NULL}) == 0;
 }
 
 /* Whoever notes a mount first notes all its options: with `fstab` those of its line there come

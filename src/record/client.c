@@ -12,12 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-uint64_t record_now(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec;
-}
+#include "io/os/clock.h"
 
 bool take_all(int fd, void *data, size_t len)
 {
@@ -54,12 +49,12 @@ bool give_all(int fd, const void *data, size_t len)
 void client_begins(struct client *client)
 {
     if (!client->began_ns)
-        client->began_ns = record_now();
+        client->began_ns = monotonic_ns();
 }
 
 void client_ends(struct client *client)
 {
-    client->ended_ns = record_now();
+    client->ended_ns = monotonic_ns();
 }
 
 void answer_put(struct client *client, enum answer_kind kind, enum err fault)
@@ -138,9 +133,9 @@ static struct reply perform(struct client *client, const struct order *order)
     client->began_ns = client->ended_ns = 0;
     uint32_t acts = execute(client, order);
     if (!client->began_ns)
-        client->began_ns = record_now();
+        client->began_ns = monotonic_ns();
     if (client->ended_ns < client->began_ns)
-        client->ended_ns = record_now();
+        client->ended_ns = monotonic_ns();
     return (struct reply){.began_ns = client->began_ns,
                           .ended_ns = client->ended_ns,
                           .bytes = (uint32_t)client->answer.len,

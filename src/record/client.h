@@ -11,6 +11,7 @@
 
 #include <sys/types.h>
 
+#include "io/os/clock.h"
 #include "record/record.h"
 
 #define ORDER_ACTS_MAX RECORD_KEYS_MAX
@@ -79,7 +80,6 @@ struct client {
     int txn_socket, said, told;
 };
 
-uint64_t record_now(void);
 /* All of it from and to a socket; false at the end of the stream, or on an error. */
 bool take_all(int fd, void *data, size_t len);
 bool give_all(int fd, const void *data, size_t len);

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/process.h"
 #include "record/recorder.h"
 
 #define PATH_ROOM 4096
@@ -114,16 +114,12 @@ _Noreturn static void become_client(struct recorder *r, uint32_t number, int soc
 static bool begin_worker(struct recorder *r, uint32_t number, int lock, struct text *why)
 {
     int pair[2];
-    pid_t parent = getpid();
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
         text_add(why, "no socket: %s", strerror(errno));
         return false;
     }
-    pid_t pid = fork();
+    pid_t pid = process_fork_tied(SIGKILL);
     if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        if (getppid() != parent)
-            _exit(1);
         close(pair[0]);
         become_client(r, number, pair[1], lock);
     }

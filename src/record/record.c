@@ -19,7 +19,7 @@ enum err record_run(const struct record_options *options, struct history **histo
         return ERR_IO;
     }
     recorder.out = history_new();
-    recorder.start_ns = record_now();
+    recorder.start_ns = monotonic_ns();
     while (round_run(&recorder))
         ;
     workers_end(&recorder);

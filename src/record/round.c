@@ -35,7 +35,7 @@ static bool at_end(const struct recorder *r)
 {
     const struct record_options *o = r->options;
     return (o->stop && *o->stop) || (o->operations && r->planned >= o->operations) ||
-           (o->seconds && record_now() - r->start_ns >= o->seconds * SECOND);
+           (o->seconds && monotonic_ns() - r->start_ns >= o->seconds * SECOND);
 }
 
 static struct history_txn *txn_of(struct recorder *r, const struct worker *worker)
@@ -101,7 +101,7 @@ static void lose(struct recorder *r, struct worker *worker)
     worker_lost(worker);
     if (!worker->began_ns)
         worker->began_ns = worker->sent_ns;
-    finish(r, worker, record_now(), OUTCOME_UNKNOWN);
+    finish(r, worker, monotonic_ns(), OUTCOME_UNKNOWN);
 }
 
 static void send_part(struct recorder *r, struct worker *worker, bool ends)
@@ -109,7 +109,7 @@ static void send_part(struct recorder *r, struct worker *worker, bool ends)
     static struct order order;
     fill_order(r, worker, &order);
     order.ends |= ends;
-    worker->sent_ns = record_now();
+    worker->sent_ns = monotonic_ns();
     if (!give_all(worker->socket, &order, sizeof order))
         lose(r, worker);
 }
@@ -273,7 +273,7 @@ static bool wait_for_some(struct recorder *r)
     for (nfds_t i = 0; i < count; i++) {
         if (ready > 0 && polled[i].revents)
             take_reply(r, of[i]);
-        else if (record_now() - of[i]->sent_ns > ANSWER_S * SECOND)
+        else if (monotonic_ns() - of[i]->sent_ns > ANSWER_S * SECOND)
             lose(r, of[i]);
     }
     return true;
@@ -287,7 +287,7 @@ static void work(struct recorder *r)
             if (worker->busy || worker->socket < 0 || r->full || at_end(r))
                 continue;
             r->planned++;
-            start(r, worker, workload_next(r->workload, i, record_now()));
+            start(r, worker, workload_next(r->workload, i, monotonic_ns()));
         }
     } while (wait_for_some(r));
 }
@@ -322,7 +322,7 @@ static unsigned seen_of_others(const struct recorder *r)
 static void wait_for_rest(const struct recorder *r)
 {
     const struct timespec moment = {.tv_nsec = LOOK_NS};
-    uint64_t began = record_now(), waited = 0;
+    uint64_t began = monotonic_ns(), waited = 0;
     unsigned count = r->options->dir_count, seen = 0;
     char path[PATH_MAX];
     if (count < 2 || r->options->transactions)
@@ -336,7 +336,7 @@ static void wait_for_rest(const struct recorder *r)
     while ((seen = seen_of_others(r)) < count * (count - 1) &&
            waited < (seen ? REST_S : ALONE_S) * SECOND) {
         nanosleep(&moment, NULL);
-        waited = record_now() - began;
+        waited = monotonic_ns() - began;
     }
     for (unsigned i = 0; i < count; i++) {
         mark_path(r, i, i, path);
@@ -348,13 +348,13 @@ static bool next_to_rest(struct recorder *r, uint32_t client, uint32_t *txn)
 {
     if (workload_rested(r->workload, client))
         return false;
-    *txn = workload_rest(r->workload, client, record_now());
+    *txn = workload_rest(r->workload, client, monotonic_ns());
     return true;
 }
 
 static bool next_final(struct recorder *r, uint32_t client, uint32_t *txn)
 {
-    return workload_final(r->workload, client, record_now(), txn);
+    return workload_final(r->workload, client, monotonic_ns(), txn);
 }
 
 /* Each client does one thing after another, until `next` has none for any. */
@@ -380,7 +380,7 @@ static void read_finally(struct recorder *r)
 {
     finish_all(r, next_to_rest);
     wait_for_rest(r);
-    round_moment(r, record_now(), MOMENT_CONVERGED, 0);
+    round_moment(r, monotonic_ns(), MOMENT_CONVERGED, 0);
     finish_all(r, next_final);
 }
 

@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <sysexits.h>
@@ -23,6 +22,7 @@
 
 #include "core/base/assert.h"
 #include "core/metrics/shown.h"
+#include "io/os/process.h"
 #include "record/client.h"
 
 #define SELF     "/proc/self/exe"
@@ -45,7 +45,6 @@ _Noreturn static void become_txn(const struct client *client, int socket)
     for (unsigned i = 0; i < client->dir_count; i++)
         words[count++] = client->paths[i];
     words[count] = NULL;
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
     dup2(socket, STDIN_FILENO);
     dup2(socket, STDOUT_FILENO);
     dup2(client->said, STDERR_FILENO);
@@ -61,7 +60,7 @@ static bool begin_txn(struct client *client)
     if (client->said < 0 || ftruncate(client->said, 0) != 0 ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return false;
-    client->txn = fork();
+    client->txn = process_fork_tied(SIGTERM);
     if (client->txn == 0)
         become_txn(client, pair[1]);
     close(pair[1]);
@@ -82,10 +81,9 @@ static void say_why(struct client *client)
 /* T1 */
 static enum outcome end_txn(struct client *client)
 {
-    int status;
     close(client->txn_socket);
-    while (waitpid(client->txn, &status, 0) < 0)
-        INVARIANT(errno == EINTR);
+    int status = process_wait(client->txn);
+    INVARIANT(status != -1);
     client->txn = 0;
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return OUTCOME_DONE;
@@ -116,7 +114,7 @@ static bool hand_on(struct client *client, const struct order *order, struct rep
 struct reply transaction_part(struct client *client, const struct order *order)
 {
     struct reply reply = {.outcome = OUTCOME_FAILED};
-    uint64_t began = record_now();
+    uint64_t began = monotonic_ns();
     bool runs = order->begins ? begin_txn(client) : client->txn != 0;
     if (runs && order->count > 0 && !hand_on(client, order, &reply)) {
         text_clear(&client->answer);
@@ -127,7 +125,7 @@ struct reply transaction_part(struct client *client, const struct order *order)
     if (runs && (order->ends || reply.outcome != OUTCOME_DONE))
         reply.outcome = end_txn(client);
     reply.began_ns = began;
-    reply.ended_ns = record_now();
+    reply.ended_ns = monotonic_ns();
     reply.bytes = (uint32_t)client->answer.len;
     return reply;
 }

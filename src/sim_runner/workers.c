@@ -23,12 +23,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/process.h"
 #include "sim_runner/sim.h"
 
 #define TICK_MS    200
@@ -79,11 +79,8 @@ static void keep_memory(void)
 }
 
 /* In the child: nothing of the parent's but what it needs. */
-static _Noreturn void begin_child(struct workers *workers, struct slot *slot, pid_t parent)
+static _Noreturn void begin_child(struct workers *workers, struct slot *slot)
 {
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent)
-        _exit(1);
     signal(SIGINT, SIG_IGN);
     signal(SIGTERM, SIG_DFL);
     for (unsigned i = 0; i < workers->count; i++)
@@ -96,7 +93,6 @@ static _Noreturn void begin_child(struct workers *workers, struct slot *slot, pi
 static bool begin_worker(struct workers *workers, struct slot *slot)
 {
     int job[2], done[2];
-    pid_t parent = getpid();
     if (pipe2(job, O_CLOEXEC) != 0) {
         complain("a worker cannot be begun: %s", strerror(errno));
         return false;
@@ -112,9 +108,9 @@ static bool begin_worker(struct workers *workers, struct slot *slot)
     slot->worker.job_fd = job[0];
     slot->worker.done_fd = done[1];
     fflush(NULL);
-    slot->pid = fork();
+    slot->pid = process_fork_tied(SIGKILL);
     if (slot->pid == 0)
-        begin_child(workers, slot, parent);
+        begin_child(workers, slot);
     close(job[0]);
     close(done[1]);
     if (slot->pid > 0)
@@ -128,9 +124,7 @@ static bool begin_worker(struct workers *workers, struct slot *slot)
 /* Waits for a child that ends, or has ended. */
 static int reap(struct slot *slot)
 {
-    int status = 0;
-    while (waitpid(slot->pid, &status, 0) < 0 && errno == EINTR)
-        ;
+    int status = process_wait(slot->pid);
     slot->pid = 0;
     close_slot(slot);
     return status;

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/conflicts/conflicts.h"
+#include "io/os/process.h"
 
 #define PATH_ROOM (HOME_PATH_MAX + 2 * FS_NAME_MAX)
 #define RESULT    3u /* behind the three versions */
@@ -111,34 +111,19 @@ static void clear_away(struct work *w)
 static int run(const char *command, const struct work *w)
 {
     struct sigaction ignore = {.sa_handler = SIG_IGN}, interrupt, quit;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
     struct text line = {0};
-    sigset_t both;
-    pid_t pid;
-    int status = -1;
+    int result = open(w->paths[RESULT], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (result < 0)
+        return -1;
     text_add(&line, "%s \"$@\"", command);
-    const char *const words[] = {"sh",        "-c",        line.data,   "pactfs",
+    const char *const words[] = {"/bin/sh",   "-c",        line.data,   "pactfs",
                                  w->paths[0], w->paths[1], w->paths[2], NULL};
-    sigemptyset(&both);
-    sigaddset(&both, SIGINT);
-    sigaddset(&both, SIGQUIT);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigdefault(&attributes, &both);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, w->paths[RESULT],
-                                     O_WRONLY | O_CREAT | O_TRUNC, 0600);
     sigaction(SIGINT, &ignore, &interrupt);
     sigaction(SIGQUIT, &ignore, &quit);
-    if (posix_spawn(&pid, "/bin/sh", &actions, &attributes, (char *const *)(uintptr_t)words,
-                    environ) == 0)
-        while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-            ;
+    int status = process_run(words, (struct streams){PROCESS_KEEP, result, PROCESS_KEEP});
     sigaction(SIGINT, &interrupt, NULL);
     sigaction(SIGQUIT, &quit, NULL);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
+    close(result);
     text_free(&line);
     return status;
 }

@@ -18,6 +18,7 @@
 #include <time.h>
 
 #include "core/base/assert.h"
+#include "io/os/clock.h"
 
 #define AGAIN_MS 400 /* for a name server's first chance; twice as long each time after that */
 #define TRIES    3
@@ -40,13 +41,6 @@ struct host {
     struct finding *finding;
     const struct srv *record;
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* --- hosts --- */
 
@@ -189,7 +183,7 @@ static bool wait_for_one(struct finding *finding, uint64_t end_ms)
 {
     struct pollfd polled[SOCKETS + 1];
     struct timeval most = {.tv_sec = 1}, next;
-    uint64_t now = now_ms();
+    uint64_t now = monotonic_ms();
     if (now >= end_ms)
         return false;
     nfds_t count = finding->socket_count;
@@ -220,7 +214,7 @@ static void begin(void)
 enum err dns_find(const struct dns_question *question, struct store_error *error)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    uint64_t end_ms = now_ms() + question->within_ms;
+    uint64_t end_ms = monotonic_ms() + question->within_ms;
     pthread_once(&once, begin);
     struct finding *finding = zalloc(sizeof *finding);
     finding->question = question;

@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -22,6 +21,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "io/os/process.h"
 
 #define LOG_MAX        (1u << 20) /* bytes, then the log becomes etcd.log.old */
 #define READ_BYTES     16384u
@@ -268,32 +268,18 @@ static bool knows_new_option(const char *program, char *const *environment)
         used += (size_t)got;
     close(ends[0]);
     if (pid > 0)
-        waitpid(pid, NULL, 0);
+        process_wait(pid);
     char *dot = said + strcspn(said, "0123456789");
     long major = strtol(dot, &dot, 10), minor = *dot == '.' ? strtol(dot + 1, NULL, 10) : 0;
     return major > 3 || (major == 3 && minor >= 6);
 }
 
 /* Between fork and exec: only what is safe there. */
-static _Noreturn void become(const struct etcd_child *child, pid_t parent)
+static _Noreturn void become(const struct etcd_child *child)
 {
     static char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", memory[] = "GOGC=50";
     char *environment[] = {path, memory, NULL, NULL};
-    struct sigaction action = {.sa_handler = SIG_DFL};
-    sigset_t none;
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) /* it died before we asked */
-        _exit(1);
-    setpgid(0, 0); /* Ctrl-C is not meant for it */
-    for (int signal = 1; signal < NSIG; signal++)
-        sigaction(signal, &action, NULL);
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    int nothing = open("/dev/null", O_RDONLY);
-    dup2(nothing, 0);
-    dup2(child->pipe_end, 1);
-    dup2(child->pipe_end, 2);
-    close_range(3, ~0u, 0);
+    process_isolate((struct streams){PROCESS_NULL, child->pipe_end, child->pipe_end});
     environment[2] = knows_new_option(child->program, environment) ? any_source_36 : any_source_34;
     execve(child->program, child->arguments, environment);
     _exit(127);
@@ -391,14 +377,14 @@ static void on_end(uv_poll_t *poll, int poll_status, int events)
 
 static void launch(struct etcd_child *child)
 {
-    pid_t parent = getpid(), pid = fork();
+    pid_t pid = process_fork_tied(SIGKILL);
     if (pid == 0)
-        become(child, parent);
+        become(child);
     int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
     if (fd < 0) {
         if (pid > 0) {
             kill(pid, SIGKILL);
-            waitpid(pid, NULL, 0);
+            process_wait(pid);
         }
         INVARIANT(uv_timer_start(&child->timer, on_launch, AGAIN_MOST_MS, 0) == 0);
         tell(child, false, "etcd could not be started: the system has no room for a process.");

@@ -17,51 +17,25 @@
 #include <string.h>
 
 #include "io/fuse/private.h"
+#include "io/os/mountinfo.h"
 
 #define LOOK_MS 1000u
-
-static bool has_option(const char *options, const char *option)
-{
-    size_t length = strlen(option);
-    for (const char *at = options; at; at = strchr(at, ',')) {
-        at += *at == ',';
-        if (strncmp(at, option, length) == 0 && (!at[length] || at[length] == ','))
-            return true;
-    }
-    return false;
-}
-
-/* The options in a line: "36 35 0:47 / /mnt rw,noatime - ..."; NULL: it is of another mount. */
-static const char *options_of(char *line, const struct mount *mount)
-{
-    char *fields[6], *minor;
-    for (size_t i = 0; i < 6; i++)
-        if (!(fields[i] = strsep(&line, " ")))
-            return NULL;
-    bool ours = strtoul(fields[2], &minor, 10) == mount->major && *minor == ':' &&
-                strtoul(minor + 1, NULL, 10) == mount->minor;
-    return ours ? fields[5] : NULL;
-}
 
 /* Of several places where it is mounted one that notes is enough: a request does not say through
  * which it came. */
 static void look(struct mount *mount)
 {
     struct accessed *accessed = &mount->accessed;
-    FILE *table = fopen("/proc/self/mountinfo", "re");
-    char *line = NULL;
-    size_t room = 0;
-    accessed->files = accessed->dirs = !table;
-    while (table && getline(&line, &room, table) >= 0) {
-        const char *options = options_of(line, mount);
-        if (!options || has_option(options, "noatime"))
+    struct mount_table table;
+    accessed->files = accessed->dirs = !mount_table_open(&table, 0);
+    for (struct mount_entry entry; mount_table_next(&table, &entry);) {
+        if (entry.major != mount->major || entry.minor != mount->minor ||
+            mount_option(entry.options, "noatime"))
             continue;
         accessed->files = true;
-        accessed->dirs |= !has_option(options, "nodiratime");
+        accessed->dirs |= !mount_option(entry.options, "nodiratime");
     }
-    free(line);
-    if (table)
-        fclose(table);
+    mount_table_close(&table);
 }
 
 uint32_t accessed_flag(struct call *call, uint32_t opens)

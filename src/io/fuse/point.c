@@ -8,7 +8,6 @@
  */
 #include <dirent.h>
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,23 +19,8 @@
 
 #include "io/fuse/mounted.h"
 #include "io/fuse/private.h"
-
-extern char **environ;
-
-/* Undoes the octal escapes of /proc/self/mountinfo in place. */
-static void unescape(char *text)
-{
-    char *out = text;
-    for (char *in = text; *in; out++) {
-        if (in[0] == '\\' && in[1] && in[2] && in[3]) {
-            *out = (char)((in[1] - '0') * 64 + (in[2] - '0') * 8 + (in[3] - '0'));
-            in += 4;
-        } else {
-            *out = *in++;
-        }
-    }
-    *out = 0;
-}
+#include "io/os/mountinfo.h"
+#include "io/os/process.h"
 
 struct point {
     const char *dir; /* in the line */
@@ -46,61 +30,34 @@ struct point {
     uint32_t owner; /* as in struct mounted */
 };
 
-/* Of what is behind the directory: " rw shared:1 - TYPE SOURCE rw,user_id=0,...". */
-static uint32_t parse_owner(char *rest)
+static struct point point_of(const struct mount_entry *entry)
 {
-    static const char name[] = "user_id=";
-    char *end = rest ? strstr(rest, " - ") : NULL, *word;
-    if (!end)
-        return UINT32_MAX;
-    end += strlen(" - ");
-    strsep(&end, " ");
-    strsep(&end, " ");
-    while ((word = strsep(&end, ",\n")))
-        if (strncmp(word, name, sizeof name - 1) == 0)
-            return (uint32_t)strtoul(word + sizeof name - 1, NULL, 10);
-    return UINT32_MAX;
-}
-
-/* One line: "36 35 0:47 / /mnt rw - ...". */
-static bool parse_mount(char *line, struct point *point)
-{
-    char *fields[5], *rest = line, *colon;
-    for (size_t i = 0; i < 5; i++)
-        if (!(fields[i] = strsep(&rest, " ")))
-            return false;
-    unescape(fields[4]);
-    point->dir = fields[4];
-    point->id = strtoul(fields[0], NULL, 10);
-    point->parent = strtoul(fields[1], NULL, 10);
-    point->major = (uint32_t)strtoul(fields[2], &colon, 10);
-    if (*colon != ':')
-        return false;
-    point->minor = (uint32_t)strtoul(colon + 1, NULL, 10);
-    point->awaits = rest && strstr(rest, " - autofs ");
-    point->owner = parse_owner(rest);
-    return true;
+    const char *owner = mount_option(entry->fs_options, "user_id");
+    return (struct point){.dir = entry->dir,
+                          .id = entry->id,
+                          .parent = entry->parent,
+                          .major = entry->major,
+                          .minor = entry->minor,
+                          .awaits = strcmp(entry->type, "autofs") == 0,
+                          .owner = owner ? (uint32_t)strtoul(owner, NULL, 10) : UINT32_MAX};
 }
 
 /* The last mount that fits; its directory goes to `path`, which may be NULL. */
 static bool find_point(struct point *wanted, char *path,
                        bool (*fits)(const struct point *wanted, const struct point *point))
 {
-    FILE *table = fopen("/proc/self/mountinfo", "re");
-    char *line = NULL;
-    size_t room = 0;
-    struct point point, last = {0};
-    while (table && getline(&line, &room, table) >= 0) {
-        if (!parse_mount(line, &point) || !fits(wanted, &point) ||
-            strlen(point.dir) >= MOUNT_PATH_MAX)
+    struct mount_table table;
+    struct point last = {0};
+    mount_table_open(&table, 0);
+    for (struct mount_entry entry; mount_table_next(&table, &entry);) {
+        struct point point = point_of(&entry);
+        if (!fits(wanted, &point) || strlen(point.dir) >= MOUNT_PATH_MAX)
             continue;
         if (path)
             memcpy(path, point.dir, strlen(point.dir) + 1);
         last = point;
     }
-    free(line);
-    if (table)
-        fclose(table);
+    mount_table_close(&table);
     last.dir = wanted->dir; /* the line is gone */
     if (last.id)
         *wanted = last;
@@ -219,17 +176,9 @@ bool mount_is_awaited(const char *dir)
 
 static int run_fusermount(const char *dir, bool lazy)
 {
-    char *plain[] = {"fusermount3", "-u", "-q", "--", (char *)(uintptr_t)dir, NULL};
-    char *detach[] = {"fusermount3", "-u", "-q", "-z", "--", (char *)(uintptr_t)dir, NULL};
-    pid_t pid;
-    int status = 0,
-        error = posix_spawnp(&pid, "fusermount3", NULL, NULL, lazy ? detach : plain, environ);
-    if (error)
-        return error;
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return errno;
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : EBUSY;
+    const char *const words[] = {"fusermount3", "-u", lazy ? "-qz" : "-q", "--", dir, NULL};
+    int status = process_run(words, (struct streams){PROCESS_KEEP, PROCESS_KEEP, PROCESS_KEEP});
+    return status == -1 ? errno : status == 0 ? 0 : EBUSY;
 }
 
 int point_unmount(const char *dir, bool lazy)

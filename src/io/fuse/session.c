@@ -22,34 +22,23 @@
 #include <string.h>
 
 #include "io/fuse/private.h"
+#include "io/os/mountinfo.h"
 
 #define DESCRIPTORS_MOST 512u /* of a process, that are looked at when it closes one */
 #define TRIES            8    /* to open a file whose editions end */
 
 /* --- who has it open otherwise --- */
 
-/* A line of a process's mountinfo: "36 35 0:47 / /mnt rw - ..."; is it of our device? */
-static bool is_ours(const struct mount *mount, const char *line, unsigned long id)
-{
-    char *at;
-    bool same = strtoul(line, &at, 10) == id;
-    strtoul(at, &at, 10);
-    same &= strtoul(at, &at, 10) == mount->major;
-    return same && *at == ':' && strtoul(at + 1, NULL, 10) == mount->minor;
-}
-
 static bool mounts_us(struct mount *mount, uint32_t pid, unsigned long id)
 {
-    char path[64], line[512];
+    struct mount_table table;
     bool ours = false;
     if (id == mount->id)
         return true;
-    snprintf(path, sizeof path, "/proc/%u/mountinfo", pid);
-    FILE *table = fopen(path, "re");
-    while (table && !ours && fgets(line, sizeof line, table))
-        ours = is_ours(mount, line, id);
-    if (table)
-        fclose(table);
+    mount_table_open(&table, pid);
+    for (struct mount_entry entry; !ours && mount_table_next(&table, &entry);)
+        ours = entry.id == id && entry.major == mount->major && entry.minor == mount->minor;
+    mount_table_close(&table);
     if (ours)
         mount->id = id;
     return ours;

@@ -22,6 +22,7 @@
 
 #include "core/base/assert.h"
 #include "io/http/certificate.h"
+#include "io/os/clock.h"
 #include "io/whole_file.h"
 
 #define BACKLOG   64
@@ -55,13 +56,6 @@ struct httpd_request {
     struct MHD_Response *response; /* once it is answered */
     unsigned status;
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* --- requests --- */
 
@@ -118,7 +112,7 @@ static enum MHD_Result send_answer(struct httpd_request *request)
 {
     pthread_mutex_lock(&request->server->lock);
     if (request->peer)
-        request->peer->since_ms = now_ms();
+        request->peer->since_ms = monotonic_ms();
     pthread_mutex_unlock(&request->server->lock);
     return MHD_queue_response(request->connection, request->status, request->response);
 }
@@ -220,7 +214,7 @@ static void on_connection(void *ctx, struct MHD_Connection *connection, void **k
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
         peer = zalloc(sizeof *peer);
         peer->fd = info ? info->connect_fd : -1;
-        peer->since_ms = now_ms();
+        peer->since_ms = monotonic_ms();
         LIST_INSERT_HEAD(&server->peers, peer, link);
         *kept = peer;
     } else if (peer) {
@@ -233,7 +227,7 @@ static void on_connection(void *ctx, struct MHD_Connection *connection, void **k
 
 void httpd_tick(struct httpd_server *server)
 {
-    uint64_t now = now_ms();
+    uint64_t now = monotonic_ms();
     uint32_t most = server->options.patience_ms ? server->options.patience_ms : HTTP_MS;
     pthread_mutex_lock(&server->lock);
     for (struct peer *peer = LIST_FIRST(&server->peers); peer; peer = LIST_NEXT(peer, link))

@@ -11,6 +11,7 @@
 
 #include "core/base/assert.h"
 #include "io/lmdb/index_lmdb.h"
+#include "io/os/clock.h"
 #include "io/uv/env_uv.h"
 #include "io/uv/files.h"
 #include "io/uv/reads.h"
@@ -45,13 +46,6 @@ struct uv_env {
 static struct uv_env *uv_env_of(const struct env *env)
 {
     return (struct uv_env *)(uintptr_t)env; /* env is the first member */
-}
-
-static uint64_t clock_ns(clockid_t id)
-{
-    struct timespec ts;
-    INVARIANT(clock_gettime(id, &ts) == 0);
-    return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
 }
 
 static uint64_t wall_ns(struct env *env)

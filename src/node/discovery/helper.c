@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * helper.c: see helper.h. Not by posix_spawn: only a signal that the child asks for itself ends it
- * whatever this process dies of.
+ * helper.c: see helper.h.
  */
 #include "node/discovery/helper.h"
 
@@ -11,27 +10,15 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/os/process.h"
+
 /* Between fork and exec: only what is safe there. */
-static _Noreturn void become(const char *const *words, int in, int out, pid_t parent)
+static _Noreturn void become(const char *const *words, int in, int out)
 {
-    struct sigaction action = {.sa_handler = SIG_DFL};
-    sigset_t none;
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent) /* it died before we asked */
-        _exit(1);
-    setpgid(0, 0); /* Ctrl-C is not meant for it */
-    for (int signal = 1; signal < NSIG; signal++)
-        sigaction(signal, &action, NULL);
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    dup2(in, 0);
-    dup2(out, 1);
-    dup2(out, 2);
-    close_range(3, ~0u, 0);
+    process_isolate((struct streams){in, out, out});
     execvp(words[0], (char *const *)(uintptr_t)words);
     _exit(HELPER_MISSING);
 }
@@ -50,12 +37,12 @@ static int file_with(const char *text)
 
 bool helper_start(struct helper *helper, const char *const *words, const char *input)
 {
-    pid_t parent = getpid(), pid = -1;
+    pid_t pid = -1;
     int in = file_with(input), out = file_with("");
     if (in >= 0 && out >= 0)
-        pid = fork();
+        pid = process_fork_tied(SIGTERM);
     if (pid == 0)
-        become(words, in, out, parent);
+        become(words, in, out);
     if (in >= 0)
         close(in);
     if (pid < 0 && out >= 0)
@@ -86,8 +73,7 @@ void helper_stop(struct helper *helper)
     if (!helper->pid)
         return;
     kill(helper->pid, SIGKILL);
-    while (waitpid(helper->pid, NULL, 0) < 0 && errno == EINTR)
-        ;
+    process_wait(helper->pid);
     close(helper->said);
     *helper = (struct helper){0};
 }

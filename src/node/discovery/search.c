@@ -20,6 +20,7 @@
 #include "core/base/assert.h"
 #include "core/base/text.h"
 #include "io/dns/dns.h"
+#include "io/os/clock.h"
 #include "node/discovery/homes.h"
 #include "node/discovery/network.h"
 #include "node/discovery/patience.h"
@@ -59,19 +60,12 @@ struct searching {
     struct said *first, **last, *told;
 };
 
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* --- in the threads --- */
 
 static void say(struct way_answers *answers, struct said *said)
 {
     struct searching *searching = answers->searching;
-    uint64_t now = now_ms();
+    uint64_t now = monotonic_ms();
     said->way = answers->way;
     said->at_ms = (uint32_t)(now - searching->begun_ms);
     said->took_ms = (uint32_t)(now - answers->begun_ms);
@@ -122,7 +116,7 @@ static bool searching_begin(struct searching *searching, const struct where_sear
 {
     memset(searching, 0, sizeof *searching);
     searching->search = search;
-    searching->begun_ms = now_ms();
+    searching->begun_ms = monotonic_ms();
     if (search->cell)
         cell_name_plain(search->cell, searching->cell);
     searching->last = &searching->first;
@@ -139,7 +133,7 @@ static void ask(void *ctx, enum where_way way)
     struct searching *searching = ctx;
     struct way_answers *answers = &searching->ways[way];
     sigset_t all, before;
-    *answers = (struct way_answers){.searching = searching, .way = way, .begun_ms = now_ms()};
+    *answers = (struct way_answers){.searching = searching, .way = way, .begun_ms = monotonic_ms()};
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     answers->runs = pthread_create(&answers->thread, NULL, run, answers) == 0;
@@ -241,7 +235,7 @@ static void tried(void *ctx, const struct where_address *address, uint32_t took_
     searching->believed |= err == OK;
     if (search->note)
         search->note(search->ctx,
-                     &(struct where_note){.at_ms = (uint32_t)(now_ms() - searching->begun_ms),
+                     &(struct where_note){.at_ms = (uint32_t)(monotonic_ms() - searching->begun_ms),
                                           .took_ms = took_ms,
                                           .way = address->way,
                                           .asked = address->text,
@@ -256,7 +250,8 @@ enum err where_call(const struct where_search *search, const struct transport_ca
     struct searching searching;
     struct transport_call with = *call;
     const uint8_t *uuid = search->cell ? search->uuid : NULL;
-    enum patience patience = uuid ? patience_begin(uuid, network_print(), now_ms()) : PATIENCE_ALL;
+    enum patience patience =
+        uuid ? patience_begin(uuid, network_print(), monotonic_ms()) : PATIENCE_ALL;
     *answer = NULL;
     if (patience == PATIENCE_NONE)
         return err_say(error, ERR_UNREACHABLE,

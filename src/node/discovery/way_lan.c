@@ -8,15 +8,15 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "core/discovery/heard.h"
 #include "core/discovery/srv.h"
+#include "io/os/clock.h"
+#include "io/os/process.h"
 #include "node/discovery/homes.h"
 #include "node/discovery/search.h"
 
@@ -37,23 +37,10 @@ static int start(struct browsing *browsing)
     static const char *const words[] = {"avahi-browse", "--parsable", "--resolve", SRV_SERVICE,
                                         NULL};
     int ends[2];
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return errno;
-    sigemptyset(&none);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_adddup2(&files, ends[1], 1);
-    posix_spawn_file_actions_addopen(&files, 2, "/dev/null", O_WRONLY, 0);
-    int failed = posix_spawnp(&browsing->pid, words[0], &files, &attributes,
-                              (char *const *)(uintptr_t)words, environ);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&attributes);
+    int failed =
+        process_spawn(words, (struct streams){PROCESS_NULL, ends[1], PROCESS_NULL}, &browsing->pid);
     close(ends[1]);
     browsing->pipe = ends[0];
     if (failed)
@@ -91,23 +78,20 @@ static bool take(struct browsing *browsing)
     return got > 0 || (got < 0 && errno == EINTR);
 }
 
-static int left_ms(const struct timespec *begun)
+static int left_ms(uint64_t begun)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    long gone = (now.tv_sec - begun->tv_sec) * 1000 + (now.tv_nsec - begun->tv_nsec) / 1000000;
-    return gone < (long)WAY_MS ? (int)((long)WAY_MS - gone) : 0;
+    uint64_t gone = monotonic_ms() - begun;
+    return gone < WAY_MS ? (int)(WAY_MS - gone) : 0;
 }
 
 /* False: it was stopped, or has no more time. */
 static bool hear_all(struct browsing *browsing)
 {
-    struct timespec begun;
+    uint64_t begun = monotonic_ms();
     struct pollfd polled[] = {{.fd = browsing->pipe, .events = POLLIN},
                               {.fd = browsing->question->stop, .events = POLLIN}};
-    clock_gettime(CLOCK_MONOTONIC, &begun);
     for (;;) {
-        int wait = left_ms(&begun), ready = poll(polled, 2, wait);
+        int wait = left_ms(begun), ready = poll(polled, 2, wait);
         if (polled[1].revents || (ready == 0 && wait == 0))
             return false;
         if (ready > 0 && !take(browsing))
@@ -119,7 +103,7 @@ void way_lan(const struct way_question *question, struct way_answers *answers)
 {
     static const char asked[] = SRV_SERVICE ".local";
     struct browsing browsing = {.question = question, .answers = answers};
-    int status = 0, failed = start(&browsing);
+    int failed = start(&browsing);
     if (failed) {
         way_asked(answers, asked,
                   failed == ENOENT ? "avahi-browse is not installed (package avahi-utils)"
@@ -130,7 +114,6 @@ void way_lan(const struct way_question *question, struct way_answers *answers)
     if (!ended)
         kill(browsing.pid, SIGKILL);
     close(browsing.pipe);
-    while (waitpid(browsing.pid, &status, 0) < 0 && errno == EINTR)
-        ;
+    int status = process_wait(browsing.pid);
     way_asked(answers, asked, ended && status != 0 ? "avahi-daemon does not run here" : "");
 }

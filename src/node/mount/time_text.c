@@ -8,14 +8,13 @@
 #include <time.h>
 
 #include "core/contract/duration.h"
+#include "io/os/clock.h"
 
 #define NS UINT64_C(1000000000)
 
 uint64_t time_now(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * NS + (uint64_t)now.tv_nsec;
+    return clock_ns(CLOCK_REALTIME);
 }
 
 /* "10m ago" */

@@ -18,6 +18,7 @@
 #include "core/base/assert.h"
 #include "core/registry/invitation.h"
 #include "io/etcd/etcd.h"
+#include "io/os/clock.h"
 #include "io/registry/embedded.h"
 #include "io/tls/identity.h"
 #include "io/whole_file.h"
@@ -189,9 +190,7 @@ static enum err write_first(struct first *first, const struct making *making,
 {
     const struct cell_file *file = making->file;
     struct arena arena;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    int64_t created = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+    int64_t created = (int64_t)clock_ns(CLOCK_REALTIME);
     struct record_cell cell = {.wire_version = 1, .created = created};
     struct record_node node = {.number = 1, .wire_version = 1, .joined = created};
     memcpy(cell.uuid, file->uuid, sizeof cell.uuid);

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * process.c: see process.h.
+ */
+#include "io/os/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+
+static void plan_streams(posix_spawn_file_actions_t *actions, struct streams streams)
+{
+    const int sources[] = {streams.in, streams.out, streams.err};
+    INVARIANT(posix_spawn_file_actions_init(actions) == 0);
+    for (int fd = 0; fd < 3; fd++)
+        if (sources[fd] == PROCESS_NULL)
+            INVARIANT(posix_spawn_file_actions_addopen(actions, fd, "/dev/null", O_RDWR, 0) == 0);
+        else if (sources[fd] != PROCESS_KEEP)
+            INVARIANT(posix_spawn_file_actions_adddup2(actions, sources[fd], fd) == 0);
+}
+
+static void plan_signals(posix_spawnattr_t *attributes)
+{
+    sigset_t signals;
+    INVARIANT(posix_spawnattr_init(attributes) == 0);
+    posix_spawnattr_setflags(attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(attributes, &signals);
+    sigfillset(&signals);
+    posix_spawnattr_setsigdefault(attributes, &signals);
+}
+
+int process_spawn(const char *const *words, struct streams streams, pid_t *pid)
+{
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    INVARIANT(words[0] != NULL);
+    plan_streams(&actions, streams);
+    plan_signals(&attributes);
+    int error = posix_spawnp(pid, words[0], &actions, &attributes, (char *const *)words, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&attributes);
+    return error;
+}
+
+int process_wait(pid_t pid)
+{
+    int status = 0;
+    INVARIANT(pid > 0);
+    while (waitpid(pid, &status, 0) < 0)
+        if (errno != EINTR)
+            return -1;
+    return status;
+}
+
+int process_run(const char *const *words, struct streams streams)
+{
+    pid_t pid = 0;
+    int error = process_spawn(words, streams, &pid);
+    errno = error;
+    return error ? -1 : process_wait(pid);
+}
+
+pid_t process_fork_tied(int signal)
+{
+    pid_t parent = getpid(), pid = fork();
+    if (pid != 0)
+        return pid;
+    prctl(PR_SET_PDEATHSIG, signal);
+    if (getppid() != parent) /* it died before the child asked */
+        _exit(1);
+    return 0;
+}
+
+void process_isolate(struct streams streams)
+{
+    const int sources[] = {streams.in, streams.out, streams.err};
+    struct sigaction action = {.sa_handler = SIG_DFL};
+    sigset_t none;
+    setpgid(0, 0);
+    for (int signal = 1; signal < NSIG; signal++)
+        sigaction(signal, &action, NULL);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    for (int fd = 0; fd < 3; fd++)
+        if (sources[fd] != PROCESS_KEEP)
+            dup2(sources[fd] == PROCESS_NULL ? open("/dev/null", O_RDWR) : sources[fd], fd);
+    close_range(3, ~0u, 0);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * process.h: starting other processes, and waiting for them.
+ */
+#ifndef PACTFS_IO_OS_PROCESS_H
+#define PACTFS_IO_OS_PROCESS_H
+
+#include <sys/types.h>
+
+#define PROCESS_KEEP (-1) /* the parent's stream */
+#define PROCESS_NULL (-2) /* /dev/null */
+
+/* A child's standard streams: each is a descriptor or one of the above. */
+struct streams {
+    int in, out, err;
+};
+
+/* Starts words[0], found by PATH, with default signal handling. `words` end with NULL. Returns 0,
+ * or an errno: ENOENT if the program is not installed. */
+int process_spawn(const char *const *words, struct streams streams, pid_t *pid);
+/* Waits for a child to end, and returns its status as waitpid gives it; -1: it is no child. */
+int process_wait(pid_t pid);
+/* Both of the above; -1, with errno set: the program did not start. */
+int process_run(const char *const *words, struct streams streams);
+
+/* fork(2), for a child that must not outlive its parent: it gets `signal` when the calling thread
+ * ends, however that ends. posix_spawn cannot ask for that. */
+pid_t process_fork_tied(int signal);
+/* In such a child, before exec; async-signal-safe. The child gets a process group of its own, which
+ * Ctrl-C does not reach, default signal handling, and no descriptors but these streams. */
+void process_isolate(struct streams streams);
+
+#endif
