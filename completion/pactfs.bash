@@ -26,7 +26,7 @@ _pactfs() {
     status | explain | scrub | clean) options='--home --json --help' ;;
     mount) options='--all --at --committed --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
-    backup) options='--restore --list --check --keep --full --key --seal --state --at --only --volume --replace --home --json --help' ;;
+    backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
     down) options='--force --help' ;;
     umount) options='--force --home --help' ;;
     init) options='--listen --name --cell --etcd --etcd-tls --no-start --json --help' ;;

@@ -37,6 +37,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -l check -d "read all
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l keep -d "so many of the newest"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l full -d "everything once more"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -r -l key -d "the file that seals it"
+complete -c pactfs -n "__fish_seen_subcommand_from backup" -l encrypt -d "with a passphrase"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l seal -d "with a passphrase"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -r -l state -d "what went to standard output"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l at -d "as it was then: a snapshot, or a time"

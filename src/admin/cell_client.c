@@ -11,6 +11,7 @@
 
 #include "admin/hint.h"
 #include "core/base/assert.h"
+#include "core/registry/records.h"
 #include "io/json.h"
 #include "io/tls/transport.h"
 #include "node/cell/machines/discovery.h"
@@ -321,4 +322,31 @@ int print_answer(json_t *answer)
     int code = complain_answer(answer);
     json_decref(answer);
     return code;
+}
+
+struct cell_home *cell_meant(const struct arguments *arguments, bool *wrong)
+{
+    const char *word = arguments->words[0];
+    bool named = option_given(arguments, "--home");
+    *wrong = false;
+    if (!named && word && (is_volume_home(word) || !record_name_sound(word)))
+        return NULL;
+    struct cell_home *home = named ? cell_home_find(arguments, NULL) : cell_home_look(arguments);
+    *wrong = named && !home;
+    if (!named && !home && word && access(word, F_OK) != 0) {
+        complain("there is no home of a volume at '%s', and this machine belongs to no cell that "
+                 "could have a volume of that name",
+                 word);
+        *wrong = true;
+    }
+    if (home && !word) {
+        complain("say which volume: pactfs %s NAME; pactfs volume list says which there are",
+                 arguments->command);
+        *wrong = true;
+    }
+    if (*wrong) {
+        free(home);
+        return NULL;
+    }
+    return home;
 }

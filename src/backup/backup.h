@@ -2,12 +2,13 @@
  *
  * backup.h: what the files of `pactfs backup` share.
  *
- *   command.c   the command line, and what is printed
  *   make.c      a backup is made: which volume (place.c), which has changed (save.c), into what
  *               (target.c), and which old ones go (keep.c)
- *   look.c      what is there, and is it sound?
+ *   look.c      are the backups intact?
  *   restore.c   files out of a backup (chain.c), which lie on a shelf (shelf.c)
  *   source.c    a volume as it is at one moment
+ *
+ * The command line is cli/command_backup.c.
  */
 #ifndef PACTFS_CLI_BACKUP_BACKUP_H
 #define PACTFS_CLI_BACKUP_BACKUP_H
@@ -44,18 +45,38 @@ bool backup_place_holds(const struct place *place, const char *path);
  * sentence; nothing is lost then. */
 enum err keep_newest(struct target *target, uint32_t keep, struct seal_secret *secret,
                      struct store_error *error);
+/* The bytes of the backups that the newest one does not need. */
+uint64_t keep_removable(const struct target *target, struct seal_secret *secret);
 
-/* --- make.c, look.c, command.c: exit codes --- */
+/* --- look.c --- */
 
+struct verifying {
+    struct seal_secret *secret;
+    struct verified *verified; /* files that it has are not read whole; others are added */
+    void (*pulse)(void *ctx);  /* called often; may be NULL */
+    void *ctx;
+};
+/* Are the i-th backup and all that it is based on intact? With a sentence. */
+enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct verifying *how,
+                             struct store_error *error);
+
+/* Zero, but for `problem`. */
+struct checking {
+    void (*problem)(const char *where, const char *what);
+    uint64_t files, backups, bytes, problems;
+    uint64_t told; /* bytes, when it was told how far it is */
+};
+/* Reads all backups, and the files of each volume's newest one. */
+void backup_check_all(const struct shelf *shelf, struct seal_secret *secret, struct checking *c);
+
+/* --- make.c --- */
+
+/* An exit code, after saying what was done or is wrong. */
 int backup_make(const struct arguments *arguments, struct seal_secret *secret);
-int backup_list(const struct arguments *arguments, struct seal_secret *secret);
-int backup_check(const struct arguments *arguments, struct seal_secret *secret);
-int backup_restore(const struct arguments *arguments, struct seal_secret *secret);
-/* The newest backup that --volume and --at mean. */
-int backup_choose(const struct arguments *arguments, struct shelf *shelf, uint32_t *out);
+
+/* --- progress.c --- */
+
 /* A line that changes, on a terminal; NULL: it is gone. */
 void backup_progress(const char *line);
-
-int command_backup(const struct arguments *arguments);
 
 #endif

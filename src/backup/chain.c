@@ -6,6 +6,8 @@
  *   CN1  Of each byte the newest backup that has it counts.
  *   CN2  A backup keeps data in units of 4096 bytes; only the end of a file cuts one short, and
  *        what was behind it then is zeros.
+ *   CN3  A file is damaged if an older backup supplies bytes that a damaged frame of a newer one
+ *        may have replaced.
  */
 #include "backup/chain.h"
 
@@ -172,16 +174,61 @@ static enum err give_all(struct chain *chain, struct archive *archive, uint64_t 
     }
 }
 
-enum err chain_data(struct chain *chain, const struct tree_node *node,
-                    const struct chain_reader *reader)
+static bool lacks_data(const struct chain *chain)
 {
+    return chain->spans.first < chain->spans.count;
+}
+
+/* From the `count` newest backups. */
+static enum err give_file(struct chain *chain, const struct tree_node *node, uint32_t count,
+                          const struct chain_reader *reader)
+{
+    uint64_t ino = node->item.attr.ino;
+    bool outdated = false;
     enum err err = OK;
     spans_clear(&chain->spans);
     bt_spans(node, &chain->spans);
-    for (uint32_t i = node->age; i < chain->count && err == OK; i++)
-        if (chain->spans.first < chain->spans.count)
-            err = give_all(chain, chain->archives[i], node->item.attr.ino, reader); /* CN1 */
-    if (err == OK && (chain->spans.first < chain->spans.count || node->torn))
-        err = ERR_CORRUPT;
-    return err;
+    for (uint32_t i = node->age; i < count && err == OK && lacks_data(chain); i++) {
+        err = give_all(chain, chain->archives[i], ino, reader);                      /* CN1 */
+        outdated |= lacks_data(chain) && archive_lost_data(chain->archives[i], ino); /* CN3 */
+    }
+    return err == OK && outdated ? ERR_CORRUPT : err;
+}
+
+enum err chain_data(struct chain *chain, const struct tree_node *node,
+                    const struct chain_reader *reader)
+{
+    enum err err = give_file(chain, node, chain->count, reader);
+    return err == OK && (lacks_data(chain) || node->torn) ? ERR_CORRUPT : err;
+}
+
+enum err chain_changed_data(struct chain *chain, const struct tree_node *node,
+                            const struct chain_reader *reader)
+{
+    return give_file(chain, node, chain->count - 1, reader);
+}
+
+/* --- the end of a pipe --- */
+
+enum err chain_finish_pipe(struct chain *chain, void (*torn)(void *ctx, struct tree_node *node),
+                           void *ctx, struct store_error *error)
+{
+    struct archive *archive = chain->archives[0];
+    struct backup_record record;
+    enum err err;
+    while ((err = archive_next(archive, &record)) == OK)
+        for (uint32_t i = 0; record.kind == BACKUP_AGAIN && i < record.count; i++) {
+            struct tree_node *node = bt_find(&chain->tree, record.numbers[i]);
+            if (!node || !node->reached || node->torn)
+                continue;
+            node->torn = true;
+            torn(ctx, node);
+        }
+    if (err != ERR_NOENT)
+        return err_say(error, err, "the backup is damaged, or was cut off: %s.", err_text(err));
+    if (!archive_has_more(archive))
+        return OK;
+    return err_say(error, ERR_USAGE,
+                   "more follows the backup on standard input, and was not restored. Put each "
+                   "backup as a file into one directory, and restore from there.");
 }

@@ -32,5 +32,13 @@ struct chain_reader {
 };
 enum err chain_data(struct chain *chain, const struct tree_node *node,
                     const struct chain_reader *reader);
+/* The same of the data that the incremental backups have, without that of the full one. */
+enum err chain_changed_data(struct chain *chain, const struct tree_node *node,
+                            const struct chain_reader *reader);
+
+/* Reads a pipe to its end, which alone says whether the backup is complete. Calls torn(ctx, node)
+ * for each reached inode that the backup could not read. With a sentence. */
+enum err chain_finish_pipe(struct chain *chain, void (*torn)(void *ctx, struct tree_node *node),
+                           void *ctx, struct store_error *error);
 
 #endif

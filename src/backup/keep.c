@@ -2,7 +2,9 @@
  *
  * keep.c: old backups go; see backup.h. Later ones go on from them, so what those need is put
  * together into one whole backup first, from the files alone: the volume is not read. That writes
- * as much as the whole one has, so it waits until there is something to gain.
+ * as much as the whole one has, so it waits until there is something to gain. Where the target has
+ * no space for a second full backup, only the incremental ones are merged, into one that is based
+ * on the full one.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +12,13 @@
 
 #include "backup/backup.h"
 #include "backup/chain.h"
+#include "core/base/assert.h"
 
 #define WORTH 4u /* old changes take this part of the whole one */
 
 struct merging {
     struct archive_out *out;
+    bool changes; /* the result is incremental: the full backup stays */
     uint64_t ino, items, bytes;
 };
 
@@ -57,11 +61,19 @@ static enum err put_files(struct chain *chain, struct merging *merging)
         if ((node->item.attr.mode & 0170000u) != 0100000u)
             continue;
         merging->ino = node->item.attr.ino;
-        err = chain_data(chain, node, &reader);
+        err = merging->changes ? chain_changed_data(chain, node, &reader)
+                               : chain_data(chain, node, &reader);
         if (err == ERR_CORRUPT && node->torn)
             err = OK;
     }
     return err == OK ? put_again(chain, merging) : err;
+}
+
+static enum err put_inode(const struct chain *chain, const struct tree_node *node,
+                          struct merging *merging)
+{
+    bool unchanged = merging->changes && node->age == chain->count - 1;
+    return unchanged ? OK : bt_tell(node, put, merging);
 }
 
 static enum err put_tree(struct chain *chain, struct merging *merging)
@@ -70,11 +82,13 @@ static enum err put_tree(struct chain *chain, struct merging *merging)
     struct backup_record begin = {.kind = BACKUP_BEGIN,
                                   .begin = *archive_begin(chain->archives[0])};
     memset(begin.begin.after, 0, sizeof begin.begin.after);
+    if (merging->changes)
+        memcpy(begin.begin.after, archive_begin(chain->archives[chain->count - 1])->id, BACKUP_ID);
     enum err err = archive_put(merging->out, &begin);
     for (uint32_t i = 0; i < tree->dir_count && err == OK; i++)
-        err = bt_tell(tree->dirs[i], put, merging);
+        err = put_inode(chain, tree->dirs[i], merging);
     for (uint32_t i = 0; i < tree->file_count && err == OK; i++)
-        err = bt_tell(tree->files[i], put, merging);
+        err = put_inode(chain, tree->files[i], merging);
     return err == OK ? put_files(chain, merging) : err;
 }
 
@@ -87,27 +101,34 @@ static bool lacks_names(const struct tree *tree)
     return false;
 }
 
-/* The i-th is whole from now on: it has the name and the place that it had. AGAIN: that one had
- * better stay as it is. */
-static enum err make_whole(struct target *target, const struct shelf *shelf, uint32_t i,
-                           struct seal_secret *secret, struct store_error *error)
+struct keeping {
+    struct target *target;
+    struct shelf shelf;
+    struct seal_secret *secret;
+    struct store_error *error;
+};
+
+/* The i-th is a full backup from now on or, with `changes`, is based directly on the full one. It
+ * has the name and the place that it had. AGAIN: that one had better stay as it is. */
+static enum err merge(struct keeping *k, uint32_t i, bool changes)
 {
     struct chain chain;
-    struct merging merging = {0};
-    enum err err = chain_open(shelf, i, secret, &chain, error);
+    struct merging merging = {.changes = changes};
+    struct shelved *merged = &k->shelf.list[i];
+    uint8_t base[BACKUP_ID];
+    enum err err = chain_open(&k->shelf, i, k->secret, &chain, k->error);
     if (err != OK)
         return err;
     const uint8_t *head = archive_head(chain.archives[0]);
+    memcpy(base, archive_begin(chain.archives[chain.count - 1])->id, sizeof base);
     err = bt_reach(&chain.tree, "");
-    if (err == OK && lacks_names(&chain.tree)) {
-        chain_free(&chain);
-        return ERR_AGAIN;
-    }
+    if (err == OK && (lacks_names(&chain.tree) || (changes && chain.count <= 2)))
+        err = ERR_AGAIN;
     if (err == OK)
-        err = target_begin(target, error);
+        err = target_begin(k->target, k->error);
     if (err == OK)
         err = archive_create(
-            &(struct archive_out_options){.fd = target->fd, .secret = secret, .like = head},
+            &(struct archive_out_options){.fd = k->target->fd, .secret = k->secret, .like = head},
             &merging.out);
     if (err == OK)
         err = put_tree(&chain, &merging);
@@ -116,10 +137,15 @@ static enum err make_whole(struct target *target, const struct shelf *shelf, uin
     archive_out_free(merging.out);
     chain_free(&chain);
     if (err == OK)
-        return target_finish(target, &shelf->list[i].begin, shelf->list[i].path, error);
-    target_abort(target);
-    return err_say(error, err, "old backups could not be put together (%s); all are still there.",
-                   err_text(err));
+        err = target_finish(k->target, &merged->begin, merged->path, k->error);
+    target_abort(k->target);
+    if (err != OK)
+        return err_say(k->error, err,
+                       "old backups could not be put together (%s); all are still there.",
+                       err_text(err));
+    merged->whole = !changes;
+    memcpy(merged->begin.after, base, sizeof base);
+    return OK;
 }
 
 static bool worth_while(const struct shelf *shelf, uint32_t first, uint32_t last, uint32_t keep)
@@ -130,37 +156,68 @@ static bool worth_while(const struct shelf *shelf, uint32_t first, uint32_t last
     return last - first >= keep || changes >= shelf->list[first].size / WORTH;
 }
 
-/* SH2. The newest first: those that an interruption leaves can be restored. */
-static enum err remove_old(const struct shelf *shelf, uint32_t last, struct store_error *error)
+/* Merges what the i-th needs. A damaged chain is left alone until all of it is old enough to go. */
+static enum err shorten_chain(struct keeping *k, uint32_t i, uint32_t keep)
 {
-    uint32_t needed = last, first;
-    for (uint32_t i = last; i < shelf->count; i++)
-        if (shelf_chain(shelf, i, &first, NULL) == OK && first < needed)
-            needed = first;
-    for (uint32_t i = needed; i-- > 0;)
-        if (unlink(shelf->list[i].path) != 0)
-            return err_say(error, ERR_IO, "%.300s cannot be removed: %s.", shelf->list[i].path,
-                           strerror(errno));
-    return OK;
+    uint32_t first;
+    if (shelf_chain(&k->shelf, i, &first, NULL) != OK || first == i ||
+        !worth_while(&k->shelf, first, i, keep))
+        return OK;
+    enum err err = merge(k, i, false);
+    if (err == ERR_NOSPC)
+        err = merge(k, i, true);
+    return err == ERR_AGAIN || err == ERR_CORRUPT ? OK : err;
+}
+
+/* SH2. The newest first: those that an interruption leaves can be restored. */
+static enum err remove_old(struct keeping *k, uint32_t last)
+{
+    bool *needed = zarray(k->shelf.count, sizeof *needed);
+    enum err err = OK;
+    shelf_mark_needed(&k->shelf, last, needed);
+    for (uint32_t i = last; i-- > 0 && err == OK;)
+        if (!needed[i])
+            err = target_remove(k->target, &k->shelf.list[i], k->error);
+    free(needed);
+    return err;
+}
+
+static enum err keep_once(struct keeping *k, uint32_t keep, bool merges)
+{
+    enum err err = shelf_read(k->target->dir, k->secret, &k->shelf, k->error);
+    if (err == OK && k->shelf.count > keep) {
+        uint32_t last = k->shelf.count - keep;
+        const struct verifying how = {.secret = k->secret, .verified = &k->target->verified};
+        err = backup_verify_chain(&k->shelf, k->shelf.count - 1, &how, k->error); /* SH2 */
+        if (err == OK && merges)
+            err = shorten_chain(k, last, keep);
+        if (err == OK)
+            err = remove_old(k, last);
+    }
+    shelf_free(&k->shelf);
+    return err;
 }
 
 enum err keep_newest(struct target *target, uint32_t keep, struct seal_secret *secret,
                      struct store_error *error)
 {
+    struct keeping k = {.target = target, .secret = secret, .error = error};
+    enum err err = keep_once(&k, keep, false); /* so that merging can use the space */
+    return err == OK ? keep_once(&k, keep, true) : err;
+}
+
+uint64_t keep_removable(const struct target *target, struct seal_secret *secret)
+{
     struct shelf shelf;
-    uint32_t first = 0;
-    enum err merged = OK, err = shelf_read(target->dir, secret, &shelf, error);
-    if (err != OK)
-        return err;
-    uint32_t last = shelf.count > keep ? shelf.count - keep : 0;
-    if (last > 0)
-        err = shelf_chain(&shelf, last, &first, error);
-    if (err == OK && last > first && worth_while(&shelf, first, last, keep)) {
-        merged = make_whole(target, &shelf, last, secret, error);
-        shelf.list[last].whole = merged == OK;
-    }
-    if (err == OK) /* also where that failed: there may be others that nothing goes on from */
-        err = remove_old(&shelf, last, error);
+    struct store_error ignored;
+    uint64_t bytes = 0;
+    if (shelf_read(target->dir, secret, &shelf, &ignored) != OK)
+        return 0;
+    bool *needed = zarray(shelf.count + 1, sizeof *needed);
+    shelf_mark_needed(&shelf, shelf.count - 1, needed);
+    for (uint32_t i = 0; i < shelf.count; i++)
+        bytes += needed[i] ? 0 : shelf.list[i].size;
+    free(needed);
     shelf_free(&shelf);
-    return err != OK || merged == ERR_AGAIN ? err : merged; /* AGAIN: it waits for the next */
+    return bytes;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * look.c: `pactfs backup --list` and `--check`; see backup.h.
+ * look.c: whether backups are intact; see backup.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -12,11 +12,60 @@
 #include "admin/hint.h"
 #include "backup/backup.h"
 #include "backup/chain.h"
-#include "io/json.h"
-#include "io/json_name.h"
-#include "node/mount/time_text.h"
 
-/* --- list --- */
+/* --- files --- */
+
+static enum err read_to_end(struct archive *archive, const struct verifying *how)
+{
+    struct backup_record record = {.kind = BACKUP_BEGIN};
+    enum err err = OK;
+    while (err == OK && record.kind != BACKUP_END) {
+        err = archive_next(archive, &record);
+        if (how->pulse)
+            how->pulse(how->ctx);
+    }
+    return err;
+}
+
+/* Every byte of the file is what was written. */
+static enum err verify_file(const struct shelved *one, const struct verifying *how)
+{
+    struct archive *archive;
+    struct stat st;
+    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_from_errno(errno);
+    bool remembered = how->verified && fstat(fd, &st) == 0;
+    enum err err = archive_open(fd, how->secret, &archive);
+    if (err != OK)
+        return err;
+    if (!remembered || !verified_has(how->verified, &one->begin, &st))
+        err = read_to_end(archive, how);
+    if (err == OK)
+        err = archive_index(archive); /* the trailer leads there */
+    archive_free(archive);
+    if (err == OK && remembered)
+        verified_add(how->verified, &one->begin, &st);
+    return err;
+}
+
+enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct verifying *how,
+                             struct store_error *error)
+{
+    uint32_t first;
+    enum err err = shelf_chain(shelf, i, &first, error);
+    for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
+        err = verify_file(&shelf->list[k], how);
+        if (err != OK)
+            err_say(error, err, "%.300s is damaged, or was cut off: %s.", shelf->list[k].path,
+                    err_text(err));
+        if (k == first)
+            break;
+    }
+    return err;
+}
+
+/* --- all of a target --- */
 
 static bool first_of_volume(const struct shelf *shelf, uint32_t i)
 {
@@ -24,64 +73,10 @@ static bool first_of_volume(const struct shelf *shelf, uint32_t i)
                             sizeof shelf->list[i].begin.volume) != 0;
 }
 
-static json_t *shelf_json(const struct shelf *shelf)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < shelf->count; i++) {
-        const struct shelved *one = &shelf->list[i];
-        json_array_append_new(list, json_pack("{s:o, s:I, s:f, s:b, s:b, s:I, s:o}", "volume",
-                                              json_name(one->name), "number",
-                                              (json_int_t)one->begin.number, "made",
-                                              (double)one->begin.made / 1e9, "whole", one->whole,
-                                              "sealed", one->sealed, "size", (json_int_t)one->size,
-                                              "file", json_name(one->path)));
-    }
-    return json_pack("{s:b, s:o}", "ok", 1, "backups", list);
-}
-
-static void print_shelf(const struct shelf *shelf)
-{
-    static const char *const heads[] = {"VOLUME", "BACKUP", "MADE", "SIZE", "", NULL};
-    struct table table = {.columns = 5, .indent = ""};
-    char when[TIME_TEXT_MAX], size[32];
-    for (uint32_t i = 0; i < shelf->count; i++) {
-        const struct shelved *one = &shelf->list[i];
-        table_cell(&table, "%s", one->name);
-        table_cell(&table, "%u", one->begin.number);
-        table_cell(&table, "%s", time_print((uint64_t)one->begin.made, when));
-        table_cell(&table, "%s", print_bytes(one->size, size, sizeof size));
-        table_cell(&table, "%s%s", one->whole ? "whole" : "changes", one->sealed ? ", sealed" : "");
-    }
-    table_print(&table, heads);
-}
-
-int backup_list(const struct arguments *arguments, struct seal_secret *secret)
-{
-    struct shelf shelf;
-    struct store_error error = {""};
-    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
-    if (err != OK)
-        return complain_error(&error, err);
-    if (option_given(arguments, "--json"))
-        print_json(shelf_json(&shelf));
-    else
-        print_shelf(&shelf);
-    int code = shelf.damaged ? EXIT_DAMAGE : EXIT_DONE;
-    shelf_free(&shelf);
-    return code;
-}
-
-/* --- check --- */
-
-struct checking {
-    uint64_t files, backups, bytes, problems;
-    uint64_t told; /* bytes, when it was told how far it is */
-};
-
 static void find_problem(struct checking *c, const char *where, const char *what)
 {
     backup_progress(NULL);
-    printf("damaged: %s: %s\n", where, what);
+    c->problem(where, what);
     c->problems++;
 }
 
@@ -97,25 +92,6 @@ static enum err count(void *ctx, uint64_t offset, struct bytes bytes)
         backup_progress(line);
     }
     return OK;
-}
-
-/* Every byte of the file is what was written. */
-static void check_file(struct checking *c, const struct shelved *one, struct seal_secret *secret)
-{
-    struct archive *archive;
-    struct backup_record record = {.kind = BACKUP_BEGIN};
-    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
-    enum err err = fd < 0 ? err_from_errno(errno) : archive_open(fd, secret, &archive);
-    if (err == OK) {
-        while (err == OK && record.kind != BACKUP_END)
-            err = archive_next(archive, &record);
-        if (err == OK)
-            err = archive_index(archive); /* the trailer leads there */
-        archive_free(archive);
-    }
-    c->backups++;
-    if (err != OK)
-        find_problem(c, one->path, err_text(err));
 }
 
 static void find_damaged(struct checking *c, const char *path, const struct tree_node *node)
@@ -160,37 +136,14 @@ static void check_tree(struct checking *c, const struct shelf *shelf, uint32_t i
     chain_free(&chain);
 }
 
-static int print_checked(const struct arguments *arguments, const struct checking *c)
+void backup_check_all(const struct shelf *shelf, struct seal_secret *secret, struct checking *c)
 {
-    char bytes[32];
-    backup_progress(NULL);
-    if (option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I}", "ok", 1, "backups",
-                             (json_int_t)c->backups, "files", (json_int_t)c->files, "bytes",
-                             (json_int_t)c->bytes, "problems", (json_int_t)c->problems));
-    else if (!c->problems)
-        printf("sound: %llu backups, with %llu files and %s of data in the newest\n",
-               (unsigned long long)c->backups, (unsigned long long)c->files,
-               print_bytes(c->bytes, bytes, sizeof bytes));
-    else
-        printf("%llu problems in %llu backups; `pactfs backup --full` makes a new whole one\n",
-               (unsigned long long)c->problems, (unsigned long long)c->backups);
-    return c->problems ? EXIT_DAMAGE : EXIT_DONE;
-}
-
-int backup_check(const struct arguments *arguments, struct seal_secret *secret)
-{
-    struct shelf shelf;
-    struct store_error error = {""};
-    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
-    if (err != OK)
-        return complain_error(&error, err);
-    struct checking c = {.problems = shelf.damaged, .backups = shelf.damaged};
-    for (uint32_t i = 0; i < shelf.count; i++) {
-        check_file(&c, &shelf.list[i], secret);
-        if (i + 1 == shelf.count || first_of_volume(&shelf, i + 1))
-            check_tree(&c, &shelf, i, secret);
+    for (uint32_t i = 0; i < shelf->count; i++) {
+        enum err err = verify_file(&shelf->list[i], &(struct verifying){.secret = secret});
+        c->backups++;
+        if (err != OK)
+            find_problem(c, shelf->list[i].path, err_text(err));
+        if (i + 1 == shelf->count || first_of_volume(shelf, i + 1))
+            check_tree(c, shelf, i, secret);
     }
-    shelf_free(&shelf);
-    return print_checked(arguments, &c);
 }

@@ -19,6 +19,7 @@
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
+#include "io/nofollow.h"
 #include "node/mount/time_text.h"
 
 #define ATTEMPTS 3u  /* when the primary changes meanwhile */
@@ -36,6 +37,7 @@ struct making {
     /* the backup before */
     struct backup_begin last;
     bool goes_on, sealed;
+    bool supersedes; /* a later one is damaged, so a backup is due even without changes */
     uint8_t head[SEAL_HEAD];
     uint64_t *again;
     uint32_t again_count;
@@ -69,6 +71,23 @@ static void on_progress(void *ctx, const struct save *save)
     backup_progress(line);
 }
 
+/* --keep is advised only where it frees space. */
+static int say_full(const struct making *m, const char *where)
+{
+    char size[32];
+    if (m->pipe)
+        return complain("%s is full; the backup is incomplete", where);
+    uint64_t removable = keep_removable(&m->target, m->secret);
+    if (removable)
+        return complain("%s is full; the backup was not made. Make space there, or run it with "
+                        "--keep 1, which first removes %s of older backups",
+                        where, print_bytes(removable, size, sizeof size));
+    return complain("%s is full; the backup was not made, and the newest one needs all earlier "
+                    "ones. Make space there or name a larger target; or move %s elsewhere, and the "
+                    "next backup is a full one",
+                    where, m->target.dir);
+}
+
 static int say_why(const struct making *m, enum err err, const struct store_error *error)
 {
     const char *where = m->pipe ? "standard output" : m->target.top;
@@ -81,6 +100,9 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
         if (!m->place.of_cell)
             return complain("the volume has not heard of the backup for a minute, and goes on; try "
                             "again");
+        if (!source_has_common_stamps(&m->source))
+            return complain("another replica answered during the backup, and it has another state "
+                            "of the volume; try again");
         return complain("another copy took over during the backup, and programs had changed the "
                         "volume meanwhile. Try again; or take a snapshot, which all copies keep, "
                         "and name that with --at");
@@ -93,9 +115,7 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
         return complain("the volume '%s' went out of reach; the backup was not made",
                         m->place.volume);
     case ERR_NOSPC:
-        return complain("%s is full; the backup was not made, and earlier ones are as they were. "
-                        "Make room there, or keep fewer of them with --keep",
-                        where);
+        return say_full(m, where);
     case ERR_IO:
         if (m->pipe)
             return complain("whoever reads the backup from standard output has ended before it "
@@ -140,6 +160,13 @@ static void print_made(const struct making *m, const char *note)
 
 /* --- the backup before --- */
 
+/* Only stamps tell what has changed; and a bound machine may get to see a file that has not. */
+static bool needs_full(const struct making *m)
+{
+    return option_given(m->arguments, "--full") || !source_has_common_stamps(&m->source) ||
+           source_is_bound(&m->source);
+}
+
 static enum err take_last(struct making *m, const char *path)
 {
     struct archive *archive;
@@ -166,28 +193,58 @@ static enum err take_last(struct making *m, const char *path)
     return err;
 }
 
+/* A new backup with another key, or with none, would hide a mistake in the command. */
+static int check_secret(const struct shelf *shelf)
+{
+    for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
+        const struct unreadable *file = &shelf->unreadable[i];
+        if (file->locked && shelf_may_be_newer(file, &shelf->list[shelf->count - 1]))
+            return complain("%s If it does not belong there, move it elsewhere", file->why.text);
+    }
+    return EXIT_DONE;
+}
+
+/* Bases the new backup on the newest one, if that can be restored. */
+static void choose_base(struct making *m, const struct shelf *shelf)
+{
+    const struct shelved *last = &shelf->list[shelf->count - 1];
+    const struct verifying how = {m->secret, &m->target.verified, source_poll, &m->source};
+    struct store_error error = {""};
+    uint32_t first = 0;
+    m->sealed = last->sealed;
+    memcpy(m->head, last->head, SEAL_HEAD);
+    if (needs_full(m))
+        return;
+    if (shelf_chain(shelf, shelf->count - 1, &first, NULL) == OK &&
+        shelf->count - first >= SHELF_CHAIN_MAX)
+        return;
+    if (backup_verify_chain(shelf, shelf->count - 1, &how, &error) != OK)
+        fprintf(stderr, "pactfs: %s A whole backup is made now\n", error.text);
+    else if (take_last(m, last->path) != OK)
+        fprintf(stderr, "pactfs: %s is damaged; a whole backup is made now\n", last->path);
+}
+
 static int look_at_shelf(struct making *m)
 {
     struct shelf shelf;
     struct store_error error = {""};
-    uint32_t first = 0;
     enum err err = shelf_read(m->target.dir, m->secret, &shelf, &error);
     if (err == ERR_NOT_A_STORE)
         return EXIT_DONE; /* the first */
+    if (err == ERR_ACCES)
+        return complain("%s To begin anew, move %s elsewhere", error.text, m->target.dir);
     if (err != OK)
         return complain("%s", error.text);
-    const struct shelved *last = &shelf.list[shelf.count - 1];
-    m->last.number = last->begin.number;
-    m->sealed = last->sealed;
-    memcpy(m->head, last->head, SEAL_HEAD);
-    if (option_given(m->arguments, "--full"))
-        m->goes_on = false;
-    else if (shelf_chain(&shelf, shelf.count - 1, &first, &error) != OK)
-        complain("%s A whole one is made now", error.text);
-    else if (shelf.count - first < SHELF_CHAIN_MAX && take_last(m, last->path) != OK)
-        complain("%s is damaged; a whole backup is made now", last->path);
+    int code = shelf.count ? check_secret(&shelf) : EXIT_DONE;
+    if (code == EXIT_DONE)
+        shelf_warn(&shelf);
+    if (code == EXIT_DONE && shelf.count)
+        choose_base(m, &shelf);
+    for (uint32_t i = 0; shelf.count && i < shelf.unreadable_count; i++)
+        m->supersedes |= shelf_may_be_newer(&shelf.unreadable[i], &shelf.list[shelf.count - 1]);
+    m->last.number = shelf_last_number(&shelf);
     shelf_free(&shelf);
-    return EXIT_DONE;
+    return code;
 }
 
 /* Where they end up nobody here can see. So those that begin anew have higher numbers than those
@@ -205,7 +262,7 @@ static int look_at_state(struct making *m)
                         err_text(err));
     if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
         return complain("%s is of another volume; name another file", m->state);
-    if (option_given(m->arguments, "--full") || m->last.number % SHELF_CHAIN_MAX == 0)
+    if (needs_full(m) || m->last.number % SHELF_CHAIN_MAX == 0)
         m->goes_on = false;
     return EXIT_DONE;
 }
@@ -213,12 +270,18 @@ static int look_at_state(struct making *m)
 /* A backup without files: all that the next one has to know of this. */
 static enum err write_state(const struct making *m)
 {
-    char part[HOME_PATH_MAX + 8];
+    char name[256], part[256 + 8];
     struct archive_out *out = NULL;
-    snprintf(part, sizeof part, "%s.new", m->state);
-    int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
+    int dir = open_named_parent(m->state, name);
+    if (dir < 0)
         return err_from_errno(errno);
+    snprintf(part, sizeof part, "%s.new", name);
+    int fd = create_anew(dir, part, 0600);
+    if (fd < 0) {
+        enum err err = err_from_errno(errno);
+        close(dir);
+        return err;
+    }
     enum err err = archive_create(&(struct archive_out_options){.fd = fd,
                                                                 .secret = m->secret,
                                                                 .like = m->sealed ? m->head : NULL},
@@ -231,9 +294,10 @@ static enum err write_state(const struct making *m)
     if (err == OK)
         err = archive_finish(out, 0, 0);
     archive_out_free(out);
-    if (err == OK && (fsync(fd) != 0 || rename(part, m->state) != 0))
+    if (err == OK && (fsync(fd) != 0 || renameat(dir, part, dir, name) != 0))
         err = err_from_errno(errno);
     close(fd);
+    close(dir);
     return err;
 }
 
@@ -309,7 +373,8 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
     enum err err = ERR_SNAPSHOT_GONE;
     for (unsigned i = 0; i < ATTEMPTS && err == ERR_SNAPSHOT_GONE && (i == 0 || !m->pipe); i++)
         err = write_once(m, error);
-    *same = err == OK && m->goes_on && !m->save.items && !m->pipe;
+    *same = err == OK && m->goes_on && !m->save.items && !m->save.troubles && !m->pipe &&
+            !m->supersedes;
     if (*same || err != OK)
         target_abort(&m->target);
     else if (!m->pipe)
@@ -336,6 +401,8 @@ static int write_all(struct making *m)
     enum err err = write_whole(m, &same, &error), removed = OK;
     if (err == ERR_NOSPC && remove_old(m, &removed, &ignored))
         err = write_whole(m, &same, &error); /* there may be room now */
+    if (err == OK && m->pipe && fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS)
+        err = err_from_errno(errno); /* of a file that could not be written back */
     if (err != OK)
         return say_why(m, err, &error);
     if (m->state && (err = write_state(m)) != OK)
@@ -422,7 +489,7 @@ static struct making *under_way;
 static void give_up(int number)
 {
     if (under_way->target.fd >= 0)
-        unlink(under_way->target.part);
+        unlinkat(under_way->target.dir_fd, under_way->target.part, 0);
     if (under_way->place.started > 0)
         kill(under_way->place.started, SIGTERM);
     signal(number, SIG_DFL);
@@ -462,7 +529,7 @@ int backup_make(const struct arguments *arguments, struct seal_secret *secret)
     m->secret = secret;
     m->state = option_value(arguments, "--state");
     m->pipe = strcmp(arguments->words[1], "-") == 0;
-    m->target.fd = m->target.lock_fd = -1;
+    m->target.fd = m->target.lock_fd = m->target.dir_fd = -1;
     expect_signals(m);
     int code = check_words(m);
     if (code == EXIT_DONE)

@@ -4,12 +4,16 @@ cli_sources += files(
   'look.c',
   'make.c',
   'place.c',
+  'progress.c',
   'restore.c',
+  'rollback.c',
+  'rollback_inode.c',
   'save.c',
   'shelf.c',
   'source.c',
   'source_local.c',
   'target.c',
+  'verified.c',
 )
 # What a target has for those without PactFS, as a text in C.
 cli_sources += custom_target('unpack', input: 'unpack.py', output: 'unpack.h', capture: true,

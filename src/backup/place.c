@@ -14,7 +14,6 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "backup/backup.h"
-#include "cli/cell_status.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 
@@ -115,6 +114,43 @@ static bool find_around(const char *path, struct place *out)
     return true;
 }
 
+/* Changes that a disconnected client has not reintegrated yet. */
+static unsigned long long unsent_changes(const char *home, const struct mount_entry *entry)
+{
+    struct client client;
+    if (!mounts_open(home, entry, &client))
+        return 0;
+    json_t *status = client_ask(&client, "status", ANSWER_MS);
+    unsigned long long count = answer_number(json_object_get(status, "copy"), "tentative");
+    json_decref(status);
+    client_close(&client);
+    return count;
+}
+
+/* A backup reads the volume from its replicas, so the mount that was named has to show that. */
+static int check_mount(const char *dir, const struct place *place)
+{
+    struct mount_entry entry;
+    if (!mounts_find(place->home, dir, &entry))
+        return EXIT_DONE;
+    if (entry.at[0])
+        return complain("%s shows the volume '%s' as it was. To back up that state: pactfs backup "
+                        "%s TARGET --at %s --home %s",
+                        dir, entry.volume, entry.volume, shell_word(entry.at),
+                        shell_word(place->home));
+    if (entry.committed)
+        return complain("%s shows only committed changes, and a backup has the tentative ones too; "
+                        "for such a backup name the volume '%s', or copy the files with cp -a",
+                        dir, entry.volume);
+    backup_place_sync(place);
+    unsigned long long unsent = unsent_changes(place->home, &entry);
+    if (unsent)
+        return complain("%s has %llu changes that the cell lacks, and a backup would lack them "
+                        "too; wait for their reintegration, or name the volume '%s'",
+                        dir, unsent, entry.volume);
+    return EXIT_DONE;
+}
+
 /* --- --- */
 
 int backup_place_find(const struct arguments *arguments, struct place *out)
@@ -126,7 +162,7 @@ int backup_place_find(const struct arguments *arguments, struct place *out)
     *out = (struct place){0};
     if (!option_given(arguments, "--home") && resolve_path(word, path, &error) == OK &&
         find_mounted(path, out))
-        return out->of_cell ? EXIT_DONE : find_local(out);
+        return out->of_cell ? check_mount(path, out) : find_local(out);
     struct cell_home *cell = cell_meant(arguments, &wrong);
     *out = (struct place){.of_cell = cell != NULL};
     if (wrong)

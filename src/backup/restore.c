@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -15,9 +16,11 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/nofollow.h"
 
 #define PERMISSIONS 07777u
 #define SET_ID      06000u
+#define DRAFT       ".pactfs-restore-"
 #define DEPTH_MAX   4096u
 #define ACL         "system.posix_acl_access"
 #define ACL_OF_NEW  "system.posix_acl_default"
@@ -44,6 +47,14 @@ static void tell(struct restore *r, const struct tree_node *node, const char *wh
     print_path(node, path, sizeof path);
     r->troubles++;
     r->trouble(r->ctx, path, what);
+}
+
+static void tell_torn(void *ctx, struct tree_node *node)
+{
+    if (!node->left_out)
+        tell(ctx, node,
+             bt_is_dir(node) ? "the backup does not have all that was in it"
+                             : "it could not be read completely when the backup was made");
 }
 
 /* --- where --- */
@@ -101,6 +112,27 @@ static int open_parent(struct restore *r, const struct tree_node *node)
 
 /* --- owners, modes, times, attributes --- */
 
+/* Did the call fail for another reason than a missing privilege or feature? */
+static bool is_of_disk(void)
+{
+    return errno == ENOSPC || errno == EDQUOT || errno == EIO || errno == E2BIG || errno == ERANGE;
+}
+
+static void lose_attribute(struct restore *r, const struct tree_node *node)
+{
+    r->attributes++;
+    if (is_of_disk())
+        tell(r, node, "the file system has no space for one of its extended attributes");
+}
+
+static void lose_owner(struct restore *r, const struct tree_node *node)
+{
+    if (is_of_disk())
+        tell(r, node, strerror(errno));
+    else
+        r->strangers++;
+}
+
 static void set_attributes(struct restore *r, const struct tree_node *node, int fd, bool of_users)
 {
     for (uint32_t i = 0; i < node->item.attribute_count; i++) {
@@ -108,7 +140,7 @@ static void set_attributes(struct restore *r, const struct tree_node *node, int 
         const char *name = (const char *)one->name.data;
         if ((strncmp(name, "user.", 5) == 0) == of_users &&
             fsetxattr(fd, name, one->value.data, one->value.len, 0) != 0)
-            r->attributes++;
+            lose_attribute(r, node);
     }
 }
 
@@ -145,7 +177,7 @@ static void finish(struct restore *r, const struct tree_node *node, int fd)
     uint32_t mode = attr->mode & PERMISSIONS;
     set_attributes(r, node, fd, true);
     if (fchown(fd, attr->uid, attr->gid) != 0) {
-        r->strangers++;
+        lose_owner(r, node);
         if (!bt_is_dir(node))
             mode &= ~SET_ID; /* others would become who restores it */
     }
@@ -167,15 +199,15 @@ static void finish_name(struct restore *r, const struct tree_node *node, int dir
     bool link = (attr->mode & S_IFMT) == S_IFLNK;
     snprintf(path, sizeof path, "/proc/self/fd/%d/%s", dir, name);
     if (fchownat(dir, name, attr->uid, attr->gid, AT_SYMLINK_NOFOLLOW) != 0)
-        r->strangers++;
+        lose_owner(r, node);
     if (!link && r->handed_on)
-        removexattr(path, ACL);
-    if (!link && fchmodat(dir, name, attr->mode & PERMISSIONS, 0) != 0)
+        lremovexattr(path, ACL);
+    if (!link && fchmodat(dir, name, attr->mode & PERMISSIONS, AT_SYMLINK_NOFOLLOW) != 0)
         tell(r, node, strerror(errno));
     for (uint32_t i = 0; i < node->item.attribute_count; i++) {
         const struct backup_attribute *one = &node->item.attributes[i];
         if (lsetxattr(path, (const char *)one->name.data, one->value.data, one->value.len, 0) != 0)
-            r->attributes++;
+            lose_attribute(r, node);
     }
     times_of(node, times);
     if (utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) != 0)
@@ -197,10 +229,29 @@ static bool is_empty(int fd)
     return empty;
 }
 
+/* RS3: a process that was killed has left its draft. */
+static void remove_drafts(int fd)
+{
+    int copy = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = copy >= 0 ? fdopendir(copy) : NULL;
+    for (const struct dirent *entry; folder && (entry = readdir(folder));) {
+        char *end = NULL;
+        bool ours = strncmp(entry->d_name, DRAFT, strlen(DRAFT)) == 0;
+        long pid = ours ? strtol(entry->d_name + strlen(DRAFT), &end, 10) : 0;
+        if (pid > 0 && pid <= INT32_MAX && !*end &&
+            (pid == getpid() || (kill((pid_t)pid, 0) != 0 && errno == ESRCH)))
+            unlinkat(fd, entry->d_name, 0);
+    }
+    if (folder)
+        closedir(folder);
+}
+
 /* One that was there. */
 static void use_dir(struct restore *r, int fd, bool *fresh)
 {
-    *fresh = r->replace || is_empty(fd);
+    if (r->replace || r->resumes)
+        remove_drafts(fd);
+    *fresh = r->replace || r->marked || is_empty(fd);
     note_acl(r, fd);
 }
 
@@ -221,6 +272,7 @@ static void make_dir(struct restore *r, struct tree_node *node, bool *fresh)
     if (there >= 0)
         use_dir(r, there, fresh);
     node->left_out = there < 0;
+    r->full |= there < 0 && err_from_errno(number) == ERR_NOSPC;
     if (there < 0)
         tell(r, node, number == EEXIST ? "something else is there already" : strerror(number));
 }
@@ -251,24 +303,23 @@ static enum err write_part(void *ctx, uint64_t offset, struct bytes bytes)
     return OK;
 }
 
-static enum err fill_file(struct restore *r, struct tree_node *node, int fd, bool *whole)
+/* CORRUPT: the backup lacks some of it. Other errors are those of the disk. */
+static enum err fill_file(struct restore *r, struct tree_node *node, int fd)
 {
     struct writing w = {.r = r, .fd = fd};
     const struct chain_reader reader = {write_part, &w};
     if (ftruncate(fd, (off_t)node->item.attr.size) != 0)
         w.number = errno;
-    enum err err = w.number ? err_from_errno(w.number) : chain_data(r->chain, node, &reader);
-    if (err != OK && w.number)
+    bool whole = !w.number && chain_data(r->chain, node, &reader) == OK;
+    if (whole)
+        finish(r, node, fd);
+    if (close(fd) != 0 && !w.number)
+        w.number = errno;
+    if (w.number)
         tell(r, node, strerror(w.number));
-    else if (err != OK)
+    else if (!whole)
         tell(r, node, "the backup does not have all of its data, or it is damaged there");
-    finish(r, node, fd);
-    if (close(fd) != 0 && err == OK) {
-        tell(r, node, strerror(errno));
-        err = err_from_errno(errno);
-    }
-    *whole = err == OK;
-    return err == ERR_NOSPC ? err : OK;
+    return w.number ? err_from_errno(w.number) : whole ? OK : ERR_CORRUPT;
 }
 
 /* -1 with errno. */
@@ -282,51 +333,96 @@ static int make_file(const struct tree_node *node, int dir, const char *name)
     return mknodat(dir, name, (attr->mode & S_IFMT) | 0600, attr->rdev);
 }
 
-/* What is called r->draft has this name from now on. False with errno: it is gone. */
-static bool take_place(const struct restore *r, int dir, const char *name)
+static bool exists(int dir, const char *name)
 {
-    bool good = renameat(dir, r->draft, dir, name) == 0;
+    struct stat st;
+    return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* What is called r->draft has this name from now on. False with errno: it is gone. */
+static bool take_place(const struct restore *r, int dir, const char *name, bool replaces)
+{
+    bool good = renameat2(dir, r->draft, dir, name, replaces ? 0 : RENAME_NOREPLACE) == 0;
+    if (!good && errno == EINVAL) { /* NFS has no such flag */
+        bool taken = exists(dir, name);
+        errno = EEXIST;
+        good = !taken && renameat(dir, r->draft, dir, name) == 0;
+    }
     int number = errno;
-    unlinkat(dir, r->draft, 0); /* two names of one file both stay, too */
+    if (!good || replaces)
+        unlinkat(dir, r->draft, 0); /* two names of one file both stay, too */
     errno = number;
     return good;
 }
 
+/* RS1, RS4. A file of the earlier run is written anew, because a crash may have lost its data. */
+static bool may_replace(const struct restore *r, const struct tree_node *node, int dir,
+                        const char *name)
+{
+    const struct fs_attr *attr = &node->item.attr;
+    struct timespec times[2];
+    struct stat st;
+    times_of(node, times);
+    return r->replace || (r->resumes && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                          (st.st_mode & S_IFMT) == (attr->mode & S_IFMT) &&
+                          (!S_ISREG(st.st_mode) || (uint64_t)st.st_size == attr->size) &&
+                          st.st_mtim.tv_sec == times[1].tv_sec &&
+                          (st.st_mtim.tv_nsec == times[1].tv_nsec || st.st_mtim.tv_nsec == 0));
+}
+
+static void tell_errno(struct restore *r, const struct tree_node *node)
+{
+    tell(r, node, errno == EEXIST ? "it is there already, and was left alone" : strerror(errno));
+}
+
+/* RS3 */
+static void salvage(const struct restore *r, const struct tree_node *node, int dir)
+{
+    char name[FS_NAME_MAX + 1];
+    snprintf(name, sizeof name, "%.247s.damaged", name_of(node));
+    take_place(r, dir, name, false);
+}
+
+/* NOSPC ends the restore; other troubles are told. */
 static enum err restore_file(struct restore *r, struct tree_node *node)
 {
     int dir = open_parent(r, node);
     const char *name = name_of(node);
-    bool whole = true;
+    uint64_t bytes = r->bytes;
     enum err err = OK;
     node->left_out = true;
     if (dir < 0)
         return OK;
-    int made = make_file(node, dir, name);
-    if (made < 0 && errno == EEXIST && r->replace) {
-        name = r->draft;
-        made = make_file(node, dir, name);
+    bool replaces = may_replace(r, node, dir, name);
+    if (!replaces && exists(dir, name)) {
+        errno = EEXIST;
+        tell_errno(r, node);
+        return OK;
     }
+    int made = make_file(node, dir, r->draft);
     if (made < 0) {
         err = err_from_errno(errno);
-        tell(r, node,
-             errno == EEXIST ? "it is there already, and was left alone" : strerror(errno));
+        tell(r, node, strerror(errno));
         return err == ERR_NOSPC ? err : OK;
     }
     if (S_ISREG(node->item.attr.mode))
-        err = fill_file(r, node, made, &whole);
+        err = fill_file(r, node, made);
     else
-        finish_name(r, node, dir, name);
-    if (name == r->draft && !whole) { /* RS1 */
-        unlinkat(dir, name, 0);
-        return err;
+        finish_name(r, node, dir, r->draft);
+    if (err == ERR_CORRUPT && r->bytes > bytes && !exists(dir, name)) {
+        salvage(r, node, dir);
+    } else if (err != OK) {
+        unlinkat(dir, r->draft, 0);
+    } else if (!take_place(r, dir, name, replaces)) {
+        err = err_from_errno(errno);
+        tell_errno(r, node);
+    } else {
+        node->left_out = false;
+        r->files++;
+        if (node->torn && !S_ISREG(node->item.attr.mode))
+            tell_torn(r, node);
     }
-    if (name == r->draft && !take_place(r, dir, name_of(node))) {
-        tell(r, node, strerror(errno));
-        return err;
-    }
-    node->left_out = false;
-    r->files++;
-    return err;
+    return err == ERR_NOSPC ? err : OK;
 }
 
 static void restore_link(struct restore *r, const struct tree_link *link)
@@ -339,33 +435,67 @@ static void restore_link(struct restore *r, const struct tree_link *link)
     }
     int from = dup(open_dir(r, link->node->dir)), to = open_dir(r, link->dir);
     bool good = linkat(from, name_of(link->node), to, name, 0) == 0;
-    if (!good && errno == EEXIST && r->replace)
-        good = linkat(from, name_of(link->node), to, r->draft, 0) == 0 && take_place(r, to, name);
+    int number = errno;
+    if (!good && number == EEXIST && may_replace(r, link->node, to, name)) {
+        good = linkat(from, name_of(link->node), to, r->draft, 0) == 0 &&
+               take_place(r, to, name, true);
+        number = errno;
+    }
+    errno = number;
+    r->full |= !good && err_from_errno(number) == ERR_NOSPC;
     if (!good)
-        tell(r, &shown,
-             errno == EEXIST ? "it is there already, and was left alone" : strerror(errno));
+        tell_errno(r, &shown);
     close(from);
 }
 
 /* --- --- */
 
-static enum err restore_all(struct restore *r)
+/* RS4. The marker names the backup and what was asked for of it. */
+static void set_marker(struct restore *r)
+{
+    const struct tree *tree = &r->chain->tree;
+    const struct tree_node *top = tree->dir_count    ? tree->dirs[0]
+                                  : tree->file_count ? tree->files[0]
+                                                     : NULL;
+    const uint8_t *id = archive_begin(r->chain->archives[0])->id;
+    snprintf(r->marker, sizeof r->marker, DRAFT "unfinished-%016llx",
+             (unsigned long long)checksum64(id, BACKUP_ID, top ? top->item.attr.ino : 0));
+    r->marked = r->resumes = exists(r->top, r->marker);
+    if (r->resumes || !is_empty(r->top))
+        return;
+    int fd = create_anew(r->top, r->marker, 0600);
+    r->marked = fd >= 0 && close(fd) == 0;
+}
+
+static enum err restore_files(struct restore *r)
 {
     struct tree *tree = &r->chain->tree;
-    bool *fresh = zarray(tree->dir_count, sizeof *fresh);
     enum err err = OK;
-    for (uint32_t i = 0; i < tree->dir_count; i++) {
-        make_dir(r, tree->dirs[i], &fresh[i]);
-        if (tree->dirs[i]->torn && !tree->dirs[i]->left_out)
-            tell(r, tree->dirs[i], "the backup does not have all that was in it");
-    }
     for (uint32_t i = 0; i < tree->file_count && err == OK; i++) {
         err = restore_file(r, tree->files[i]);
         r->progress(r->ctx, r);
     }
     for (uint32_t i = 0; i < tree->link_count && err == OK; i++)
         restore_link(r, &tree->links[i]);
-    for (uint32_t i = tree->dir_count; i-- > 0;) {
+    return r->full ? ERR_NOSPC : err;
+}
+
+static enum err restore_all(struct restore *r)
+{
+    struct tree *tree = &r->chain->tree;
+    bool *fresh = zarray(tree->dir_count, sizeof *fresh);
+    for (uint32_t i = 0; i < tree->dir_count; i++) {
+        make_dir(r, tree->dirs[i], &fresh[i]);
+        if (tree->dirs[i]->torn)
+            tell_torn(r, tree->dirs[i]);
+    }
+    enum err err = restore_files(r);
+    if (err == OK && syncfs(r->top) != 0)
+        err = err_from_errno(errno);
+    if (err == OK && r->marked)
+        unlinkat(r->top, r->marker, 0);
+    /* Until the next run, the directories of an unfinished restore stay writable. */
+    for (uint32_t i = err != OK && r->marked ? 0 : tree->dir_count; i-- > 0;) {
         int dir = fresh[i] && !tree->dirs[i]->left_out ? open_dir(r, tree->dirs[i]) : -1;
         if (dir >= 0)
             finish(r, tree->dirs[i], dir);
@@ -376,24 +506,28 @@ static enum err restore_all(struct restore *r)
 
 enum err restore_run(struct restore *r, struct store_error *error)
 {
+    bool made;
     r->fd = -1;
     r->at = NULL;
-    snprintf(r->draft, sizeof r->draft, ".pactfs-restore-%d", (int)getpid());
-    if (mkdir(r->dir, 0700) != 0 && errno != EEXIST)
-        return err_say(error, err_from_errno(errno), "%.300s cannot be made: %s.", r->dir,
-                       strerror(errno));
-    r->top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (r->top < 0)
-        return err_say(error, err_from_errno(errno), "%.300s cannot be used: %s.", r->dir,
-                       strerror(errno));
+    snprintf(r->draft, sizeof r->draft, DRAFT "%d", (int)getpid());
+    r->top = open_named_directory(r->dir, &made);
+    if (r->top < 0) {
+        int number = errno;
+        return err_say(error, err_from_errno(number), "%.300s cannot be %s: %s.", r->dir,
+                       number == ENOENT ? "made" : "used", open_error(number));
+    }
     note_acl(r, r->top);
+    set_marker(r);
     enum err err = restore_all(r);
     if (r->fd >= 0)
         close(r->fd);
     if (syncfs(r->top) != 0 && err == OK)
         err = err_from_errno(errno);
     close(r->top);
-    return err == OK
-               ? OK
-               : err_say(error, err, "%.300s could not be written: %s.", r->dir, err_text(err));
+    if (err != OK)
+        return err_say(error, err,
+                       "%.300s could not be written: %s. The restore is incomplete; make space "
+                       "there and run the command again%s.",
+                       r->dir, err_text(err), r->marked || r->replace ? "" : " with --replace");
+    return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
 }

@@ -7,6 +7,10 @@
  *        same name makes room, when the one that takes its place is whole. Nobody is led elsewhere
  *        by a symbolic link that was there.
  *   RS2  What could not be restored, or not whole, is told.
+ *   RS3  A file gets its name when all its data is written. What the backup has of a damaged file
+ *        is called NAME.damaged.
+ *   RS4  A restore into an empty directory leaves a marker there until it has reached its end. The
+ *        same restore, run again, completes it, and writes the files of the earlier run anew.
  */
 #ifndef PACTFS_CLI_BACKUP_RESTORE_H
 #define PACTFS_CLI_BACKUP_RESTORE_H
@@ -18,6 +22,7 @@ struct restore {
     struct chain *chain; /* after bt_reach */
     const char *dir;     /* made if it is missing */
     bool replace;
+    bool piped; /* the chain is of chain_open_pipe */
     void (*trouble)(void *ctx, const char *path, const char *what); /* path: within dir */
     void (*progress)(void *ctx, const struct restore *restore);
     void *ctx;
@@ -26,13 +31,17 @@ struct restore {
     uint64_t strangers;  /* files that belong to the caller, who may not give them away */
     uint64_t attributes; /* extended attributes that the file system, or the caller, cannot set */
     /* private */
-    char draft[32]; /* the name of what is to take the place of something */
-    int top, fd;    /* fd: of `at`, or -1 */
+    char draft[32];  /* the name of a file while it is written */
+    char marker[64]; /* RS4 */
+    bool marked;     /* the marker is there */
+    bool resumes;    /* it is that of an earlier run */
+    bool full;       /* a directory or a link did not fit */
+    int top, fd;     /* fd: of `at`, or -1 */
     const struct tree_node *at;
     bool handed_on; /* a directory that was there gives what is made in it an ACL */
 };
 
-/* With a sentence, when nothing could be done; or NOSPC, when the disk is full. */
+/* With a sentence, when nothing could be done, the disk is full (NOSPC), or a pipe ends wrongly. */
 enum err restore_run(struct restore *restore, struct store_error *error);
 
 #endif

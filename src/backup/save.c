@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/replica/reconcile/ino_set.h"
 
 #define READ_BYTES  FS_IO_MAX
 #define AHEAD_BYTES (UINT64_C(8) << 20) /* that are asked for at once */
@@ -250,11 +251,22 @@ static enum err put_blocks(struct save *save, const struct fs_attr *attr, struct
     return err == OK ? OK : leave_out(save, attr->ino, err);
 }
 
+/* A name is of no use without its inode, which a bound machine gets only by searching. */
+static enum err may_search(struct save *save, uint64_t dir)
+{
+    struct bytes ignored;
+    if (!source_is_bound(save->source))
+        return OK;
+    return ask_value(save, &(struct fs_op){.code = FS_ACCESS, .ino = dir, .mask = 1}, &ignored);
+}
+
 static enum err put_item(struct save *save, const struct fs_entry *entry, struct ask **first)
 {
     struct backup_item item = {.attr = entry->attr};
     uint32_t type = item.attr.mode & TYPE;
     enum err err = *first ? source_await(*first) : OK, attributes = OK;
+    if (type == DIR_TYPE && err == OK)
+        err = may_search(save, item.attr.ino);
     item.mapped = type == FILE_TYPE && *first && err == OK;
     if (type == LINK_TYPE && err == OK)
         item.target = (*first)->request.result.value;
@@ -379,6 +391,77 @@ static enum err put_again(struct save *save)
     return err;
 }
 
+/* --- all that can be found by names --- */
+
+struct walk {
+    uint64_t *dirs; /* that were found, in that order */
+    uint32_t count, room;
+    struct ino_set linked; /* files with several names that were found */
+};
+
+/* Saves the inodes of the entries that are new to the walk. */
+static enum err put_found(struct save *save, struct walk *walk, const struct fs_result *listing)
+{
+    struct fs_entry *entries = zarray(listing->entry_count + 1, sizeof *entries);
+    struct fs_result page = {.entries = entries};
+    for (uint32_t i = 0; i < listing->entry_count; i++) {
+        const struct fs_attr *attr = &listing->entries[i].attr;
+        if (listing->entries[i].cookie <= 2 || ino_set_has(&walk->linked, attr->ino))
+            continue;
+        if ((attr->mode & TYPE) == DIR_TYPE) {
+            walk->dirs = grow(walk->dirs, walk->count, &walk->room, sizeof *walk->dirs);
+            walk->dirs[walk->count++] = attr->ino;
+        } else if (attr->nlink > 1) {
+            ino_set_add(&walk->linked, attr->ino);
+        }
+        entries[page.entry_count++] = (struct fs_entry){.name = bytes_from("x"), .attr = *attr};
+    }
+    enum err err = put_page(save, &page);
+    free(entries);
+    return err;
+}
+
+static enum err put_directory(struct save *save, struct walk *walk, uint64_t dir)
+{
+    struct fs_op op = {
+        .code = FS_READDIR, .ino = dir, .flags = FS_READDIR_PLUS, .length = LIST_MOST};
+    enum err unread = may_search(save, dir), err = OK;
+    for (bool end = false; !end && unread == OK && err == OK;) {
+        struct ask *ask = source_ask(save->source, &op);
+        const struct fs_result *listing = &ask->request.result;
+        unread = source_await(ask);
+        end = unread != OK || listing->end || !listing->entry_count;
+        if (unread == OK)
+            err = put_found(save, walk, listing);
+        if (!end)
+            op.offset = listing->entries[listing->entry_count - 1].cookie;
+        source_done(ask);
+        save->progress(save->ctx, save);
+    }
+    if (err != OK || unread == OK || unread == ERR_ACCES) /* put_item has reported that one */
+        return err;
+    return leave_out(save, dir, unread);
+}
+
+/* Replicas list the changed inodes only to machines that may see all of them. */
+static enum err put_reachable(struct save *save)
+{
+    struct walk walk = {0};
+    INVARIANT(save->since == 0);
+    struct ask *ask =
+        source_ask(save->source, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
+    enum err err = source_await(ask);
+    const struct fs_entry root = {.cookie = UINT64_MAX, .attr = ask->request.result.attr};
+    source_done(ask);
+    if (err == OK)
+        err = put_found(save, &walk, &(struct fs_result){.entries = &root, .entry_count = 1});
+    for (uint32_t i = 0; i < walk.count && err == OK; i++)
+        err = put_directory(save, &walk, walk.dirs[i]);
+    free(walk.dirs);
+    ino_set_free(&walk.linked);
+    return err;
+}
+
 /* --- data --- */
 
 static int compare_piece(const void *a, const void *b)
@@ -467,7 +550,7 @@ enum err save_volume(struct save *save)
     arena_init(&save->arena);
     enum err err = put_again(save);
     if (err == OK)
-        err = put_changed(save, OBJECT_INODE);
+        err = source_is_bound(save->source) ? put_reachable(save) : put_changed(save, OBJECT_INODE);
     if (err == OK && save->since)
         err = put_changed(save, OBJECT_BLOCK);
     if (err == OK)

@@ -14,8 +14,8 @@ struct save {
     /* in: zero, but for these, which stay the caller's */
     struct source *source;   /* held */
     struct archive_out *out; /* with its BEGIN */
-    uint64_t since;          /* the state of the backup before; 0: everything */
-    const uint64_t *again;   /* what that one could not read */
+    uint64_t since; /* the state of the backup before; 0: everything, as a bound source needs */
+    const uint64_t *again; /* what that one could not read */
     uint32_t again_count;
     /* What could not be read: the backup goes on. */
     void (*trouble)(void *ctx, uint64_t ino, enum err err);

@@ -10,16 +10,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "admin/output.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 
-#define ENDING ".pactfs"
+#define ENDING    ".pactfs"
+#define SECOND_NS INT64_C(1000000000)
 
 void shelf_free(struct shelf *shelf)
 {
     free(shelf->list);
+    free(shelf->unreadable);
     *shelf = (struct shelf){0};
 }
 
@@ -56,15 +60,20 @@ static enum err complain_of(const char *path, enum err err, bool secret, struct 
                        "asked for the passphrase.",
                        path);
     if (err == ERR_ACCES)
-        return err_say(error, err, "%.300s is sealed with another key or passphrase.", path);
+        return err_say(
+            error, err,
+            "%.300s is sealed with another key or passphrase, or its first bytes are damaged.",
+            path);
     if (err == ERR_PERM)
         return err_say(error, err,
                        "%.300s is not sealed, so anybody may have written it. To use it all the "
                        "same, leave out --key and --seal.",
                        path);
     if (err == ERR_NEWER_FORMAT)
-        return err_say(error, err, "%.300s was written by a newer version of PactFS; use that.",
-                       path);
+        return err_say(
+            error, err,
+            "%.300s was written by a newer version of PactFS, or its first bytes are damaged.",
+            path);
     return err_say(error, err, "%.300s is no backup that can be read: %s.", path,
                    err == ERR_NOT_A_STORE ? "it holds something else" : err_text(err));
 }
@@ -74,9 +83,9 @@ static enum err read_one(struct shelf *shelf, const char *path, struct seal_secr
 {
     struct stat st;
     struct archive *archive;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* it may be a FIFO */
     if (fd < 0 || fstat(fd, &st) != 0) {
-        enum err err = err_from_errno(errno);
+        enum err err = errno == EACCES || errno == EPERM ? ERR_IO : err_from_errno(errno);
         err_say(error, err, "%.300s cannot be read: %s.", path, strerror(errno));
         if (fd >= 0)
             close(fd);
@@ -97,50 +106,92 @@ static bool ends_so(const char *name)
     return len > end && strcmp(name + len - end, ENDING) == 0;
 }
 
-/* A damaged file does not hide the others: those that need it say so. */
-static enum err read_folder(struct shelf *shelf, const char *path, struct seal_secret *secret,
-                            struct store_error *error)
+/* NUMBER-TIME.pactfs, as target_finish makes it. */
+static void read_name(const char *name, struct unreadable *out)
 {
-    enum err err = OK;
+    struct tm tm = {0};
+    struct stat st;
+    char *end;
+    unsigned long number = strtoul(name, &end, 10);
+    const char *rest = strptime(end, "-%Y-%m-%dT%H%M%SZ", &tm);
+    if (rest && strcmp(rest, ENDING) == 0 && number > 0 && number < INT32_MAX && tm.tm_year < 300 &&
+        tm.tm_year >= 70) {
+        out->number = (uint32_t)number;
+        out->made = timegm(&tm) * SECOND_NS;
+    } else {
+        bool known = lstat(out->path, &st) == 0 && st.st_mtime >= 0 && st.st_mtime < UINT32_MAX;
+        out->made = known ? st.st_mtime * SECOND_NS + st.st_mtim.tv_nsec : INT64_MAX;
+    }
+}
+
+static void add_unreadable(struct shelf *shelf, const char *path, enum err err,
+                           const struct store_error *why)
+{
+    shelf->unreadable = grow(shelf->unreadable, shelf->unreadable_count, &shelf->unreadable_room,
+                             sizeof *shelf->unreadable);
+    struct unreadable *one = &shelf->unreadable[shelf->unreadable_count++];
+    *one = (struct unreadable){.why = *why, .sealed = err == ERR_ACCES};
+    snprintf(one->path, sizeof one->path, "%s", path);
+    read_name(strrchr(path, '/') + 1, one);
+}
+
+/* Has the secret sealed a backup of this folder? */
+static bool was_used(int folder, struct seal_secret *secret)
+{
+    struct verified verified;
+    struct seal seal;
+    verified_load(folder, &verified);
+    bool used = seal_is_head(verified.head) && seal_open(secret, verified.head, &seal) == OK;
+    explicit_bzero(&seal, sizeof seal);
+    return used;
+}
+
+/* SH3 */
+static void read_folder(struct shelf *shelf, const char *path, struct seal_secret *secret)
+{
+    uint32_t readable = shelf->count, first = shelf->unreadable_count;
     DIR *folder = opendir(path);
-    for (const struct dirent *entry; folder && err == OK && (entry = readdir(folder));) {
+    if (!folder)
+        return;
+    for (const struct dirent *entry; (entry = readdir(folder));) {
         char file[HOME_PATH_MAX];
+        struct store_error why = {""};
         int len = snprintf(file, sizeof file, "%s/%s", path, entry->d_name);
         if (!ends_so(entry->d_name) || len < 0 || (size_t)len >= sizeof file)
             continue;
-        err = read_one(shelf, file, secret, error);
-        if (err == ERR_CORRUPT || err == ERR_NOT_A_STORE || err == ERR_IO) {
-            shelf->damaged++;
-            fprintf(stderr, "pactfs: %s\n", error->text);
-            err = OK;
-        } else if (err == ERR_PERM) {
+        enum err err = read_one(shelf, file, secret, &why);
+        if (err == ERR_PERM)
             shelf->open++;
-            err = OK;
-        }
+        else if (err != OK)
+            add_unreadable(shelf, file, err, &why);
     }
-    if (folder)
-        closedir(folder);
-    return err;
+    bool secret_fits = first < shelf->unreadable_count && secret &&
+                       (shelf->count > readable || was_used(dirfd(folder), secret));
+    for (uint32_t i = first; i < shelf->unreadable_count; i++) {
+        shelf->unreadable[i].locked = shelf->unreadable[i].sealed && !secret_fits;
+        shelf->locked += shelf->unreadable[i].locked;
+    }
+    closedir(folder);
 }
 
 static enum err read_folders(struct shelf *shelf, const char *path, struct seal_secret *secret,
                              struct store_error *error)
 {
-    enum err err = read_folder(shelf, path, secret, error);
+    read_folder(shelf, path, secret);
     DIR *folder = opendir(path);
     if (!folder)
         return err_say(error, err_from_errno(errno), "%.300s cannot be read: %s.", path,
                        strerror(errno));
-    for (const struct dirent *entry; err == OK && (entry = readdir(folder));) {
+    for (const struct dirent *entry; (entry = readdir(folder));) {
         char inner[HOME_PATH_MAX];
         struct stat st;
         int len = snprintf(inner, sizeof inner, "%s/%s", path, entry->d_name);
         if (entry->d_name[0] != '.' && len > 0 && (size_t)len < sizeof inner &&
             stat(inner, &st) == 0 && S_ISDIR(st.st_mode))
-            err = read_folder(shelf, inner, secret, error);
+            read_folder(shelf, inner, secret);
     }
     closedir(folder);
-    return err;
+    return OK;
 }
 
 static int compare(const void *a, const void *b)
@@ -150,6 +201,22 @@ static int compare(const void *a, const void *b)
     if (!order)
         order = (x->begin.number > y->begin.number) - (x->begin.number < y->begin.number);
     return order ? order : (x->begin.made > y->begin.made) - (x->begin.made < y->begin.made);
+}
+
+/* Why no backup could be read. OK: all are damaged. */
+static enum err explain_none(const struct shelf *shelf, const char *path, struct store_error *error)
+{
+    for (uint32_t i = 0; i < shelf->unreadable_count; i++)
+        if (shelf->unreadable[i].locked)
+            return err_say(error, ERR_ACCES, "%s", shelf->unreadable[i].why.text);
+    if (shelf->open)
+        return err_say(error, ERR_PERM,
+                       "the backups in %.300s are not sealed. To read them, leave out --key and "
+                       "--seal; for sealed ones, name another target.",
+                       path);
+    return shelf->unreadable_count
+               ? OK
+               : err_say(error, ERR_NOT_A_STORE, "there is no backup in %.300s.", path);
 }
 
 enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *out,
@@ -162,21 +229,73 @@ enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *
                        strerror(errno));
     enum err err = S_ISDIR(st.st_mode) ? read_folders(out, path, secret, error)
                                        : read_one(out, path, secret, error);
-    if (err == OK && out->count == 0 && out->open)
-        err = err_say(error, ERR_PERM,
-                      "the backups in %.300s are not sealed. To read them, leave out --key and "
-                      "--seal; for sealed ones, name another target.",
-                      path);
-    else if (err == OK && out->open)
-        fprintf(stderr, "pactfs: %u backups in %s are not sealed, and do not count with a key\n",
-                out->open, path);
     if (err == OK && out->count == 0)
-        err = err_say(error, ERR_NOT_A_STORE, "there is no backup in %.300s.", path);
-    if (err == OK)
-        qsort(out->list, out->count, sizeof *out->list, compare);
-    else
+        err = explain_none(out, path, error);
+    if (err != OK)
         shelf_free(out);
+    else if (out->count)
+        qsort(out->list, out->count, sizeof *out->list, compare);
     return err;
+}
+
+enum err shelf_read_file(const char *path, struct seal_secret *secret, struct shelf *out,
+                         uint32_t *chosen, struct store_error *error)
+{
+    char folder[HOME_PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    enum err err = shelf_read(path, secret, out, error);
+    *chosen = 0;
+    if (err != OK || out->list[0].whole)
+        return err;
+    const struct backup_begin named = out->list[0].begin;
+    snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - path) + 1 : 1,
+             slash ? path : ".");
+    read_folder(out, folder, secret);
+    qsort(out->list, out->count, sizeof *out->list, compare);
+    while (memcmp(out->list[*chosen].begin.id, named.id, BACKUP_ID) != 0)
+        ++*chosen;
+    return OK;
+}
+
+void shelf_warn(const struct shelf *shelf)
+{
+    for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
+        const struct unreadable *one = &shelf->unreadable[i];
+        if (!one->locked || i == 0 || !one[-1].locked ||
+            !shelf_same_folder(one->path, one[-1].path))
+            fprintf(stderr, "pactfs: %s\n", one->why.text);
+    }
+    if (shelf->open)
+        fprintf(stderr, "pactfs: %u backups there are not sealed, and do not count with a key\n",
+                shelf->open);
+}
+
+bool shelf_same_folder(const char *one, const char *other)
+{
+    const char *slash = strrchr(one, '/');
+    size_t len = slash ? (size_t)(slash - one) + 1 : 0;
+    return strncmp(one, other, len) == 0 && !strchr(other + len, '/');
+}
+
+bool shelf_may_be_newer(const struct unreadable *file, const struct shelved *backup)
+{
+    if (!file->number)
+        return file->made >= backup->begin.made;
+    if (file->number != backup->begin.number)
+        return file->number > backup->begin.number;
+    return file->made / SECOND_NS >= backup->begin.made / SECOND_NS;
+}
+
+uint32_t shelf_last_number(const struct shelf *shelf)
+{
+    uint32_t last = 0;
+    for (uint32_t i = 0; i < shelf->count; i++)
+        if (shelf->list[i].begin.number > last)
+            last = shelf->list[i].begin.number;
+    for (uint32_t i = 0; i < shelf->unreadable_count; i++)
+        if (shelf->unreadable[i].number > last)
+            last = shelf->unreadable[i].number;
+    return last;
 }
 
 /* --- choosing --- */
@@ -202,6 +321,8 @@ static bool is_named(const struct shelved *one, const char *volume)
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error)
 {
     uint32_t kept = 0;
+    if (shelf->count == 0)
+        return err_say(error, ERR_CORRUPT, "none of the backups can be read.");
     for (uint32_t i = 0; i < shelf->count; i++)
         if (is_named(&shelf->list[i], volume))
             shelf->list[kept++] = shelf->list[i];
@@ -234,10 +355,22 @@ enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
     while (!shelf->list[*first].whole) {
         uint32_t before = shelf_before(shelf, *first);
         if (before == shelf->count)
-            return err_say(error, ERR_CORRUPT,
-                           "%.300s goes on from an earlier backup that is not there.",
-                           shelf->list[*first].path);
+            return err_say(
+                error, ERR_CORRUPT,
+                "%.300s goes on from an earlier backup that is not there, or is damaged.",
+                shelf->list[*first].path);
         *first = before;
     }
     return OK;
+}
+
+void shelf_mark_needed(const struct shelf *shelf, uint32_t i, bool *needed)
+{
+    for (uint32_t k = shelf->count; k-- > 0;) {
+        needed[k] |= k >= i;
+        uint32_t before =
+            needed[k] && !shelf->list[k].whole ? shelf_before(shelf, k) : shelf->count;
+        if (before < shelf->count)
+            needed[before] = true;
+    }
 }

@@ -5,11 +5,14 @@
  * Law
  *   SH1  A backup has its name when all of it is on the disk, and not before. What a run leaves
  *        that was cut short ends in ".part", and the next run removes it.
- *   SH2  A file is removed only when no backup that stays needs it.
+ *   SH2  A file is removed only when no backup that stays needs it, and the newest one is intact.
+ *   SH3  A file that cannot be read does not hide the others, and is never removed.
+ *   SH4  Nothing in a target is written through a symbolic link.
  */
 #ifndef PACTFS_CLI_BACKUP_SHELF_H
 #define PACTFS_CLI_BACKUP_SHELF_H
 
+#include "backup/verified.h"
 #include "io/backup/archive.h"
 #include "node/home.h"
 
@@ -25,18 +28,44 @@ struct shelved {
     uint8_t head[SEAL_HEAD]; /* if sealed */
 };
 
+/* A file that is named like a backup and does not open. */
+struct unreadable {
+    char path[HOME_PATH_MAX];
+    struct store_error why;
+    bool sealed;     /* it does not open with this secret, or without one */
+    bool locked;     /* and nothing in its folder does: the secret is wrong or missing */
+    uint32_t number; /* from its name; 0: the name has none */
+    int64_t made;    /* from its name, to the second; or else when it was changed last */
+};
+
 struct shelf {
     struct shelved *list; /* by volume, then from the oldest to the newest */
     uint32_t count, room;
-    uint32_t damaged; /* files that are no backups, though they are called so */
-    uint32_t open;    /* that are not sealed, where only sealed ones count */
+    struct unreadable *unreadable;
+    uint32_t unreadable_count, unreadable_room;
+    uint32_t locked; /* of those; the others count as damaged */
+    uint32_t open;   /* that are not sealed, where only sealed ones count */
 };
 
-/* All backups at `path`: a target, one of its folders, or one backup. With a sentence: NOENT, ACCES
- * (sealed, and not with this secret; or with none given), PERM: there is a secret, and none is
- * sealed; NOT_A_STORE: there are none; IO. */
+/* All backups at `path`: a target, one of its folders, or one backup. out->count is 0 when all are
+ * damaged. With a sentence: NOENT, ACCES (all are sealed, and not with this secret; or with none
+ * given), PERM: there is a secret, and none is sealed; NOT_A_STORE: there are none; IO. */
 enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *out,
                     struct store_error *error);
+/* The backup in the file `path`, which is number *chosen, and the backups beside it if it needs
+ * them. Errors as above. */
+enum err shelf_read_file(const char *path, struct seal_secret *secret, struct shelf *out,
+                         uint32_t *chosen, struct store_error *error);
+/* Says on stderr which files were passed over. */
+void shelf_warn(const struct shelf *shelf);
+/* Are the two files in one folder? */
+bool shelf_same_folder(const char *one, const char *other);
+/* Judged by its name, or else by its time. */
+bool shelf_may_be_newer(const struct unreadable *file, const struct shelved *backup);
+/* The highest number of a backup or an unreadable file; 0: there is none. */
+uint32_t shelf_last_number(const struct shelf *shelf);
+/* Sets needed[k] for the backups from the i-th on, and for those that they are based on. */
+void shelf_mark_needed(const struct shelf *shelf, uint32_t i, bool *needed);
 void shelf_free(struct shelf *shelf);
 /* Leaves those of one volume: by name or UUID; NULL: there has to be only one volume. With a
  * sentence. */
@@ -52,9 +81,11 @@ enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
 
 struct target {
     char top[HOME_PATH_MAX], dir[HOME_PATH_MAX];
-    int lock_fd; /* -1: there is none */
-    int fd;      /* of the backup that is being written; -1: none */
-    char part[HOME_PATH_MAX];
+    int dir_fd;    /* -1: it is not open; all changes go through it (SH4) */
+    int lock_fd;   /* -1: there is none */
+    int fd;        /* of the backup that is being written; -1: none */
+    char part[16]; /* its name in the folder */
+    struct verified verified;
 };
 
 /* Makes what is missing, and makes sure that nobody else writes. With a sentence: NOT_A_STORE: the
@@ -62,6 +93,7 @@ struct target {
  * operating system. */
 enum err target_open(const char *path, const char *volume, const uint8_t uuid[16],
                      struct target *target, struct store_error *error);
+/* Also after a failure, and of one whose descriptors are -1. */
 void target_close(struct target *target);
 /* A file for a new backup: target->fd. */
 enum err target_begin(struct target *target, struct store_error *error);
@@ -70,5 +102,8 @@ enum err target_finish(struct target *target, const struct backup_begin *begin, 
                        struct store_error *error);
 /* It is gone, as if it had not begun. */
 void target_abort(struct target *target);
+/* Removes a backup of the folder; with a sentence. */
+enum err target_remove(struct target *target, const struct shelved *backup,
+                       struct store_error *error);
 
 #endif

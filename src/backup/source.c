@@ -13,6 +13,7 @@
 #include "io/uv/env_uv.h"
 
 #define TICK_MS  100u
+#define POLL_NS  UINT64_C(20000000)
 #define PULSE_NS UINT64_C(500000000)
 
 /* --- questions --- */
@@ -155,6 +156,16 @@ static void take_user(struct source *source)
                                     .checked = trusted};
 }
 
+static void heard(void *ctx, uint32_t from, const struct message *message)
+{
+    struct source *source = ctx;
+    if (message->kind != MESSAGE_REPLY || !source->reads)
+        return;
+    source->switched |= (source->replica && source->replica != from) ||
+                        message->err == ERR_SNAPSHOT_GONE || message->err == ERR_SESSION;
+    source->replica = from;
+}
+
 static enum err open_cell(struct source *source, const char *home, const char *volume)
 {
     struct connection *c = &source->connection;
@@ -163,6 +174,7 @@ static enum err open_cell(struct source *source, const char *home, const char *v
                              .env = source->env,
                              .quiet = true,
                              .isolated = true,
+                             .heard = heard,
                              .ready = answered,
                              .events = {.ctx = source}};
     snprintf(c->volume, sizeof c->volume, "%s", volume);
@@ -173,11 +185,13 @@ static enum err open_cell(struct source *source, const char *home, const char *v
         uv_run(&source->loop, UV_RUN_ONCE);
     if (err == OK)
         err = source->err;
-    if (err == OK)
-        source->inner = remote_executor(c->remote);
-    else
+    if (err != OK) {
         source->error = c->error;
-    return err;
+        return err;
+    }
+    whence_init(&source->whence, remote_executor(c->remote));
+    source->inner = c->judged ? &source->whence.executor : remote_executor(c->remote);
+    return OK;
 }
 
 enum err source_open(struct source *source, const char *home, const char *volume)
@@ -221,6 +235,8 @@ enum err source_hold(struct source *source, uint64_t *at)
     moment_init(&source->moment, source->inner, env->ops->random(env) | 1);
     source->answered = false;
     source->held = true;
+    source->replica = 0;
+    source->switched = false;
     moment_begin_state(&source->moment, source->state ? source->state : latest, answered, source);
     enum err err = await_answer(source);
     source->reads = err == OK;
@@ -231,7 +247,28 @@ enum err source_hold(struct source *source, uint64_t *at)
 
 bool source_lapsed(const struct source *source)
 {
-    return view_of(source).lapse > source->view.number;
+    return view_of(source).lapse > source->view.number ||
+           (source->switched && !source_has_common_stamps(source));
+}
+
+bool source_has_common_stamps(const struct source *source)
+{
+    return !source->of_cell || !contract_is_lazy(&source->connection.contract);
+}
+
+bool source_is_bound(const struct source *source)
+{
+    return source->of_cell && source->connection.judged;
+}
+
+void source_poll(void *ctx)
+{
+    struct source *source = ctx;
+    uint64_t now = source->env->ops->mono_ns(source->env);
+    if (now - source->polled_ns < POLL_NS)
+        return;
+    source->polled_ns = now;
+    uv_run(&source->loop, UV_RUN_NOWAIT);
 }
 
 /* --- the end --- */
@@ -279,5 +316,6 @@ void source_free(struct source *source)
     uv_run(&source->loop, UV_RUN_DEFAULT);
     INVARIANT(uv_loop_close(&source->loop) == 0);
     node_lines_free(&source->node);
+    whence_free(&source->whence);
     free(source->groups);
 }

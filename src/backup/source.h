@@ -57,15 +57,18 @@ struct source {
     struct connection connection;
     struct node_lines node;
     struct executor *inner;
+    struct whence whence; /* of a machine that is bound to a user: in front of the session */
     struct moment moment;
     struct fs_cred cred;
     gid_t *groups;
     struct ask *free;
     enum err err;
     struct ask *pulse; /* while nothing else is asked, so that the state is not taken for unused */
-    uint64_t asked_ns;
+    uint64_t asked_ns, polled_ns;
     uint64_t state;   /* in, after source_open: an earlier one, as of moment_begin_state; 0: now */
     struct view view; /* of a cell's volume, when it was held */
+    uint32_t replica; /* that has answered since it was held */
+    bool switched;    /* another one has, or this one has begun the state anew */
     bool of_cell, answered, closed, held, reads;
     struct store_error error;
 };
@@ -78,8 +81,17 @@ enum err source_open(struct source *source, const char *home, const char *volume
  * NOTSUP: it is served by an earlier version of PactFS; SNAPSHOT_GONE: it is not kept as it was. */
 enum err source_hold(struct source *source, uint64_t *at);
 /* Changes that were answered have been lost since: an older copy of the volume goes on, or all
- * copies had forgotten what was not synced. Then what was read is not all of that state. */
+ * copies had forgotten what was not synced. Or, without common stamps, another replica has
+ * answered. Then what was read is not all of that state. */
 bool source_lapsed(const struct source *source);
+/* Do the stamps of changes mean the same at every replica and at any time? They do not where
+ * replicas take changes alone: each stamps a change when it hears of it, and a replica that is
+ * rebuilt takes over the stamps of another. */
+bool source_has_common_stamps(const struct source *source);
+/* Is this machine bound to a user? Then it finds files by their names only. */
+bool source_is_bound(const struct source *source);
+/* Keeps the session alive during other work. Does not block. */
+void source_poll(void *source);
 /* It may be held again; nothing may be under way. Does nothing when it is not held. */
 void source_let_go(struct source *source);
 void source_free(struct source *source);

@@ -19,9 +19,11 @@
 #include "backup/shelf.h"
 #include "core/base/assert.h"
 #include "io/fuse/mount.h"
+#include "io/nofollow.h"
 
 #define ABOUT  "READ-ME.txt"
 #define SCRIPT "unpack.py"
+#define DRAFT  ".pactfs-new" /* one of these two while it is written */
 
 #define ABOUT_SAME 25u /* letters of it that later versions begin with, too */
 
@@ -46,7 +48,7 @@ static enum err fail(struct store_error *error, const char *path, const char *wh
 {
     int number = errno;
     return err_say(error, err_from_errno(number), "%.300s cannot be %s: %s.", path, what,
-                   strerror(number));
+                   open_error(number));
 }
 
 /* --- a directory for backups, and nothing else --- */
@@ -56,24 +58,30 @@ static bool comes_with_disk(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, ".Trash", 6) == 0 || strcmp(name, "System Volume Information") == 0 ||
-           strcmp(name, SCRIPT) == 0; /* ABOUT was to follow */
+           strcmp(name, SCRIPT) == 0 || strcmp(name, DRAFT) == 0; /* ABOUT was to follow */
 }
 
 /* Others call files so, too. Ours may have been cut short when it was written. */
 static bool is_about(int dir, const char *name)
 {
     char text[ABOUT_SAME];
-    int fd = openat(dir, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
     ssize_t got = fd < 0 ? -1 : read(fd, text, sizeof text);
     if (fd >= 0)
         close(fd);
     return got >= 0 && memcmp(text, about, (size_t)got) == 0;
 }
 
-static enum err look_at(const char *path, bool *is_target, struct store_error *error)
+static DIR *list(int dir)
+{
+    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 ? fdopendir(fd) : NULL;
+}
+
+static enum err look_at(int top, const char *path, bool *is_target, struct store_error *error)
 {
     char found[256] = "";
-    DIR *folder = opendir(path);
+    DIR *folder = list(top);
     if (!folder)
         return fail(error, path, "read");
     *is_target = false;
@@ -91,32 +99,33 @@ static enum err look_at(const char *path, bool *is_target, struct store_error *e
                    path, found, path);
 }
 
-/* Some file systems for USB disks let nobody choose a mode. */
-static enum err write_text(const char *top, const char *name, struct bytes text,
-                           struct store_error *error)
+/* SH4: renaming replaces a link that has the name. False with errno. */
+static bool write_text(int top, const char *name, struct bytes text)
 {
-    char path[HOME_PATH_MAX + 16];
-    snprintf(path, sizeof path, "%s/%s", top, name);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-    bool good = fd >= 0 && write(fd, text.data, text.len) == (ssize_t)text.len && fsync(fd) == 0;
-    enum err err = good ? OK : fail(error, path, "written");
+    int fd = create_anew(top, DRAFT, 0644);
+    if (fd < 0)
+        return false;
+    errno = ENOSPC; /* of a short write */
+    bool good = write(fd, text.data, text.len) == (ssize_t)text.len && fsync(fd) == 0 &&
+                renameat(top, DRAFT, top, name) == 0;
+    int number = errno;
+    close(fd);
+    if (!good)
+        unlinkat(top, DRAFT, 0);
+    errno = number;
+    return good;
+}
+
+/* The script of an earlier version may restore less. A full or shared target keeps that one. */
+static void update_script(int top)
+{
+    char *there = zalloc(sizeof script);
+    int fd = openat(top, SCRIPT, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 || read(fd, there, sizeof script) < 0 || memcmp(there, script, sizeof script) != 0)
+        write_text(top, SCRIPT, bytes_from(script));
     if (fd >= 0)
         close(fd);
-    return err;
-}
-
-static enum err write_about(const char *top, struct store_error *error)
-{
-    enum err err = write_text(top, SCRIPT, bytes_from(script), error);
-    return err ? err : write_text(top, ABOUT, bytes_from(about), error);
-}
-
-/* The one that was meant. */
-static bool lies_in_target(const char *path)
-{
-    char above[HOME_PATH_MAX + 32];
-    snprintf(above, sizeof above, "%.4000s/../" ABOUT, path);
-    return is_about(AT_FDCWD, above);
+    free(there);
 }
 
 /* Is the path to be on what is mounted on `dir`, and is not, because nothing is? */
@@ -150,22 +159,24 @@ static enum err look_for_disk(const char *path, struct store_error *error)
                    dir);
 }
 
-static enum err make_top(const char *path, struct target *target, struct store_error *error)
+static enum err check_top(int top, const char *path, struct target *target,
+                          struct store_error *error)
 {
-    bool is_target = false, made = mkdir(path, 0700) == 0;
-    if (!made && errno != EEXIST)
-        return fail(error, path, "made");
+    bool is_target = false;
     if (!realpath(path, target->top))
         return fail(error, path, "used");
-    enum err err = look_at(target->top, &is_target, error);
-    if (err == OK && !is_target && lies_in_target(target->top))
-        err = err_say(error, ERR_NOT_A_STORE,
-                      "%.300s lies in a directory for backups; name that one itself.", target->top);
-    if (err == OK && !is_target)
-        err = look_for_disk(target->top, error);
-    if (err != OK && made)
-        rmdir(path);
-    return err || is_target ? err : write_about(target->top, error);
+    enum err err = look_at(top, target->top, &is_target, error);
+    if (err != OK || is_target)
+        return err;
+    if (is_about(top, "../" ABOUT))
+        return err_say(error, ERR_NOT_A_STORE,
+                       "%.300s lies in a directory for backups; name that one itself.",
+                       target->top);
+    err = look_for_disk(target->top, error);
+    if (err == OK &&
+        !(write_text(top, SCRIPT, bytes_from(script)) && write_text(top, ABOUT, bytes_from(about))))
+        err = fail(error, target->top, "written");
+    return err;
 }
 
 /* --- the folder of the volume --- */
@@ -187,11 +198,11 @@ static void name_folder(struct target *target, const char *volume, const uint8_t
 }
 
 /* Of a volume that was renamed meanwhile, the folder keeps its name. */
-static void find_folder(struct target *target, const uint8_t uuid[16])
+static void find_folder(struct target *target, int top, const uint8_t uuid[16])
 {
     char end[10];
     snprintf(end, sizeof end, "-%02x%02x%02x%02x", uuid[0], uuid[1], uuid[2], uuid[3]);
-    DIR *folder = opendir(target->top);
+    DIR *folder = list(top);
     for (const struct dirent *entry; folder && (entry = readdir(folder));) {
         size_t len = strlen(entry->d_name);
         if (len > 9 && strcmp(entry->d_name + len - 9, end) == 0)
@@ -201,12 +212,32 @@ static void find_folder(struct target *target, const uint8_t uuid[16])
         closedir(folder);
 }
 
+static const char *last_name(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+static enum err open_folder(struct target *target, int top, struct store_error *error)
+{
+    const char *name = last_name(target->dir);
+    struct stat st;
+    if (mkdirat(top, name, 0700) != 0 && errno != EEXIST)
+        return fail(error, target->dir, "made");
+    target->dir_fd = openat(top, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (target->dir_fd >= 0)
+        return OK;
+    if (errno == ENOTDIR && fstatat(top, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+        errno = S_ISLNK(st.st_mode) ? ELOOP : ENOTDIR;
+    return fail(error, target->dir, "used");
+}
+
 /* Where the file system has no locks, people have to see to it. */
 static enum err lock(struct target *target, struct store_error *error)
 {
     char path[HOME_PATH_MAX + 8];
     snprintf(path, sizeof path, "%s/lock", target->dir);
-    target->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    target->lock_fd = openat(target->dir_fd, "lock",
+                             O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
     if (target->lock_fd < 0)
         return fail(error, path, "made");
     if (flock(target->lock_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
@@ -218,7 +249,7 @@ static enum err lock(struct target *target, struct store_error *error)
 /* SH1 */
 static void remove_parts(const struct target *target)
 {
-    DIR *folder = opendir(target->dir);
+    DIR *folder = list(target->dir_fd);
     for (const struct dirent *entry; folder && (entry = readdir(folder));) {
         size_t len = strlen(entry->d_name);
         if (len > 5 && strcmp(entry->d_name + len - 5, ".part") == 0)
@@ -231,26 +262,40 @@ static void remove_parts(const struct target *target)
 enum err target_open(const char *path, const char *volume, const uint8_t uuid[16],
                      struct target *target, struct store_error *error)
 {
-    target->lock_fd = target->fd = -1;
-    enum err err = make_top(path, target, error);
+    bool made;
+    target->dir_fd = target->lock_fd = target->fd = -1;
+    int top = open_named_directory(path, &made);
+    if (top < 0)
+        return fail(error, path, errno == ENOENT ? "made" : "used");
+    enum err err = check_top(top, path, target, error);
+    if (err != OK && made)
+        rmdir(path);
+    if (err == OK) {
+        update_script(top);
+        name_folder(target, volume, uuid);
+        find_folder(target, top, uuid);
+        err = open_folder(target, top, error);
+    }
+    close(top);
+    if (err == OK)
+        err = lock(target, error);
     if (err != OK)
         return err;
-    name_folder(target, volume, uuid);
-    find_folder(target, uuid);
-    if (mkdir(target->dir, 0700) != 0 && errno != EEXIST)
-        return fail(error, target->dir, "made");
-    err = lock(target, error);
-    if (err == OK)
-        remove_parts(target);
-    return err;
+    remove_parts(target);
+    verified_load(target->dir_fd, &target->verified);
+    return OK;
 }
 
 void target_close(struct target *target)
 {
     target_abort(target);
+    if (target->verified.confirmed.count)
+        verified_save(target->dir_fd, &target->verified);
     if (target->lock_fd >= 0)
         close(target->lock_fd);
-    target->lock_fd = -1;
+    if (target->dir_fd >= 0)
+        close(target->dir_fd);
+    target->dir_fd = target->lock_fd = -1;
 }
 
 /* --- one backup --- */
@@ -262,36 +307,41 @@ enum err target_begin(struct target *target, struct store_error *error)
     uint32_t number;
     target_abort(target);
     INVARIANT(getrandom(&number, sizeof number, 0) == sizeof number);
-    snprintf(target->part, sizeof target->part, "%.4060s/%08x.part", target->dir, number);
-    target->fd = open(target->part, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    return target->fd < 0 ? fail(error, target->part, "made") : OK;
+    snprintf(target->part, sizeof target->part, "%08x.part", number);
+    target->fd = create_anew(target->dir_fd, target->part, 0600);
+    return target->fd < 0 ? fail(error, target->dir, "written") : OK;
 }
 
-static enum err sync_folder(const char *path)
+/* What was just written and synced needs no reading. */
+static void note_intact(struct target *target, const struct backup_begin *begin)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool good = fd >= 0 && (fsync(fd) == 0 || errno == EINVAL);
-    if (fd >= 0)
-        close(fd);
-    return good ? OK : ERR_IO;
+    uint8_t head[SEAL_HEAD];
+    struct stat st;
+    if (fstat(target->fd, &st) == 0)
+        verified_add(&target->verified, begin, &st);
+    if (pread(target->fd, head, sizeof head, 0) == sizeof head && seal_is_head(head))
+        memcpy(target->verified.head, head, sizeof head);
 }
 
 enum err target_finish(struct target *target, const struct backup_begin *begin, const char *as,
                        struct store_error *error)
 {
-    char path[HOME_PATH_MAX], when[32];
+    char name[64], when[32];
     struct tm tm;
     time_t made = (time_t)(begin->made / 1000000000);
     gmtime_r(&made, &tm);
     strftime(when, sizeof when, "%Y-%m-%dT%H%M%SZ", &tm);
-    snprintf(path, sizeof path, "%.4000s/%06u-%s.pactfs", target->dir, begin->number, when);
-    if (fsync(target->fd) != 0)
-        return fail(error, target->part, "written");
-    if (rename(target->part, as ? as : path) != 0)
-        return fail(error, as ? as : path, "written");
+    snprintf(name, sizeof name, "%06u-%s.pactfs", begin->number, when);
+    if (fsync(target->fd) != 0 ||
+        renameat(target->dir_fd, target->part, target->dir_fd, as ? last_name(as) : name) != 0) {
+        enum err err = fail(error, target->dir, "written");
+        target_abort(target);
+        return err;
+    }
+    note_intact(target, begin);
     close(target->fd);
     target->fd = -1;
-    if (sync_folder(target->dir) != OK)
+    if (fsync(target->dir_fd) != 0 && errno != EINVAL)
         return err_say(error, ERR_IO, "%.300s cannot be written: %s.", target->dir,
                        strerror(errno));
     return OK;
@@ -302,6 +352,14 @@ void target_abort(struct target *target)
     if (target->fd < 0)
         return;
     close(target->fd);
-    unlink(target->part);
+    unlinkat(target->dir_fd, target->part, 0);
     target->fd = -1;
+}
+
+enum err target_remove(struct target *target, const struct shelved *backup,
+                       struct store_error *error)
+{
+    if (unlinkat(target->dir_fd, last_name(backup->path), 0) == 0)
+        return OK;
+    return fail(error, backup->path, "removed");
 }

@@ -1,77 +1,94 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Files out of PactFS backups without PactFS: unpack.py FOLDER-OF-A-VOLUME|FILE NEW-FOLDER [KEY-FILE]
+"""Restores PactFS backups without PactFS: unpack.py FOLDER|FILE NEW-FOLDER [KEY-FILE]
 
-Needs the program zstd; for sealed backups also the Python module cryptography, and the key file, or a file that
-holds the passphrase and nothing else. The newest backup counts: to get an earlier one, name its file. What the bytes
-mean is in docs/backup.md of PactFS.
+Needs the program zstd. Encrypted backups also need the Python module cryptography, and the key file or a file that
+holds the passphrase and nothing else. FOLDER is that of one volume, and its newest backup is restored; to restore an
+earlier one, name its file. Existing files are left alone. Exit code 0 means that the whole backup was restored.
+The manual of PactFS describes the format.
 """
+import bisect
+import contextlib
+import ctypes
+import errno
+import functools
 import hashlib
-import io
+import itertools
 import os
+import re
+import shutil
 import stat
+import struct
 import subprocess
 import sys
-import tempfile
-from typing import IO, Dict, Iterator, List, Tuple, Union
+import time
+from typing import Dict, Iterator, List, NamedTuple, Optional, Set, Tuple, Union
 
 Fields = Dict[int, List[Union[int, bytes]]]
-SEALED, UNIT, ROOT = b'pactfs sealed backup 1\n\n', 4096, 1
+Span = Tuple[int, int]
+
+SEALED, SEALED_HEAD, ZSTD, TRAILER = b'pactfs sealed backup 1\n\n', 64, b'\x28\xb5\x2f\xfd', b'\x5e\x2a\x4d\x18\x10\0\0\0'
+FORMAT, UNIT, ROOT, FRAME_MAX = 1, 4096, 1, 17 << 20
+BEGIN, ITEM, NAMES, MAP, DATA, AGAIN, FRAMES, END = range(1, 9)  # the fields of a Record
+ACLS = ('system.posix_acl_access', 'system.posix_acl_default')
+DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 
 
-def number(file: IO[bytes]) -> int:
-    """A varint; -1 at the end."""
-    value = shift = 0
-    while True:
-        byte = file.read(1)
-        if not byte:
-            return -1
-        value |= (byte[0] & 127) << shift
-        shift += 7
-        if byte[0] < 128:
-            return value
+class Unreadable(Exception):
+    """A backup, or a part of it, cannot be used."""
+
+
+class NotEncrypted(Unreadable):
+    """With a key, only encrypted backups count."""
+
+
+def shown(path: Union[str, bytes]) -> str:
+    """The name without characters that a terminal obeys."""
+    return ''.join(c if c.isprintable() else ascii(c)[1:-1] for c in os.fsdecode(path))
+
+
+def warn(text: str) -> None:
+    print(f'unpack.py: {text}', file=sys.stderr)
+
+
+# --- protobuf ---
+
+def varint(data: bytes, at: int) -> Tuple[int, int]:
+    """The number at `at`, and where it ends."""
+    value = 0
+    for i, byte in enumerate(data[at:at + 10]):
+        value |= (byte & 127) << 7 * i
+        if byte < 128:
+            return value, at + i + 1
+    raise Unreadable('it is damaged')
+
+
+def delimited(data: bytes, at: int) -> Tuple[bytes, int]:
+    length, at = varint(data, at)
+    if at + length > len(data):
+        raise Unreadable('it is damaged')
+    return data[at:at + length], at + length
 
 
 def fields(data: bytes) -> Fields:
-    """A protobuf message: numbers of fields, each with its values."""
+    """A message: the numbers of its fields, each with its values."""
     out: Fields = {}
     at = 0
-
-    def varint() -> int:
-        nonlocal at
-        value = shift = 0
-        while True:
-            byte = data[at]
-            at += 1
-            value |= (byte & 127) << shift
-            shift += 7
-            if byte < 128:
-                return value
     while at < len(data):
-        key = varint()
+        value: Union[int, bytes]
+        key, at = varint(data, at)
         if key & 7 == 0:
-            value: Union[int, bytes] = varint()
-        elif key & 7 == 1:
-            value = int.from_bytes(data[at:at + 8], 'little', signed=True)
-            at += 8
+            value, at = varint(data, at)
+        elif key & 7 == 2:
+            value, at = delimited(data, at)
         else:
-            length = varint()
-            value = data[at:at + length]
-            at += length
+            size = 8 if key & 7 == 1 else 4
+            value, at = int.from_bytes(data[at:at + size], 'little', signed=True), at + size
         out.setdefault(key >> 3, []).append(value)
     return out
 
 
-def numbers(packed: List[Union[int, bytes]]) -> List[int]:
-    out = []
-    for part in packed:
-        file = io.BytesIO(part if isinstance(part, bytes) else b'')
-        while (one := number(file)) >= 0:
-            out.append(one)
-    return out
-
-
-def whole(message: Fields, field: int) -> int:
+def integer(message: Fields, field: int) -> int:
     value = message.get(field, [0])[-1]
     return value if isinstance(value, int) else 0
 
@@ -81,168 +98,459 @@ def raw(message: Fields, field: int) -> bytes:
     return value if isinstance(value, bytes) else b''
 
 
-def unseal(path: str, key_file: str, out: IO[bytes]) -> None:
-    """Boxes of AES-256-GCM, each behind its length; the key by scrypt and HKDF."""
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-    from cryptography.hazmat.primitives.hashes import SHA256
-    from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-    with open(key_file, 'rb') as file:
-        secret = file.read()
-    with open(path, 'rb') as file:
-        head = file.read(64)
-        master = hashlib.scrypt(secret, salt=head[24:40], n=1 << 17, r=8, p=1, maxmem=160 << 20, dklen=32)
-        box = AESGCM(HKDF(SHA256(), 32, head[40:56], b'boxes').derive(master))
-        count = 0
-        while (length := int.from_bytes(file.read(4), 'little')) < 0x184d2a5e:
-            out.write(box.decrypt(bytes(4) + count.to_bytes(8, 'little'), file.read(length), None))
-            count += 1
+def integers(message: Fields, field: int) -> Iterator[int]:
+    for part in message.get(field, []):
+        at = 0
+        while isinstance(part, bytes) and at < len(part):
+            value, at = varint(part, at)
+            yield value
 
 
-def records(path: str, key_file: str) -> Iterator[Tuple[int, Fields]]:
-    """(which field of Record, its message)"""
-    with open(path, 'rb') as file, tempfile.TemporaryFile() as plain:
-        source: IO[bytes] = file
-        if file.read(len(SEALED)) == SEALED:
-            unseal(path, key_file, plain)
-            plain.flush()
-            source = plain
-        elif key_file:
-            sys.exit(f'{path} is not sealed, so anybody may have written it; to use it all the same, name no key file')
-        os.lseek(source.fileno(), 0, os.SEEK_SET)  # zstd reads on from there
-        with subprocess.Popen(['zstd', '-dcq'], stdin=source, stdout=subprocess.PIPE) as zstd:
-            assert zstd.stdout
-            while (length := number(zstd.stdout)) >= 0:
-                for kind, values in fields(zstd.stdout.read(length)).items():
-                    yield kind, fields(values[0] if isinstance(values[0], bytes) else b'')
-            if zstd.wait() != 0:
-                sys.exit(f'{path} is damaged')
+def messages(message: Fields, field: int) -> Iterator[Fields]:
+    return (fields(part) for part in message.get(field, []) if isinstance(part, bytes))
 
 
-def begin(path: str, key_file: str) -> Fields:
-    for _, message in records(path, key_file):
-        return message
-    sys.exit(f'{path} is no backup')
+# --- one backup ---
+
+@functools.lru_cache(maxsize=None)
+def master_key(secret: bytes, salt: bytes) -> bytes:
+    return hashlib.scrypt(secret, salt=salt, n=1 << 17, r=8, p=1, maxmem=160 << 20, dklen=32)
 
 
-def chain(path: str, key_file: str) -> List[str]:
-    """The backup and those that it goes on from, the newest first."""
-    folder = path if os.path.isdir(path) else os.path.dirname(path) or '.'
-    files = [os.path.join(folder, name) for name in os.listdir(folder) if name.endswith('.pactfs')]
-    known = {raw(message, 2): (file, message) for file in files for message in [begin(file, key_file)]}
-    if not known:
-        sys.exit(f'there is no backup in {folder}')
-    newest = raw(begin(path, key_file), 2) if os.path.isfile(path) else max(known, key=lambda k: (whole(known[k][1], 8), whole(known[k][1], 6)))
-    out = []
-    while newest:
-        if newest not in known:
-            sys.exit(f'{out[-1]} goes on from a backup that is not there')
-        out.append(known[newest][0])
-        newest = raw(known[newest][1], 3)
-    return out
+def decrypt(secret: bytes, head: bytes, number: int, box: bytes) -> bytes:
+    """AES-256-GCM, with a key made by scrypt and HKDF."""
+    try:
+        from cryptography.exceptions import InvalidTag
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+        from cryptography.hazmat.primitives.hashes import SHA256
+        from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+    except ImportError:
+        sys.exit('unpack.py: encrypted backups need the Python module cryptography (Debian: python3-cryptography)')
+    key = HKDF(SHA256(), 32, head[40:56], b'boxes').derive(master_key(secret, head[24:40]))
+    try:
+        return AESGCM(key).decrypt(bytes(4) + number.to_bytes(8, 'little'), box, None)
+    except InvalidTag:
+        raise Unreadable('it is damaged, or encrypted with another key') from None
 
 
-class Tree:
-    def __init__(self) -> None:
-        self.items: Dict[int, Fields] = {}
-        self.ages: Dict[int, int] = {}
-        self.names: Dict[int, List[Tuple[bytes, int]]] = {}
-        self.runs: Dict[int, List[int]] = {}
-        self.paths: Dict[int, bytes] = {}
+class Backup:
+    """One file. Its constructor reads the record Begin, and `read_index` the records from Again on."""
 
-    def read(self, path: str, key_file: str, age: int) -> None:
-        for kind, message in records(path, key_file):
-            ino = whole(message, 1)
-            if kind == 2 and ino not in self.items:
-                self.items[ino], self.ages[ino] = message, age
-            elif kind == 3 and self.ages[ino] == age:
-                names = [fields(name) for name in message.get(2, []) if isinstance(name, bytes)]
-                self.names.setdefault(ino, []).extend((raw(name, 1), whole(name, 2)) for name in names)
-            elif kind == 4 and self.ages[ino] == age:
-                self.runs.setdefault(ino, []).extend(numbers(message.get(2, [])))
-            elif kind >= 5:
-                return
+    def __init__(self, path: str, secret: Optional[bytes]) -> None:
+        self.path, self.secret = path, secret
+        if not os.path.isfile(path):
+            raise Unreadable('it is no file')
+        self.head = self.read(0, SEALED_HEAD, exactly=False)
+        self.sealed = self.head.startswith(SEALED)
+        if not self.sealed and not self.head.startswith(ZSTD):
+            raise Unreadable('it is no backup, or damaged')
+        if self.sealed and secret is None:
+            raise Unreadable('it is encrypted; name the key file')
+        if not self.sealed and secret is not None:
+            raise NotEncrypted('it is not encrypted, so anybody may have written it; to use it, name no key file')
+        self.offsets = [SEALED_HEAD if self.sealed else 0]  # of the frames
+        self.last_inos: List[int] = []  # of the last data in each frame; 0: it has none
+        self.again: Set[int] = set()
+        self.cached: Tuple[int, Optional[Dict[int, List[Fields]]]] = (-1, None)
+        kind, begin = next(self.records(self.offsets[0], 0), (0, {}))
+        if kind != BEGIN or integer(begin, 1) != FORMAT:
+            raise Unreadable('it is no backup of a format that this script knows')
+        self.id, self.after, self.volume = raw(begin, 2), raw(begin, 3), raw(begin, 4)
+        self.made, self.number = integer(begin, 6), integer(begin, 8)
 
-    def make(self, ino: int, path: bytes) -> None:
-        """The inode, and all below it, without data."""
-        item = self.items[ino]
-        mode = whole(item, 2)
-        if ino in self.paths:
-            os.link(self.paths[ino], path, follow_symlinks=False)
-            return
-        self.paths[ino] = path
-        if stat.S_ISDIR(mode):
-            os.makedirs(path, 0o700, exist_ok=ino == ROOT)
-            for name, inner in self.names.get(ino, []):
-                if name in (b'', b'.', b'..') or b'/' in name:
-                    sys.exit('the backup is damaged: it has names that no file can have')
-                self.make(inner, path + b'/' + name)
-        elif stat.S_ISLNK(mode):
-            os.symlink(raw(item, 13), path)
-        elif stat.S_ISREG(mode):
-            with open(path, 'xb') as file:
-                file.truncate(whole(item, 6))
-        else:
-            os.mknod(path, stat.S_IFMT(mode) | 0o600, whole(item, 7))
+    def read(self, offset: int, length: int, exactly: bool = True) -> bytes:
+        try:
+            with open(self.path, 'rb') as file:
+                file.seek(offset)
+                data = file.read(min(length, FRAME_MAX))
+        except (OSError, ValueError, OverflowError) as error:
+            raise Unreadable(f'it cannot be read: {shown(str(error))}') from None
+        if exactly and len(data) != length:
+            raise Unreadable('it is damaged, or was cut off')
+        return data
 
-    def spans(self, ino: int) -> Iterator[Tuple[int, int]]:
-        """Where the file holds data."""
-        size, at = whole(self.items[ino], 6), 0
-        if not whole(self.items[ino], 15):
-            yield 0, size
-            return
-        for i, run in enumerate(self.runs.get(ino, [])):
-            if i % 2:
-                yield at, min(at + run * UNIT, size)
-            at += run * UNIT
+    def frame_end(self, offset: int) -> int:
+        """Follows the block headers of a zstd frame (RFC 8878)."""
+        if self.sealed:
+            return offset + 4 + int.from_bytes(self.read(offset, 4), 'little')
+        flags = self.read(offset + 4, 1)[0]
+        single = flags >> 5 & 1
+        at = offset + 5 + (1 - single) + (0, 1, 2, 4)[flags & 3] + (single, 2, 4, 8)[flags >> 6]
+        while at - offset < FRAME_MAX:
+            block = int.from_bytes(self.read(at, 3), 'little')
+            at += 3 + (1 if block >> 1 & 3 == 1 else block >> 3)
+            if block & 1 or not block:
+                break
+        return at + (flags & 4)
 
-    def fill(self, path: str, key_file: str, age: int) -> None:
-        """Data of one backup; those of later ones are written over it."""
-        for kind, message in records(path, key_file):
-            ino = whole(message, 1)
-            if kind != 5 or ino not in self.paths or self.ages[ino] > age:
-                continue
-            offset, data = whole(message, 2), raw(message, 3)
-            data += bytes(-(offset + len(data)) % UNIT)  # behind the end that the file had then
-            with open(self.paths[ino], 'r+b') as file:
-                for start, stop in self.spans(ino):
-                    start, stop = max(start, offset), min(stop, offset + len(data))
-                    if start < stop:
-                        file.seek(start)
-                        file.write(data[start - offset:stop - offset])
+    def records(self, offset: int, number: int) -> Iterator[Tuple[int, Fields]]:
+        """The records of one frame, after its checksum was verified."""
+        frame = self.read(offset, self.frame_end(offset) - offset)
+        if self.secret is not None:
+            frame = decrypt(self.secret, self.head, number, frame[4:])
+        zstd = subprocess.run(['zstd', '-dcq'], input=frame, capture_output=True, check=False)
+        if zstd.returncode != 0 or not frame.startswith(ZSTD):
+            raise Unreadable('it is damaged')
+        at = 0
+        while at < len(zstd.stdout):
+            data, at = delimited(zstd.stdout, at)
+            record = fields(data)
+            yield from ((kind, fields(raw(record, kind))) for kind in record if kind <= END)
 
-    def finish(self) -> None:
-        """Owners, modes, attributes, times; of directories after what is in them."""
-        for ino, path in reversed(list(self.paths.items())):
-            item, follow = self.items[ino], not stat.S_ISLNK(whole(self.items[ino], 2))
-            mode = whole(item, 2) & 0o7777
+    def read_index(self) -> None:
+        trailer = self.read(max(os.path.getsize(self.path) - 24, 0), 24)
+        if not trailer.startswith(TRAILER):
+            raise Unreadable('it was cut off, or its end is damaged')
+        offset, number = struct.unpack('<QQ', trailer[8:])
+        lengths: List[int] = []
+        steps: List[int] = []
+        kind = AGAIN
+        while kind != END:
+            for kind, message in self.records(offset, number):
+                if kind < AGAIN:
+                    raise Unreadable('its end is damaged')
+                if kind == AGAIN:
+                    self.again.update(integers(message, 1))
+                elif kind == FRAMES:
+                    lengths.extend(integers(message, 1))
+                    steps.extend(integers(message, 2))
+            offset, number = self.frame_end(offset), number + 1
+        self.offsets = list(itertools.accumulate(self.offsets + lengths))
+        self.last_inos = list(itertools.accumulate(steps))
+
+    def metadata(self) -> Iterator[Tuple[int, Fields]]:
+        for number in range(bisect.bisect_left(self.last_inos, 1)):
+            yield from self.records(self.offsets[number], number)
+
+    def data_frame(self, number: int) -> Optional[Dict[int, List[Fields]]]:
+        """Its Data records by inode; None: it is damaged."""
+        if self.cached[0] != number:
+            found: Dict[int, List[Fields]] = {}
+            self.cached = (number, found)
             try:
-                os.chown(path, whole(item, 3), whole(item, 4), follow_symlinks=False)
-            except PermissionError:
-                mode &= 0o1777  # only root gives files away; others would become who unpacks it
-            if follow:
-                os.chmod(path, mode)
-            for attribute in (fields(one) for one in item.get(14, []) if isinstance(one, bytes)):
+                for kind, message in self.records(self.offsets[number], number):
+                    if kind == DATA:
+                        found.setdefault(integer(message, 1), []).append(message)
+            except Unreadable:
+                self.cached = (number, None)
+        return self.cached[1]
+
+    def data(self, ino: int) -> Iterator[Optional[Fields]]:
+        """The file's Data records, and None for each damaged frame that may have held some."""
+        for number in range(bisect.bisect_left(self.last_inos, ino), len(self.last_inos)):
+            frame = self.data_frame(number)
+            yield from [None] if frame is None else frame.get(ino, [])
+            if self.last_inos[number] > ino:
+                break
+
+
+# --- choosing backups ---
+
+def backups_in(folder: str) -> List[str]:
+    return sorted(os.path.join(folder, name) for name in os.listdir(folder) if name.endswith('.pactfs'))
+
+
+def volume_folder(path: str) -> str:
+    """A target with a single volume stands for that volume's folder."""
+    if backups_in(path):
+        return path
+    inner = [one.path for one in os.scandir(path) if one.is_dir() and os.access(one, os.R_OK) and backups_in(one.path)]
+    if len(inner) > 1:
+        sys.exit(f'unpack.py: {shown(path)} has backups of several volumes; name the folder of one')
+    return inner[0] if inner else path
+
+
+def may_be_newer(path: str, backup: Backup) -> bool:
+    """Judges an unreadable file by its name, NUMBER-TIME.pactfs, or else by the time of its last change."""
+    named = re.fullmatch(r'(\d+)-(\d{4}-\d\d-\d\dT\d{6}Z)\.pactfs', os.path.basename(path))
+    if not named:
+        return os.lstat(path).st_mtime_ns >= backup.made
+    return (int(named[1]), named[2]) >= (backup.number, time.strftime('%Y-%m-%dT%H%M%SZ', time.gmtime(backup.made // 10**9)))
+
+
+def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], List[str]]:
+    """The backup and those that it is based on, the newest first; and the unreadable files that may be newer."""
+    named = None if os.path.isdir(path) else Backup(path, secret)
+    if named and not named.after:
+        return [named], []
+    folder = os.path.dirname(path) or '.' if named else volume_folder(path)
+    known: Dict[bytes, Backup] = {}
+    unreadable = []
+    for file in backups_in(folder):
+        try:
+            backup = Backup(file, secret)
+            known[backup.id] = backup
+        except Unreadable as error:
+            warn(f'{shown(file)}: {error}')
+            if not isinstance(error, NotEncrypted):
+                unreadable.append(file)
+    if not named and len({backup.volume for backup in known.values()}) != 1:
+        raise Unreadable('it has backups of several volumes; name one file' if known else 'it has no backup that can be read')
+    chain = [named or max(known.values(), key=lambda backup: (backup.number, backup.made))]
+    while chain[-1].after:
+        if chain[-1].after not in known:
+            raise Unreadable(f'{shown(chain[-1].path)} needs an earlier backup, which is missing or damaged')
+        chain.append(known.pop(chain[-1].after))
+    return chain, [file for file in unreadable if not named and may_be_newer(file, chain[0])]
+
+
+# --- the tree ---
+
+class Inode:
+    """What the newest backup that has the inode says of it."""
+
+    def __init__(self, item: Fields, age: int, torn: bool) -> None:
+        self.item, self.age = item, age
+        self.torn = torn  # the backup could not read all of it
+        self.ino, self.mode, self.size = integer(item, 1), integer(item, 2), integer(item, 6)
+        self.names: List[Tuple[bytes, int]] = []
+        self.runs: List[int] = []
+
+    def spans(self) -> List[Span]:
+        """Where the file holds data."""
+        ends = [min(end * UNIT, self.size) for end in itertools.accumulate(self.runs)]
+        spans = zip(ends[0::2], ends[1::2]) if integer(self.item, 15) else [(0, self.size)]
+        return [(start, stop) for start, stop in spans if start < stop]
+
+
+def read_inodes(chain: List[Backup]) -> Dict[int, Inode]:
+    inodes: Dict[int, Inode] = {}
+    for age, backup in enumerate(chain):
+        try:
+            backup.read_index()
+            latest = None
+            for kind, message in backup.metadata():
+                ino = integer(message, 1)
+                if kind == ITEM:
+                    latest = None if ino in inodes else inodes.setdefault(ino, Inode(message, age, ino in backup.again))
+                elif kind == NAMES and latest:
+                    latest.names.extend((raw(name, 1), integer(name, 2)) for name in messages(message, 2))
+                elif kind == MAP and latest:
+                    latest.runs.extend(integers(message, 2))
+        except Unreadable as error:
+            raise Unreadable(f'{shown(backup.path)}: {error}') from None
+    if ROOT not in inodes:
+        raise Unreadable('the backup has no root directory')
+    return inodes
+
+
+def take_spans(missing: List[Span], start: int, stop: int) -> List[Span]:
+    """Removes the range from the sorted spans, and returns the parts of it that were among them."""
+    first = bisect.bisect_left(missing, (start, start))
+    if first and missing[first - 1][1] > start:
+        first -= 1
+    last = bisect.bisect_left(missing, (stop, stop))
+    touched = missing[first:last]
+    if touched:
+        missing[first:last] = [(a, b) for a, b in ((touched[0][0], start), (stop, touched[-1][1])) if a < b]
+    return [(max(a, start), min(b, stop)) for a, b in touched]
+
+
+class Place(NamedTuple):
+    """A name in the new tree."""
+    above: Optional['Place']  # None: the root
+    name: bytes
+    inode: Inode
+
+    def components(self) -> List[bytes]:
+        names, place = [], self
+        while place.above:
+            names.append(place.name)
+            place = place.above
+        return names[::-1]
+
+
+class Unpacker:
+    """Works relative to open directories, so that it follows no symbolic link and paths can have any length."""
+
+    def __init__(self, chain: List[Backup], folder: str) -> None:
+        self.chain, self.inodes = chain, read_inodes(chain)
+        os.makedirs(folder, 0o700, exist_ok=True)
+        self.top = os.open(folder, DIRECTORY & ~os.O_NOFOLLOW)
+        self.opened: Tuple[Optional[Place], int] = (None, os.dup(self.top))
+        self.draft = b'.pactfs-restore-%d' % os.getpid()
+        self.troubles = self.not_chowned = self.attributes_lost = 0
+
+    def trouble(self, place: Place, what: Optional[str]) -> None:
+        self.troubles += 1
+        warn(f'{shown(b"/".join(place.components()) or b".")}: {what}')
+
+    def directory(self, place: Optional[Place]) -> int:
+        """Its descriptor, valid until the next call."""
+        if place is not self.opened[0]:
+            fd = os.dup(self.top)
+            for name in place.components() if place else []:
                 try:
-                    os.setxattr(path, raw(attribute, 1), raw(attribute, 2), follow_symlinks=False)
-                except OSError as error:
-                    print(f'{os.fsdecode(path)}: {os.fsdecode(raw(attribute, 1))}: {error.strerror}', file=sys.stderr)
-            os.utime(path, ns=(whole(item, 8), whole(item, 9)), follow_symlinks=False)
+                    inner = os.open(name, DIRECTORY, dir_fd=fd)
+                finally:
+                    os.close(fd)
+                fd = inner
+            os.close(self.opened[1])
+            self.opened = (place, fd)
+        return self.opened[1]
+
+    def set_attributes(self, inode: Inode, path: str, of_users: bool) -> None:
+        for attribute in messages(inode.item, 14):
+            try:
+                if raw(attribute, 1).startswith(b'user.') == of_users:
+                    os.setxattr(path, raw(attribute, 1), raw(attribute, 2))
+            except OSError as error:
+                if error.errno not in (errno.EPERM, errno.EACCES, errno.ENOTSUP):
+                    raise
+                self.attributes_lost += 1
+
+    def set_metadata(self, inode: Inode, fd: int) -> None:
+        """User attributes need the permission to write, and a change of owner clears set-ID bits and capabilities."""
+        path, mode = f'/proc/self/fd/{fd}', inode.mode & 0o7777
+        self.set_attributes(inode, path, True)
+        try:
+            os.chown(path, integer(inode.item, 3), integer(inode.item, 4))
+        except OSError as error:
+            if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EIO):
+                raise
+            self.not_chowned += 1
+            mode &= 0o7777 if stat.S_ISDIR(inode.mode) else 0o1777  # or others could run programs as this user
+        if not stat.S_ISLNK(inode.mode):
+            for inherited in ACLS:
+                with contextlib.suppress(OSError):
+                    os.removexattr(path, inherited)
+            os.chmod(path, mode)
+        self.set_attributes(inode, path, False)
+        os.utime(path, ns=(integer(inode.item, 8), integer(inode.item, 9)))
+
+    def write_data(self, inode: Inode, fd: int) -> bool:
+        """Of each byte the newest backup counts. False: some of the data is missing or damaged."""
+        missing, sound = inode.spans(), not inode.torn
+        os.ftruncate(fd, inode.size)
+        for backup in self.chain[inode.age:]:
+            damaged = False
+            for record in backup.data(inode.ino) if missing else []:
+                damaged |= record is None
+                offset, data = (integer(record, 2), raw(record, 3)) if record else (0, b'')
+                for start, stop in take_spans(missing, offset, -(-(offset + len(data)) // UNIT) * UNIT):
+                    part = data[start - offset:stop - offset]
+                    while part:
+                        written = os.pwrite(fd, part, start)
+                        start, part = start + written, part[written:]
+            sound = sound and not (damaged and missing)  # what older backups have of it may be outdated
+        return sound and not missing
+
+    def make_file(self, place: Place) -> bool:
+        """A file gets its name when it is complete; a damaged one is called NAME.damaged."""
+        inode, parent, name = place.inode, self.directory(place.above), place.name
+        if os.access(name, os.F_OK, dir_fd=parent, follow_symlinks=False):
+            raise FileExistsError(errno.EEXIST, 'it is there already, and was left alone')
+        if stat.S_ISREG(inode.mode):
+            fd = os.open(self.draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=parent)
+        else:
+            if stat.S_ISLNK(inode.mode):
+                os.symlink(raw(inode.item, 13), self.draft, dir_fd=parent)
+            else:
+                os.mknod(self.draft, stat.S_IFMT(inode.mode) | 0o600, integer(inode.item, 7), dir_fd=parent)
+            fd = os.open(self.draft, os.O_PATH | os.O_NOFOLLOW, dir_fd=parent)
+        try:
+            complete = self.write_data(inode, fd) if stat.S_ISREG(inode.mode) else not inode.torn
+            if complete:
+                self.set_metadata(inode, fd)
+            else:
+                self.trouble(place, 'the backup does not have all of its data, or it is damaged there')
+                name = name[:247] + b'.damaged'
+            if complete or (os.fstat(fd).st_blocks and not os.access(name, os.F_OK, dir_fd=parent, follow_symlinks=False)):
+                os.rename(self.draft, name, src_dir_fd=parent, dst_dir_fd=parent)
+        finally:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(self.draft, dir_fd=parent)
+            os.close(fd)
+        return complete
+
+    def make_link(self, first: Place, place: Place) -> None:
+        source = os.dup(self.directory(first.above))
+        try:
+            os.link(first.name, place.name, src_dir_fd=source, dst_dir_fd=self.directory(place.above), follow_symlinks=False)
+        finally:
+            os.close(source)
+
+    @contextlib.contextmanager
+    def reporting(self, place: Place) -> Iterator[None]:
+        """An error concerns one name, unless the disk is full."""
+        try:
+            yield
+        except OSError as error:
+            self.trouble(place, error.strerror)
+            if error.errno in (errno.ENOSPC, errno.EDQUOT):
+                raise
+
+    def make_directories(self) -> Tuple[List[Place], List[Place]]:
+        """Returns the directories that were new or empty, each after its parent, and the names of all other inodes."""
+        queue, seen = [Place(None, b'', self.inodes[ROOT])], {ROOT}
+        fresh, files = [], []
+        for place in queue:
+            with self.reporting(place):
+                if place.above:
+                    with contextlib.suppress(FileExistsError):
+                        os.mkdir(place.name, 0o700, dir_fd=self.directory(place.above))
+                if set(os.listdir(self.directory(place))) <= {'lost+found'}:
+                    fresh.append(place)
+                if place.inode.torn:
+                    self.trouble(place, 'the backup does not have all that was in it')
+                for name, ino in place.inode.names:
+                    if ino not in self.inodes or ino in seen or name in (b'', b'.', b'..') or b'/' in name or 0 in name:
+                        self.trouble(place, f'the backup is damaged: it lacks {shown(name)}')
+                    elif stat.S_ISDIR(self.inodes[ino].mode):
+                        seen.add(ino)
+                        queue.append(Place(place, name, self.inodes[ino]))
+                    else:
+                        files.append(Place(place, name, self.inodes[ino]))
+        return fresh, files
+
+    def run(self) -> None:
+        fresh, files = self.make_directories()
+        first: Dict[int, Place] = {}
+        for place in sorted(files, key=lambda place: place.inode.ino):  # the order of the data
+            with self.reporting(place):
+                if place.inode.ino in first:
+                    self.make_link(first[place.inode.ino], place)
+                elif self.make_file(place):
+                    first[place.inode.ino] = place
+        for place in reversed(fresh):
+            with self.reporting(place):
+                self.set_metadata(place.inode, self.directory(place))
+        if ctypes.CDLL(None, use_errno=True).syncfs(self.top) != 0:  # reports what could not be written back
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
-def main(words: List[str]) -> None:
+def unpack(source: str, folder: str, key_file: Optional[str] = None) -> int:
+    secret = None
+    if key_file:
+        with open(key_file, 'rb') as file:
+            secret = file.read()
+    chain, newer = choose(source, secret)
+    unpacker = Unpacker(chain, folder)
+    unpacker.run()
+    if unpacker.not_chowned:
+        warn(f'{unpacker.not_chowned} files and directories belonged to others and are yours now; root can restore owners')
+    if unpacker.attributes_lost:
+        warn(f'{unpacker.attributes_lost} extended attributes could not be set: the file system has none, or only root may')
+    if unpacker.troubles:
+        warn(f'{unpacker.troubles} files or directories were not restored, or not completely')
+    if newer:
+        warn(f'{shown(chain[0].path)} was restored, but {shown(newer[-1])} cannot be read and may be newer')
+    return 4 if newer else 1 if unpacker.troubles else 0
+
+
+def main(words: List[str]) -> int:
     if len(words) not in (2, 3):
         sys.exit(__doc__)
-    key_file = words[2] if len(words) == 3 else ''
-    files = chain(words[0], key_file)
-    tree = Tree()
-    sys.setrecursionlimit(100000)
-    for age, path in enumerate(files):
-        tree.read(path, key_file, age)
-    tree.make(ROOT, os.fsencode(words[1]))
-    for age, path in reversed(list(enumerate(files))):
-        tree.fill(path, key_file, age)
-    tree.finish()
+    if not shutil.which('zstd'):
+        sys.exit('unpack.py: the program zstd is missing; install it')
+    try:
+        return unpack(*words)
+    except Unreadable as error:
+        warn(f'{shown(words[0])} cannot be restored: {error}')
+    except OSError as error:
+        warn(f'the restore is incomplete: {shown(str(error))}')
+    return 1
 
 
 if __name__ == '__main__':
-    main(sys.argv[1:])
+    sys.exit(main(sys.argv[1:]))

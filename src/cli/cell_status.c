@@ -286,30 +286,3 @@ json_t *cell_explain(const struct cell_home *home, const char *name)
 }
 
 /* --- which is meant --- */
-
-struct cell_home *cell_meant(const struct arguments *arguments, bool *wrong)
-{
-    const char *word = arguments->words[0];
-    bool named = option_given(arguments, "--home");
-    *wrong = false;
-    if (!named && word && (is_volume_home(word) || !record_name_sound(word)))
-        return NULL;
-    struct cell_home *home = named ? cell_home_find(arguments, NULL) : cell_home_look(arguments);
-    *wrong = named && !home;
-    if (!named && !home && word && access(word, F_OK) != 0) {
-        complain("there is no home of a volume at '%s', and this machine belongs to no cell that "
-                 "could have a volume of that name",
-                 word);
-        *wrong = true;
-    }
-    if (home && !word) {
-        complain("say which volume: pactfs %s NAME; pactfs volume list says which there are",
-                 arguments->command);
-        *wrong = true;
-    }
-    if (*wrong) {
-        free(home);
-        return NULL;
-    }
-    return home;
-}

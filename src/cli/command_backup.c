@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -15,22 +16,11 @@
 #include "cli/cli.h"
 #include "core/base/assert.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "io/whole_file.h"
 #include "node/mount/time_text.h"
 
 #define TOLD 20u /* files that could not be restored, by name */
-
-/* --- a line that changes --- */
-
-void backup_progress(const char *line)
-{
-    static bool drawn;
-    if (!isatty(STDERR_FILENO) || (!line && !drawn))
-        return;
-    fprintf(stderr, "\r\033[K%s", line ? line : "");
-    fflush(stderr);
-    drawn = line != NULL;
-}
 
 /* --- the secret --- */
 
@@ -81,7 +71,9 @@ static int find_secret(const struct arguments *arguments, struct seal_secret **o
     size_t len;
     *out = NULL;
     if (!key)
-        return option_given(arguments, "--seal") ? ask_secret(makes, out) : EXIT_DONE;
+        return option_given(arguments, "--seal") || option_given(arguments, "--encrypt")
+                   ? ask_secret(makes, out)
+                   : EXIT_DONE;
     char *text = whole_file_read(key, &len);
     if (!text)
         return complain("the key file %s cannot be read: %s", key, strerror(errno));
@@ -97,11 +89,134 @@ static int find_secret(const struct arguments *arguments, struct seal_secret **o
     return EXIT_DONE;
 }
 
+/* --- listing and checking --- */
+
+static json_t *shelf_json(const struct shelf *shelf)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < shelf->count; i++) {
+        const struct shelved *one = &shelf->list[i];
+        json_array_append_new(list, json_pack("{s:o, s:I, s:f, s:b, s:b, s:I, s:o}", "volume",
+                                              json_name(one->name), "number",
+                                              (json_int_t)one->begin.number, "made",
+                                              (double)one->begin.made / 1e9, "whole", one->whole,
+                                              "sealed", one->sealed, "size", (json_int_t)one->size,
+                                              "file", json_name(one->path)));
+    }
+    return json_pack("{s:b, s:o}", "ok", 1, "backups", list);
+}
+
+static void print_shelf(const struct shelf *shelf)
+{
+    static const char *const heads[] = {"VOLUME", "BACKUP", "MADE", "SIZE", "", NULL};
+    struct table table = {.columns = 5, .indent = ""};
+    char when[TIME_TEXT_MAX], size[32];
+    for (uint32_t i = 0; i < shelf->count; i++) {
+        const struct shelved *one = &shelf->list[i];
+        table_cell(&table, "%s", one->name);
+        table_cell(&table, "%u", one->begin.number);
+        table_cell(&table, "%s", time_print((uint64_t)one->begin.made, when));
+        table_cell(&table, "%s", print_bytes(one->size, size, sizeof size));
+        table_cell(&table, "%s%s", one->whole ? "whole" : "changes", one->sealed ? ", sealed" : "");
+    }
+    table_print(&table, heads);
+}
+
+static int backup_list(const struct arguments *arguments, struct seal_secret *secret)
+{
+    struct shelf shelf;
+    struct store_error error = {""};
+    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    shelf_warn(&shelf);
+    if (option_given(arguments, "--json"))
+        print_json(shelf_json(&shelf));
+    else
+        print_shelf(&shelf);
+    int code = shelf.unreadable_count > shelf.locked ? EXIT_DAMAGE : EXIT_DONE;
+    shelf_free(&shelf);
+    return code;
+}
+
+static int print_checked(const struct arguments *arguments, const struct checking *c)
+{
+    char bytes[32];
+    backup_progress(NULL);
+    if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I}", "ok", 1, "backups",
+                             (json_int_t)c->backups, "files", (json_int_t)c->files, "bytes",
+                             (json_int_t)c->bytes, "problems", (json_int_t)c->problems));
+    else if (!c->problems)
+        printf("sound: %llu backups, with %llu files and %s of data in the newest\n",
+               (unsigned long long)c->backups, (unsigned long long)c->files,
+               print_bytes(c->bytes, bytes, sizeof bytes));
+    else
+        printf("%llu problems in %llu backups; `pactfs backup --full` makes a new whole one\n",
+               (unsigned long long)c->problems, (unsigned long long)c->backups);
+    return c->problems ? EXIT_DAMAGE : EXIT_DONE;
+}
+
+static void print_problem(const char *where, const char *what)
+{
+    printf("damaged: %s: %s\n", where, what);
+}
+
+static int backup_check(const struct arguments *arguments, struct seal_secret *secret)
+{
+    struct shelf shelf;
+    struct store_error error = {""};
+    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    uint32_t locked = shelf.locked, damaged = shelf.unreadable_count - locked;
+    struct checking c = {.problem = print_problem, .problems = damaged, .backups = damaged};
+    shelf_warn(&shelf);
+    backup_check_all(&shelf, secret, &c);
+    shelf_free(&shelf);
+    if (locked && !c.problems)
+        return complain("%llu backups are sound, but %u others need another key and were not "
+                        "checked; name the folder of one volume",
+                        (unsigned long long)c.backups, locked);
+    return print_checked(arguments, &c);
+}
+
 /* --- restoring --- */
 
-int backup_choose(const struct arguments *arguments, struct shelf *shelf, uint32_t *out)
+/* What is restored. */
+struct choice {
+    uint32_t backup;                /* on the shelf */
+    const struct unreadable *newer; /* may be the backup that was asked for; or NULL */
+};
+
+/* An unreadable file of another folder may belong to the volume that was meant. */
+static int find_newer(const struct arguments *arguments, const struct shelf *shelf, uint64_t until,
+                      struct choice *choice)
 {
-    uint64_t at = 0;
+    const struct shelved *chosen = &shelf->list[choice->backup];
+    for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
+        const struct unreadable *file = &shelf->unreadable[i];
+        bool beside = shelf_same_folder(file->path, chosen->path);
+        if (!beside && !option_given(arguments, "--volume"))
+            return complain("%s may be a backup of another volume than '%s'; say which volume you "
+                            "mean with --volume NAME, or name its folder",
+                            file->path, chosen->name);
+        if (beside && shelf_may_be_newer(file, chosen) &&
+            (!file->number || (uint64_t)file->made <= until))
+            choice->newer = file;
+    }
+    if (choice->newer && option_given(arguments, "--replace"))
+        return complain(
+            "%s cannot be read and may be the backup that you asked for, so no file was "
+            "replaced. To restore the one before it, name its file: %s",
+            choice->newer->path, shell_word(chosen->path));
+    return EXIT_DONE;
+}
+
+/* The newest backup that --volume and --at mean. */
+static int choose(const struct arguments *arguments, struct shelf *shelf, struct choice *out)
+{
+    uint64_t at = UINT64_MAX;
     const char *moment = option_value(arguments, "--at");
     char when[TIME_TEXT_MAX];
     struct store_error error = {""};
@@ -117,8 +232,8 @@ int backup_choose(const struct arguments *arguments, struct shelf *shelf, uint32
     if (i == 0)
         return complain("there is no backup of that time; the earliest is of %s",
                         time_print((uint64_t)shelf->list[0].begin.made, when));
-    *out = i - 1;
-    return EXIT_DONE;
+    out->backup = i - 1;
+    return find_newer(arguments, shelf, at, out);
 }
 
 static void on_trouble(void *ctx, const char *path, const char *what)
@@ -142,12 +257,13 @@ static void on_progress(void *ctx, const struct restore *restore)
     backup_progress(line);
 }
 
-static void print_restored(const struct arguments *arguments, const struct restore *r)
+static void print_restored(const struct arguments *arguments, const struct restore *r,
+                           bool complete)
 {
     char bytes[32];
     backup_progress(NULL);
     if (option_given(arguments, "--json")) {
-        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", r->troubles == 0, "files",
+        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", complete, "files",
                              (json_int_t)r->files, "bytes", (json_int_t)r->bytes, "troubles",
                              (json_int_t)r->troubles, "other_owners", (json_int_t)r->strangers,
                              "attributes_lost", (json_int_t)r->attributes));
@@ -165,13 +281,15 @@ static void print_restored(const struct arguments *arguments, const struct resto
                (unsigned long long)r->attributes);
 }
 
-static int restore_from(const struct arguments *arguments, struct chain *chain)
+static int restore_from(const struct arguments *arguments, struct chain *chain,
+                        const struct unreadable *newer)
 {
     uint64_t told = 0;
     struct store_error error = {""};
     const char *only = option_value(arguments, "--only");
     struct restore r = {.chain = chain,
                         .dir = arguments->words[1],
+                        .piped = strcmp(arguments->words[0], "-") == 0,
                         .replace = option_given(arguments, "--replace"),
                         .trouble = on_trouble,
                         .progress = on_progress,
@@ -186,40 +304,57 @@ static int restore_from(const struct arguments *arguments, struct chain *chain)
     err = restore_run(&r, &error);
     if (err != OK)
         return complain_error(&error, err);
-    print_restored(arguments, &r);
-    return r.troubles ? complain("%llu files or directories were not restored, or not whole",
-                                 (unsigned long long)r.troubles)
-                      : EXIT_DONE;
+    print_restored(arguments, &r, !r.troubles && !newer);
+    if (r.troubles)
+        complain("%llu files or directories were not restored, or not whole",
+                 (unsigned long long)r.troubles);
+    if (!newer)
+        return r.troubles ? EXIT_FAILED : EXIT_DONE;
+    char when[TIME_TEXT_MAX];
+    complain("this is the backup of %s; %s cannot be read and may be newer",
+             time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer->path);
+    return EXIT_DAMAGE;
 }
 
 static int restore_from_shelf(const struct arguments *arguments, struct seal_secret *secret)
 {
     struct shelf shelf;
     struct chain chain;
+    struct choice choice = {0};
     struct store_error error = {""};
-    uint32_t i = 0;
-    if (shelf_read(arguments->words[0], secret, &shelf, &error) != OK)
+    struct stat st;
+    const char *path = arguments->words[0];
+    bool one_file = stat(path, &st) == 0 && !S_ISDIR(st.st_mode) &&
+                    !option_given(arguments, "--at") && !option_given(arguments, "--volume");
+    if ((one_file ? shelf_read_file(path, secret, &shelf, &choice.backup, &error)
+                  : shelf_read(path, secret, &shelf, &error)) != OK)
         return complain("%s", error.text);
-    int code = backup_choose(arguments, &shelf, &i);
-    if (code == EXIT_DONE && chain_open(&shelf, i, secret, &chain, &error) != OK)
-        code = complain("%s", error.text);
-    else if (code == EXIT_DONE) {
-        code = restore_from(arguments, &chain);
+    shelf_warn(&shelf);
+    int code = one_file ? EXIT_DONE : choose(arguments, &shelf, &choice);
+    if (code == EXIT_DONE && chain_open(&shelf, choice.backup, secret, &chain, &error) != OK) {
+        code = complain("%s To restore another backup, name its file or give --at", error.text);
+    } else if (code == EXIT_DONE) {
+        code = restore_from(arguments, &chain, choice.newer);
         chain_free(&chain);
     }
     shelf_free(&shelf);
     return code;
 }
 
-int backup_restore(const struct arguments *arguments, struct seal_secret *secret)
+static int backup_restore(const struct arguments *arguments, struct seal_secret *secret)
 {
     struct chain chain;
     struct store_error error = {""};
     if (strcmp(arguments->words[0], "-") != 0)
         return restore_from_shelf(arguments, secret);
+    if (option_given(arguments, "--at") || option_given(arguments, "--volume")) {
+        complain("--at and --volume choose among the backups of a directory; standard input has "
+                 "only one");
+        return EXIT_USAGE;
+    }
     if (chain_open_pipe(dup(STDIN_FILENO), secret, &chain, &error) != OK)
         return complain("%s", error.text);
-    int code = restore_from(arguments, &chain);
+    int code = restore_from(arguments, &chain, NULL);
     chain_free(&chain);
     return code;
 }

@@ -2,30 +2,28 @@
  *
  * command_restore.c: pactfs restore: brings a file or a tree of a mount back as it was.
  *
- * The volume is mounted as it was then, for as long as it takes, and cp(1) copies from there, with
- * owners, modes, times, attributes and links. The copy gets its name when it is whole, so whatever
- * interrupts that, nothing that was there is lost.
+ * A cell's volume is mounted as it was then, for as long as it takes; a local one shows its
+ * snapshots itself. A copy gets its name when it is complete, so an interruption loses nothing.
+ * --over changes what is there in place (backup/rollback.h).
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
+#include "backup/rollback.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
 #include "core/client/snapshots.h"
-#include "core/fs/quota.h"
+#include "io/nofollow.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + 300)
 
@@ -37,76 +35,84 @@ struct restoring {
     char beside[PLACE_MAX];   /* what it is called when `path` is taken */
     char then[HOME_PATH_MAX]; /* where the volume is mounted as it was; "": nowhere */
     char home[HOME_PATH_MAX];
+    const char *mount;                   /* where the volume is mounted as it is */
+    struct entry_at source, destination; /* `from` and `path` */
+    struct rollback rollback;
 };
 
-/* --- running others --- */
+/* --- signals --- */
 
-static volatile pid_t running;
+static volatile sig_atomic_t interrupted;
 
-static void hand_on(int number)
+static void interrupt(int number)
 {
-    if (running > 0)
-        kill(running, number);
+    interrupted = number;
 }
 
-static bool run(const char *const *words)
-{
-    pid_t pid;
-    int status = -1;
-    if (posix_spawnp(&pid, words[0], NULL, NULL, (char *const *)(uintptr_t)words, environ) != 0)
-        return false;
-    running = pid;
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    running = 0;
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0;
-}
-
-/* Who interrupts it interrupts the copying; what was begun is put away then. */
+/* A signal ends the copying; what was begun is put away then. */
 static void hear_signals(void)
 {
-    const struct sigaction action = {.sa_handler = hand_on};
+    const struct sigaction action = {.sa_handler = interrupt, .sa_flags = SA_RESTART};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGHUP, &action, NULL);
 }
 
-static void remove_tree(const char *path)
-{
-    run((const char *[]){"rm", "-rf", "--", path, NULL});
-}
-
 /* --- as it was --- */
 
+static void remove_mount_point(char *then)
+{
+    rmdir(then);
+    *strrchr(then, '/') = 0;
+    rmdir(then);
+    then[0] = 0;
+}
+
+/* The mount lies inside a directory with mode 0700, because a mount hides the mode of its mount
+ * point. Files may have been closed to other users since that state. */
 static int mount_then(struct restoring *r, struct mount_start *start)
 {
-    char dir[] = "/tmp/pactfs-restore-XXXXXX";
-    if (!mkdtemp(dir))
+    char dir[] = "/tmp/pactfs-restore-XXXXXX", real[PATH_MAX];
+    if (!mkdtemp(dir) || !realpath(dir, real))
         return complain("cannot make a directory in /tmp: %s", strerror(errno));
-    int code = mount_volume(start, dir, true);
-    if (code == EXIT_DONE)
-        snprintf(r->then, sizeof r->then, "%s", dir);
-    else
-        rmdir(dir);
+    snprintf(r->then, sizeof r->then, "%.4000s/then", real);
+    int code = mount_volume(start, r->then, true);
+    if (code != EXIT_DONE)
+        remove_mount_point(r->then);
     return code;
 }
 
-static void unmount_then(const struct restoring *r)
+static void unmount_then(struct restoring *r)
 {
     struct mount_entry entry;
     if (!r->then[0])
         return;
     if (mounts_find(r->home, r->then, &entry))
         json_decref(mounts_stop(r->home, &entry, true));
-    rmdir(r->then);
+    remove_mount_point(r->then);
 }
 
 /* --- the copy --- */
 
+/* A path that leads through a symbolic link names something else, maybe outside the volume. */
 static bool exists(const char *path)
 {
-    struct stat st;
-    return lstat(path, &st) == 0;
+    int fd = open_without_links(AT_FDCWD, path);
+    if (fd >= 0)
+        close(fd);
+    return fd >= 0;
+}
+
+static const char *last_name(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+static struct entry_at open_entry(const char *path)
+{
+    char above[PLACE_MAX];
+    snprintf(above, sizeof above, "%.*s", (int)(last_name(path) - path), path);
+    return (struct entry_at){open_without_links(AT_FDCWD, above), last_name(path)};
 }
 
 /* The path with more at its end; a name that would be too long loses some of its own. */
@@ -131,67 +137,85 @@ static void name_beside(struct restoring *r)
     name_with(r->path, draft, r->draft);
 }
 
-static int copy(struct restoring *r)
+/* `outcome`: what has become of the destination. */
+static int say_failure(const struct restoring *r, const char *outcome)
 {
-    if (run((const char *[]){"cp", "-a", "-T", "--", r->from, r->draft, NULL}))
-        return EXIT_DONE;
-    remove_tree(r->draft);
-    return complain("%s could not be copied whole, so nothing was brought back", r->path);
+    const struct rollback *rollback = &r->rollback;
+    const char *below = text_string(&rollback->failed);
+    char size[32];
+    if (rollback->error == EXDEV)
+        return complain("a file system is mounted on %s%s, and no snapshot has its files; unmount "
+                        "it first. %s",
+                        r->path, below, outcome);
+    if (rollback->lacking)
+        return complain("%s needs %s more than the quota or the volume has free. %s", r->path,
+                        print_bytes(rollback->lacking, size, sizeof size), outcome);
+    return complain("%s%s cannot be restored: %s. %s", r->path, below,
+                    rollback->error == EINTR ? "interrupted" : strerror(rollback->error), outcome);
 }
 
-/* A directory that takes the place of another takes over its limit. */
-static int keep_limit(const struct restoring *r)
+static int say_owners(const struct restoring *r)
 {
-    char value[QUOTA_TEXT_MAX], wish[64];
-    struct quota_report limit;
-    struct stat is, will;
-    ssize_t len = getxattr(r->path, QUOTA_ATTRIBUTE, value, sizeof value);
-    bool own = len > 0 && quota_read((struct bytes){(const uint8_t *)value, (size_t)len}, &limit) &&
-               lstat(r->path, &is) == 0 && is.st_ino == limit.account.id;
-    if (!own || lstat(r->draft, &will) != 0 || !S_ISDIR(will.st_mode))
-        return EXIT_DONE;
-    snprintf(wish, sizeof wish, "bytes=%llu files=%llu", (unsigned long long)limit.limit_bytes,
-             (unsigned long long)limit.limit_files);
-    return setxattr(r->draft, QUOTA_ATTRIBUTE, wish, strlen(wish), 0) == 0
-               ? EXIT_DONE
-               : complain("%s has a limit, which what takes its place cannot get: %s", r->path,
-                          strerror(errno));
-}
-
-/* In the place of what is there, which goes when that is done. */
-static int put_over(struct restoring *r)
-{
-    if (keep_limit(r) != EXIT_DONE) {
-        remove_tree(r->draft);
-        return EXIT_FAILED;
-    }
-    if (renameat2(AT_FDCWD, r->draft, AT_FDCWD, r->path, RENAME_EXCHANGE) != 0) {
-        int code = complain("%s cannot be replaced: %s", r->path, strerror(errno));
-        remove_tree(r->draft);
-        return code;
-    }
-    remove_tree(r->draft);
-    printf("%s is as it was\n", r->path);
+    if (r->rollback.not_chowned)
+        printf("%llu files and directories did not get their former owner or group; root can "
+               "restore those\n",
+               (unsigned long long)r->rollback.not_chowned);
     return EXIT_DONE;
 }
 
-static int put(struct restoring *r, bool over)
+static int put_over(struct restoring *r)
 {
-    if (renameat2(AT_FDCWD, r->draft, AT_FDCWD, r->path, RENAME_NOREPLACE) == 0) {
+    if (!rollback_check(&r->rollback, r->source, r->destination))
+        return say_failure(r, "Nothing was changed");
+    if (!rollback_run(&r->rollback, r->source, r->destination))
+        return say_failure(r, "It is restored in part; the same command completes it");
+    printf("%s is as it was\n", r->path);
+    return say_owners(r);
+}
+
+static int say_both_there(const struct restoring *r)
+{
+    return complain("%s and %s are both there; remove one of them, or say --over", r->path,
+                    r->beside);
+}
+
+static int name_copy(const struct restoring *r, struct entry_at draft)
+{
+    if (renameat2(draft.dir, draft.name, draft.dir, r->destination.name, RENAME_NOREPLACE) == 0)
         printf("%s is back\n", r->path);
-        return EXIT_DONE;
-    }
-    if (over)
-        return put_over(r);
-    if (renameat2(AT_FDCWD, r->draft, AT_FDCWD, r->beside, RENAME_NOREPLACE) == 0) {
+    else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
+                                          RENAME_NOREPLACE) == 0)
         printf("%s is there, and stays; as it was, it is beside it: %s\n", r->path,
                shell_word(r->beside));
-        return EXIT_DONE;
-    }
-    int code =
-        complain("%s and %s are both there; remove one of them, or say --over", r->path, r->beside);
-    remove_tree(r->draft);
+    else
+        return errno == EEXIST ? say_both_there(r)
+                               : complain("%s cannot be restored: %s", r->path, strerror(errno));
+    return say_owners(r);
+}
+
+static int put_copy(struct restoring *r)
+{
+    const struct entry_at draft = {r->destination.dir, last_name(r->draft)};
+    if (exists(r->path) && exists(r->beside))
+        return say_both_there(r);
+    if (exists(r->draft))
+        return complain("%s is in the way; remove it, or try again", r->draft);
+    bool copied = rollback_check(&r->rollback, r->source, draft) &&
+                  rollback_run(&r->rollback, r->source, draft);
+    int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was brought back");
+    if (code != EXIT_DONE && !rollback_remove(&r->rollback, draft))
+        complain("the unfinished copy %s could not be removed; remove it", r->draft);
     return code;
+}
+
+static bool is_in_mount(int dir, const char *mount)
+{
+    int top = open_without_links(AT_FDCWD, mount);
+    if (top < 0)
+        return false;
+    bool same = mount_id_of(top) == mount_id_of(dir);
+    close(top);
+    return same;
 }
 
 static int bring_back(struct restoring *r, bool over)
@@ -201,15 +225,29 @@ static int bring_back(struct restoring *r, bool over)
     *strrchr(above, '/') = 0;
     name_beside(r);
     if (!exists(r->from))
-        return complain("%s was not there then", r->path);
+        return errno == ENOENT || errno == ENOTDIR
+                   ? complain("%s was not there then", r->path)
+                   : complain("%s cannot be read as it was: %s", r->path, strerror(errno));
     if (!exists(above))
         return complain("%s is gone as well; bring that back: pactfs restore %s --at %s", above,
                         shell_word(above), shell_word(r->at));
-    if (!over && exists(r->path) && exists(r->beside))
-        return complain("%s and %s are both there; remove one of them, or say --over", r->path,
-                        r->beside);
-    int code = copy(r);
-    return code == EXIT_DONE ? put(r, over) : code;
+    int code;
+    r->source = open_entry(r->from);
+    r->destination = open_entry(r->path);
+    if (r->source.dir < 0 || r->destination.dir < 0)
+        code = complain("%s cannot be restored: %s", r->path, strerror(errno));
+    else if (!is_in_mount(r->destination.dir, r->mount))
+        code = complain("%s lies in another file system, which is mounted below %s; unmount that "
+                        "first",
+                        r->path, r->mount);
+    else
+        code = over && exists(r->path) ? put_over(r) : put_copy(r);
+    if (r->source.dir >= 0)
+        close(r->source.dir);
+    if (r->destination.dir >= 0)
+        close(r->destination.dir);
+    rollback_free(&r->rollback);
+    return code;
 }
 
 /* --- where --- */
@@ -241,6 +279,7 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
 {
     struct mount_start start = {.home = r->home, .volume = entry->volume};
     struct cell_home *home = cell_home_at(r->home);
+    r->mount = entry->dir;
     int code = home ? snapshot_or_moment(home, r->at, &start)
                     : complain("%s is no home of a cell", r->home);
     if (code == EXIT_DONE)
@@ -261,7 +300,9 @@ static int from_local(const struct arguments *arguments, struct restoring *r, co
 {
     const char *name = strrchr(r->path, '/');
     snprintf(r->from, sizeof r->from, "%s/.snapshots/%s", dir, r->at);
-    if (strchr(r->at, '/') || !exists(r->from))
+    r->mount = dir;
+    if (strchr(r->at, '/') || !r->at[0] || strcmp(r->at, ".") == 0 || strcmp(r->at, "..") == 0 ||
+        !exists(r->from))
         return complain("the volume at %s has no snapshot '%s'; ls %s/.snapshots lists them", dir,
                         r->at, dir);
     snprintf(r->from, sizeof r->from, "%.*s/.snapshots/%s%s", (int)(name - r->path), r->path, r->at,
@@ -290,7 +331,7 @@ static bool has_snapshots(const char *path, char dir[HOME_PATH_MAX])
 
 int command_restore(const struct arguments *arguments)
 {
-    struct restoring r = {.at = option_value(arguments, "--at")};
+    struct restoring r = {.at = option_value(arguments, "--at"), .rollback.stop = &interrupted};
     struct mount_entry entry;
     char dir[HOME_PATH_MAX];
     if (!r.at) {

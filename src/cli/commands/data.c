@@ -3,7 +3,6 @@
  * data.c: options and help of the commands for the files in a volume: quotas, past states,
  * transactions, offline work.
  */
-#include "backup/backup.h"
 #include "cli/commands/private.h"
 #include "core/rule/rule.h"
 
@@ -33,6 +32,7 @@ static const struct option for_backup[] = {{"--restore", NULL},
                                            {"--keep", "30"},
                                            {"--full", NULL},
                                            {"--key", "~/backup.key"},
+                                           {"--encrypt", NULL},
                                            {"--seal", NULL},
                                            {"--state", "~/work.state"},
                                            {"--at", "'2d ago'"},
@@ -84,9 +84,10 @@ const struct command data_commands[] = {
     {"restore", "restore PATH --at TIME|SNAPSHOT [--over] [--home HOME]",
      "restore a file or a tree from a snapshot or an earlier time",
      "PATH is, or was, in a mounted volume. If it no longer exists, it is restored in place.\n"
-     "Otherwise the old state is restored next to it, as PATH.SNAPSHOT or PATH.TIME; with\n"
-     "--over it replaces the current one. A tree is restored with owners, modes, times,\n"
-     "attributes and links. TIME is as for pactfs mount.\n"
+     "Otherwise the old state is restored next to it, as PATH.SNAPSHOT or PATH.TIME.\n"
+     "--over changes PATH back in place and deletes what was added since; if that is\n"
+     "interrupted, run it again. A tree is restored with owners, modes, times, attributes and\n"
+     "links. TIME is as for pactfs mount.\n"
      "\n"
      "  pactfs restore ~/work/thesis --at '1h ago'\n"
      "  pactfs restore ~/work/thesis --at before-upgrade --over",
@@ -115,10 +116,10 @@ const struct command data_commands[] = {
      for_versions, 1, 1, command_versions},
     {"backup",
      "backup VOLUME TARGET|- [--keep N] [--full] [--at NAME|TIME] [--state FILE]\n"
-     "              [--key FILE|--seal]\n"
+     "              [--key FILE|--encrypt]\n"
      "       backup --restore TARGET|- DIR [--at TIME] [--only PATH] [--replace]\n"
-     "              [--volume NAME] [--key FILE|--seal]\n"
-     "       backup --list|--check TARGET [--key FILE|--seal]",
+     "              [--volume NAME] [--key FILE|--encrypt]\n"
+     "       backup --list|--check TARGET [--key FILE|--encrypt]",
      "make, list, verify and restore full and incremental backups",
      "VOLUME is a volume of the cell, the home of a local volume, or a mount point.\n"
      "TARGET is a directory for backups only: on another disk, or in a mount of another cell's\n"
@@ -126,12 +127,14 @@ const struct command data_commands[] = {
      "--keep: keeps the N newest backups, and deletes older ones when that frees space.\n"
      "--full: a full backup instead of an incremental one. --at: backs up a snapshot, or a\n"
      "time of which the volume still has versions.\n"
-     "--key: encrypts with the key in FILE; --seal: with a passphrase that it asks for.\n"
+     "--key: encrypts with the key in FILE; --encrypt (or --seal): with a passphrase that it\n"
+     "asks for.\n"
      "--state: records in FILE what went to standard output, so that the next backup is\n"
      "incremental.\n"
      "--restore: into DIR, keeping the files that exist there; --replace: overwrites files of\n"
      "the same name. --at: the last backup made by TIME; --only: one file or directory;\n"
-     "--volume: which volume, if TARGET has several.\n"
+     "--volume: which volume, if TARGET has several. TARGET can also be one backup's file.\n"
+     "Exit code 4: an older backup was restored, because a newer one cannot be read.\n"
      "--check: reads and verifies all backups. Exit code 4: damage was found.\n"
      "\n"
      "  pactfs backup work /media/usb/backups --keep 30\n"

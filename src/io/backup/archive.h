@@ -71,5 +71,9 @@ const uint64_t *archive_again(const struct archive *archive, uint32_t *count);
 enum err archive_skip_to(struct archive *archive, uint64_t ino);
 /* After CORRUPT or IO: goes on behind the damaged frame. CORRUPT: it is not known where. */
 enum err archive_pass_damage(struct archive *archive);
+/* May a frame that was passed over as damaged have held data of this inode? */
+bool archive_lost_data(const struct archive *archive, uint64_t ino);
+/* After END: does more than the trailer follow, such as a second backup? Reads on. */
+bool archive_has_more(struct archive *archive);
 
 #endif

@@ -38,6 +38,7 @@ struct archive {
     char name[BACKUP_NAME_MAX + 1];
     uint64_t *offsets, *inos; /* the index: offsets[frame_count] is that of AGAIN */
     uint32_t frame_count, offset_room, ino_room;
+    bool *damaged; /* for each frame; NULL: none is known to be */
     uint64_t *again_inos;
     uint32_t again_count, again_room;
 };
@@ -256,6 +257,7 @@ void archive_free(struct archive *a)
     free(a->plain.data);
     free(a->offsets);
     free(a->inos);
+    free(a->damaged);
     free(a->again_inos);
     free(a);
 }
@@ -371,6 +373,8 @@ enum err archive_index(struct archive *a)
     struct backup_record record = {.kind = BACKUP_AGAIN};
     enum err err = archive_seek_end(a);
     a->frame_count = a->again_count = 0;
+    free(a->damaged);
+    a->damaged = NULL;
     a->offsets = grow(a->offsets, 0, &a->offset_room, sizeof *a->offsets);
     a->offsets[0] = a->sealed ? SEAL_HEAD : 0;
     while (err == OK && record.kind != BACKUP_END) {
@@ -399,5 +403,26 @@ enum err archive_pass_damage(struct archive *a)
 {
     if (!a->offsets || a->number > a->frame_count)
         return ERR_CORRUPT;
+    if (!a->damaged)
+        a->damaged = zarray(a->frame_count + 1, sizeof *a->damaged);
+    if (a->number)
+        a->damaged[a->number - 1] = true;
     return go_to(a, a->offsets[a->number], a->number);
+}
+
+bool archive_lost_data(const struct archive *a, uint64_t ino)
+{
+    for (uint32_t i = frame_of(a, ino); a->damaged && i < a->frame_count; i++) {
+        if (a->damaged[i])
+            return true;
+        if (a->inos[i] > ino)
+            break;
+    }
+    return false;
+}
+
+bool archive_has_more(struct archive *a)
+{
+    INVARIANT(a->ended);
+    return fill(a, ARCHIVE_TRAILER + 1) == OK && a->in.len - a->in.at > ARCHIVE_TRAILER;
 }

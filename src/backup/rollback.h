@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * rollback.h: makes a file or a tree of a mounted volume equal to an earlier state of it, which
+ * another directory shows (the *source*). This is the work of `pactfs restore`.
+ *
+ * Invariants
+ *   RB1  Only the mount that holds the destination is changed, and no symbolic link is followed.
+ *   RB2  An inode that is in the source and still in the destination's tree is kept, also if it was
+ *        renamed within that tree. With it stay its quota, its versions, its snapshots and the hard
+ *        links that it had. Exceptions: the caller cannot write the file, or its contents differ
+ *        and it has gained a hard link outside the tree, which keeps the newer contents.
+ *   RB3  Removals come before writes, and only blocks that differ are written. So the destination
+ *        needs no quota for both states.
+ *   RB4  A run that was interrupted is completed by another one with the same arguments.
+ */
+#ifndef PACTFS_BACKUP_ROLLBACK_H
+#define PACTFS_BACKUP_ROLLBACK_H
+
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/base/text.h"
+
+/* A name in an open directory. */
+struct entry_at {
+    int dir;
+    const char *name;
+};
+
+/* Zero, but for `stop`. */
+struct rollback {
+    const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
+    /* out */
+    int error;            /* errno of the failure; EXDEV: something is mounted there */
+    struct text failed;   /* where it failed, below the destination: "" or "/a/b" */
+    uint64_t lacking;     /* rollback_check with EDQUOT: the bytes that do not fit */
+    uint64_t not_chowned; /* inodes whose owner the caller could not set */
+    /* private */
+    uint64_t mount;
+    struct entry_at top;
+    struct text path;
+    void *inodes; /* of the source; a tree of tsearch(3) */
+    int hold;     /* a directory for inodes that get their old name later; or -1 */
+    char hold_name[48], draft[48];
+    uint8_t *buffer;
+};
+
+/* All return false on failure, with `error` and `failed` set. */
+
+/* Changes nothing. Checks that the source is readable, that nothing is mounted in the destination,
+ * and that the result fits. */
+bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at destination);
+/* Creates the destination, or changes it in place. Returns after the changes are durable. */
+bool rollback_run(struct rollback *r, struct entry_at source, struct entry_at destination);
+/* Removes a tree, also after `stop`. */
+bool rollback_remove(struct rollback *r, struct entry_at tree);
+void rollback_free(struct rollback *r);
+
+/* Identifies the mount of an open file; 0 with errno. */
+uint64_t mount_id_of(int fd);
+
+#endif

@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs restore --over: the tree is as it was, keeps its inodes, and nothing outside it changes."""
+import os
+import random
+import shutil
+import subprocess
+import sys
+
+import stored_test
+import volume
+from backup_test import ACL, read, tree, write
+
+
+class Rollback(volume.Case):
+    def setUp(self):
+        super().setUp()
+        self.up()
+        self.dir = f'{self.mount}/d'
+        os.mkdir(self.dir)
+
+    def snapshot(self, name='then'):
+        subprocess.run(['sync', '-f', self.mount], check=True)
+        os.mkdir(f'{self.mount}/.snapshots/{name}')
+        return tree(self.dir)
+
+    def over(self, path=None, name='then', **options):
+        return self.good('restore', path or self.dir, '--at', name, '--over', **options)
+
+    def bind(self, source, where):
+        subprocess.run(['mount', '--bind', source, where], check=True)
+        self.addCleanup(subprocess.run, ['umount', where], check=True)
+
+    def test_every_kind_of_inode(self):
+        stored_test.fill(self.dir)
+        expected = self.snapshot()
+        self.assertIn('beside', self.good('restore', self.dir, '--at', 'then'))
+        self.assertEqual(tree(f'{self.dir}.then'), expected)
+        shutil.rmtree(f'{self.dir}/many')
+        write(f'{self.dir}/holes', os.urandom(2 << 20))
+        write(f'{self.dir}/large', b'short')
+        os.setxattr(self.dir, 'system.posix_acl_default', ACL)
+        os.chown(f'{self.dir}/changed', 7, 7)
+        self.over()
+        self.assertEqual(tree(self.dir), expected)
+
+    def change_randomly(self, choice):
+        paths = sorted(os.path.join(where, name) for where, dirs, files in os.walk(self.dir) for name in dirs + files)
+        dirs = [self.dir] + [path for path in paths if os.path.isdir(path) and not os.path.islink(path)]
+        old, new = choice.choice(paths or [f'{self.dir}/a']), f'{choice.choice(dirs)}/{choice.choice("abcd")}'
+        data, offset = choice.randbytes(choice.choice((1, 5000, 200_000))), choice.choice((0, 0, 400_000))
+
+        def overwrite():
+            with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW), 'wb') as file:
+                file.seek(offset)
+                file.write(data)
+        try:
+            choice.choice((overwrite, overwrite, lambda: os.mkdir(new), lambda: os.rename(old, new), lambda: os.rename(old, new),
+                           lambda: os.link(old, new, follow_symlinks=False), lambda: os.symlink('nowhere', new), lambda: os.unlink(old),
+                           lambda: os.chmod(old, 0o750), lambda: os.truncate(old, 3), lambda: os.setxattr(old, 'user.a', data[:9])))()
+        except OSError:
+            pass  # the drawn operation does not fit the drawn names
+
+    def test_random_changes(self):
+        choice = random.Random(1)
+        for step in range(12):
+            for _ in range(25):
+                self.change_randomly(choice)
+            expected = self.snapshot(str(step))
+            for _ in range(40):
+                self.change_randomly(choice)
+            self.over(name=str(step))
+            self.assertEqual(tree(self.dir), expected, step)
+
+    def test_inodes_stay(self):
+        """With them stay hard links from outside, the quotas of inner directories, and `.snapshots`."""
+        os.mkdir(f'{self.dir}/inner')
+        for name in ('linked', 'linked later', 'renamed'):
+            write(f'{self.dir}/{name}', b'old')
+        os.link(f'{self.dir}/linked', f'{self.mount}/outside')
+        self.good('quota', 'set', f'{self.dir}/inner', '7M')
+        self.snapshot()
+        inodes = {name: os.stat(f'{self.dir}/{name}').st_ino for name in ('.', 'inner', 'linked', 'renamed')}
+        os.rename(f'{self.dir}/inner', f'{self.dir}/moved')
+        os.mkdir(f'{self.dir}/inner')
+        os.rename(f'{self.dir}/renamed', f'{self.dir}/inner/renamed')
+        for name in ('linked', 'linked later'):
+            write(f'{self.dir}/{name}', b'newer')
+        os.link(f'{self.dir}/linked later', f'{self.mount}/saved')
+        self.over()
+        self.assertEqual({name: os.stat(f'{self.dir}/{name}').st_ino for name in inodes}, inodes)
+        self.assertEqual([read(f'{self.mount}/{name}') for name in ('outside', 'saved', 'd/linked later')], [b'old', b'newer', b'old'])
+        self.assertIn('7.0 MiB', self.good('quota', f'{self.dir}/inner'))
+        self.assertEqual(os.listdir(f'{self.dir}/.snapshots'), ['then'])
+
+    def test_quota_for_one_tree(self):
+        self.good('quota', 'set', self.dir, '4M')
+        write(f'{self.dir}/z', os.urandom(3 << 20))
+        expected = self.snapshot()
+        os.unlink(f'{self.dir}/z')
+        os.mkdir(f'{self.dir}/new')
+        write(f'{self.dir}/new/a', os.urandom(3 << 20))
+        self.over()
+        self.assertEqual(tree(self.dir), expected)
+        write(f'{self.dir}/z', b'small')
+        self.good('quota', 'set', self.dir, '1M')
+        self.bad('restore', self.dir, '--at', 'then', '--over', says=['quota', 'Nothing was changed'])
+        self.assertEqual(read(f'{self.dir}/z'), b'small')
+
+    def test_mounts_below(self):
+        """Of another file system, and of another part of the same volume."""
+        for source in (f'{self.top}/other', f'{self.mount}/other'):
+            name = str(len(source))
+            where = f'{self.dir}/{name}/mounted'
+            os.makedirs(where)
+            write(f'{where}/file', b'hidden')
+            self.snapshot(name)
+            os.mkdir(source)
+            write(f'{source}/file', b'the only copy')
+            self.bind(source, where)
+            for path in (f'{self.dir}/{name}', where, f'{where}/file'):
+                self.bad('restore', path, '--at', name, '--over', says=['mounted'])
+            self.assertEqual(read(f'{source}/file'), b'the only copy')
+
+    def test_links_lead_nowhere(self):
+        outside = f'{self.top}/outside'
+        os.mkdir(outside)
+        write(f'{outside}/file', b'precious')
+        os.mkdir(f'{self.dir}/inner')
+        for name in ('file', 'inner/file'):
+            write(f'{self.dir}/{name}', b'old')
+        os.symlink(outside, f'{self.dir}/was a link')
+        expected, before = self.snapshot(), tree(outside)
+        shutil.rmtree(self.dir)
+        os.makedirs(f'{self.dir}/was a link')
+        os.symlink(outside, f'{self.dir}/inner')
+        os.symlink(f'{outside}/file', f'{self.dir}/file')
+        self.bad('restore', f'{self.dir}/was a link/file', '--at', 'then', says=['was not there'])
+        self.over()
+        self.assertEqual((tree(self.dir), tree(outside)), (expected, before))
+
+    def test_as_a_user(self):
+        """Read-only files and directories are no obstacle to their owner."""
+        program = shutil.copy(volume.BINARY, self.top)
+        os.chmod(self.top, 0o755)
+
+        def as_user(script):
+            subprocess.run(['sh', '-ec', script, program, self.dir], user=1234, group=1234, extra_groups=[], cwd=self.dir, check=True,
+                           stdout=subprocess.DEVNULL, timeout=volume.TIMEOUT)
+        os.chown(self.dir, 1234, 1234)
+        as_user('mkdir a; echo old > a/file; chmod -R a-w a')
+        expected = self.snapshot()
+        as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --over')
+        self.assertEqual(tree(self.dir), expected)
+
+
+if __name__ == '__main__':
+    if os.geteuid() != 0:
+        print('owners and mounts need root')
+        sys.exit(77)
+    volume.main()
