@@ -40,10 +40,10 @@ guest: ## mounts at boot, with systemd and autofs, on a machine of their own und
 	@scripts/build $(BUILD) product
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
 
-bench: ## compare with bare FUSE passthrough on the same disk
+bench: all ## measure beside the peers, and write docs/reference/benchmarks.md; needs root and an idle machine
 	@scripts/deps build test bench
-	@scripts/build $(BUILD)
-	@bench/compare.sh
+	@scripts/build $(BUILD) tests/cell/contention
+	@bench/report.py $(BENCH)
 
 failover: all ## machines that fail, TRIALS of them (default 100), CELLS at a time: how long programs wait
 	@scripts/deps build test
