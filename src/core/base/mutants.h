@@ -7,6 +7,7 @@
 
 #include "core/base/mutants_apart.h"
 #include "core/base/mutants_cast.h"
+#include "core/base/mutants_client.h"
 
 #define MUTANT_TABLE(X)                                                                            \
     /* the log */                                                                                  \
@@ -239,6 +240,7 @@
     X(timestamp_early_read, "a transaction reads what an earlier one is about to write")           \
     X(timestamp_late_write, "a transaction writes what a later one has read")                      \
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
+    MUTANT_TABLE_CLIENT(X)                                                                         \
     MUTANT_TABLE_APART(X)
 
 #endif

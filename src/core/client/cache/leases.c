@@ -18,6 +18,8 @@
  *   E4  What was supplied in one epoch is void in another.
  *   E5  The answer to a change names every inode that it wrote: with what it is now, or as not
  *       leased. One that does not is taken to have written all that it may.
+ *   E6  A change that waited for a slot is made behind all that was answered here meanwhile, which
+ *       did not rest on it. So what these left in the cache is out of date when it is answered.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -172,6 +174,8 @@ void leases_expose(struct remote *remote, struct slot *slot)
     if (op->txn)
         return; /* what it writes was recalled from here, too, before it is committed */
     slot->exposed = true;
+    if (slot->asked.order < remote->order && !MUTANT(queued_change_overtaken)) /* E6 */
+        slot->asked.after = remote->write_back.last;
     if (op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES))
         doubt_all(remote, slot);
     if (goes_by_name(op->code))
@@ -265,6 +269,8 @@ static bool take_objects(struct remote *remote, const struct slot *slot,
             all = false; /* cache.h, K5 */
             if (slot->read && cache_is_ours(cache, object->key.ino))
                 cache_fill(cache, object, order);
+            if (!slot->read && !slot->asked.sequence && !MUTANT(queued_change_unseen)) /* E6 */
+                cache_drop(cache, object->key.ino, remote->order);
             continue;
         }
         enum cache_taken taken = cache_take(cache, object, order);
