@@ -4,6 +4,7 @@ core_sources += files(
   'executor.c',
   'local.c',
   'moment.c',
+  'options.c',
   'refs.c',
   'snapshots.c',
 )

@@ -22,8 +22,6 @@
 #define GRACE_MS   500u
 #define AGAIN_NS   UINT64_C(250000000)  /* between two looks for a cell that may be starting */
 #define STALLED_NS UINT64_C(1000000000) /* beyond the time of a failover */
-/* Changes that are under way while programs go on: as many as one makes while disks write. */
-#define BEHIND_SLOTS 192u
 
 void connection_say(const struct connection *connection, const char *format, ...)
 {
@@ -114,12 +112,15 @@ static void begun(void *ctx, enum err err)
         connection->ready(connection->events.ctx, err);
 }
 
-/* Little where machines read on when cut off: the kernel lists no directory in which a name is
- * being made, so a change that waits would keep programs from reading. */
 uint64_t connection_patience_ns(const struct contract *contract)
 {
-    return contract_reads_alone(contract) ? CONNECTION_ALONE * contract->failover_ns
-                                          : CONNECTION_PATIENCE_S * UINT64_C(1000000000);
+    return volume_options(contract, CLIENT_FILES, NULL).client.patience_ns;
+}
+
+struct volume_options connection_options(const struct connection *connection)
+{
+    enum client_use use = connection->isolated ? CLIENT_TRANSACTIONS : CLIENT_FILES;
+    return volume_options(&connection->contract, use, &connection->events);
 }
 
 static uint32_t still_known(void *ctx, uint64_t *inos, uint32_t count)
@@ -134,8 +135,6 @@ static void ask_all(struct connection *connection, struct remote_options *option
     struct pass pass;
     connection->signer = signer_new();
     INVARIANT(connection->signer != NULL);
-    options->leased = true;
-    options->timing.visit = JURY_VISIT;
     pass_sign(connection->owner, connection->uuid, connection->signer->key, &pass);
     struct jury_options jury = {.env = connection->env,
                                 .net = connection->net,
@@ -150,8 +149,6 @@ static void ask_all(struct connection *connection, struct remote_options *option
     memcpy(jury.volume, connection->uuid, sizeof jury.volume);
     connection->jury = jury_new(&jury);
     options->net = jury_net(connection->jury);
-    options->stateless = options->read_one = false;
-    options->slots = JURY_SLOTS / 2;
 }
 
 static void end_remote(struct connection *connection)
@@ -166,34 +163,18 @@ static void end_remote(struct connection *connection)
 
 static void begin(struct connection *connection)
 {
-    struct remote_options options = connection->events;
+    const struct volume_options all = connection_options(connection);
+    struct remote_options options = all.client;
     uint64_t within = CONNECTION_OPEN_MS * UINT64_C(1000000);
     options.env = connection->env;
     options.net = connection->net;
     options.nodes = connection->replicas;
     options.node_count = connection->replica_count;
-    options.timing = contract_timing(&connection->contract);
-    options.patience_ns = connection_patience_ns(&connection->contract);
-    options.lazy = contract_is_lazy(&connection->contract);
-    options.forgets_ns = CONNECTION_ALONE * connection->contract.failover_ns;
+    options.near = connection->file->node;
     if (options.lazy)
         options.seen = seen_file_read(connection);
-    options.read_one = contract_reads_any(&connection->contract) && !options.lazy;
-    options.alone = contract_reads_alone(&connection->contract);
-    options.near = connection->file->node;
-    options.hosted = contract_certifies(&connection->contract);
-    options.caches = connection->contract.access == ACCESS_CACHE &&
-                     connection->contract.cache != CACHE_EXPIRE && !connection->isolated;
-    options.behind = connection->contract.cache == CACHE_WRITE_BACK && !connection->isolated;
-    options.tokens = contract_has_tokens(&connection->contract) && options.behind;
-    options.total = options.tokens && contract_has_total_tokens(&connection->contract);
-    options.sync = options.tokens ? connection->contract.sync : SYNC_ALWAYS;
-    options.slots = options.behind ? BEHIND_SLOTS : 0;
-    options.stateless = connection->contract.server == SERVER_STATELESS;
-    options.any = connection->contract.replicate == REPLICATE_QUORUM;
-    options.synced = connection->contract.durable == DURABLE_SYNCED;
     memcpy(options.volume, connection->uuid, sizeof options.volume);
-    if (connection->contract.replicate == REPLICATE_BYZANTINE)
+    if (all.jury)
         ask_all(connection, &options);
     enum err err = remote_new(&options, &connection->remote);
     INVARIANT(err == OK);
@@ -314,7 +295,7 @@ struct joint_part *connection_join(const struct connection *connection, struct j
 {
     struct joint_part *part =
         joint_add(joint, remote_executor(connection->remote), connection->uuid);
-    part->isolated.seals = connection->contract.share == SHARE_IMMUTABLE;
+    part->isolated.seals = connection_options(connection).seals;
     joint->three_phase &= connection->contract.commit == COMMIT_3PC;
     return part;
 }

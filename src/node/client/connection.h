@@ -18,6 +18,7 @@
 #include <uv.h>
 
 #include "core/client/offline/whence.h"
+#include "core/client/options.h"
 #include "core/client/session/remote.h"
 #include "core/client/transaction/joint.h"
 #include "core/contract/contract.h"
@@ -28,10 +29,8 @@
 #include "node/client/deletion.h"
 #include "node/home.h"
 
-#define CONNECTION_FIND_MS    1800u /* the nodes are given to say where the volume is */
-#define CONNECTION_OPEN_MS    6000u /* and its replicas to take us in */
-#define CONNECTION_PATIENCE_S 600u /* calls wait so long for the volume to be in reach, then fail */
-#define CONNECTION_ALONE      5u   /* times `failover`, where machines read on when cut off */
+#define CONNECTION_FIND_MS 1800u /* the nodes are given to say where the volume is */
+#define CONNECTION_OPEN_MS 6000u /* and its replicas to take us in */
 
 struct connection;
 struct jury;
@@ -116,6 +115,8 @@ struct connection {
  * in connection->error; then only connection_close may follow. */
 enum err connection_open(struct connection *connection);
 uint64_t connection_patience_ns(const struct contract *contract); /* of the mounts of a volume */
+/* What the volume's contract makes of this client. */
+struct volume_options connection_options(const struct connection *connection);
 /* Connects, looks for the volume, begins a session; then `ready`. An error as above: `ready` is not
  * called. */
 enum err connection_begin(struct connection *connection);

@@ -53,9 +53,9 @@ bool sharing_begin(struct mounting *mounting)
 {
     struct connection *connection = &mounting->connection;
     const struct contract *contract = &connection->contract;
+    struct volume_options options = connection_options(connection);
     name_machine(mounting);
-    if (mounting->transacting || mounting->as_of ||
-        (contract->share != SHARE_SESSION && contract->share != SHARE_TRANSACTION))
+    if (mounting->transacting || mounting->as_of || !options.close_to_open)
         return true;
     if (!kernel_can()) {
         snprintf(connection->error.text, sizeof connection->error.text,
@@ -64,13 +64,10 @@ bool sharing_begin(struct mounting *mounting)
                  connection->volume, contract_share_name(contract->share));
         return false;
     }
-    struct editions_options options = {.env = connection->env,
-                                       .inner = remote_executor(connection->remote),
-                                       .conflict = contract->conflict,
-                                       .machine = mounting->machine,
-                                       .versions = contract->versions == VERSIONS_CLOSE,
-                                       .failover_ns = contract->failover_ns};
-    mounting->editions = editions_new(&options);
+    options.editions.env = connection->env;
+    options.editions.inner = remote_executor(connection->remote);
+    options.editions.machine = mounting->machine;
+    mounting->editions = editions_new(&options.editions);
     return true;
 }
 

@@ -24,7 +24,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/fs/closed.h"
+#include "core/client/options.h"
 #include "core/replica/pbft/liar.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
@@ -306,8 +306,7 @@ static void store_opened(struct env_job *job)
 
 static struct version_policy policy_of(const struct contract *contract)
 {
-    return (struct version_policy){
-        .keep_ns = contract->versions_ns, .last = contract->versions_last, .number = closed_number};
+    return volume_options(contract, CLIENT_FILES, NULL).versions;
 }
 
 static void open_store(struct host *host)
