@@ -9,6 +9,7 @@
 #include <sys/random.h>
 
 #include "cli/cli.h"
+#include "cli/commands/contract_option.h"
 #include "sim_runner/sim.h"
 
 #define PATIENCE_S  60u
@@ -126,6 +127,17 @@ static bool take_options(const struct arguments *arguments, struct sim_options *
         return false;
     }
     return !o->mutant || mutant_switch_on(o->mutant);
+}
+
+/* `contract` is the memory of o->contract. */
+static bool take_contract(const struct arguments *arguments, struct contract *contract,
+                          struct sim_options *o)
+{
+    for (unsigned i = 0; i < arguments->given_count; i++)
+        if (strcmp(arguments->given[i].option->name, "--contract") == 0)
+            o->contract_words[o->contract_count++] = arguments->given[i].value;
+    o->contract = o->contract_count ? contract : NULL;
+    return !o->contract || contract_option(arguments, contract) == EXIT_DONE;
 }
 
 /* --- one run, or the first failure --- */
@@ -261,14 +273,15 @@ static int run_tasks(struct tasks *tasks, const struct sim_options *o)
 int command_sim(const struct arguments *arguments)
 {
     struct sim_options options;
+    struct contract contract;
     struct tasks tasks = {0};
     if (option_given(arguments, "--list-mutants") || option_given(arguments, "--list-marks")) {
         instrumented_list(option_given(arguments, "--list-mutants"));
         return EXIT_DONE;
     }
-    if (!take_options(arguments, &options))
+    if (!take_options(arguments, &options) || !take_contract(arguments, &contract, &options))
         return EXIT_USAGE;
-    int code = tasks_find(arguments->words, &tasks);
+    int code = tasks_find(arguments->words, options.contract, &tasks);
     if (code == EXIT_DONE && options.list)
         report_list(&tasks);
     else if (code == EXIT_DONE)

@@ -14,6 +14,7 @@ enum what {
     FAULT_SLOW,
     FAULT_STALL,
     FAULT_DRIFT,
+    FAULT_SLOW_CPU,
 };
 
 static bool of_node(const struct event *event, const void *node)
@@ -88,6 +89,12 @@ void sim_slow(struct env *env, unsigned factor)
     INVARIANT(factor > 0);
     trace_mix(node_of(env)->sim, FAULT_SLOW ^ (uint64_t)factor << 8);
     node_of(env)->slow = factor;
+}
+
+void sim_slow_cpu(struct env *env, uint64_t event_ns)
+{
+    trace_mix(node_of(env)->sim, FAULT_SLOW_CPU ^ event_ns << 8);
+    node_of(env)->event_ns = event_ns;
 }
 
 /* Lets `change` alter the times of the node's events, wherever they are. */

@@ -16,16 +16,18 @@ struct lane {
     struct sim_link link;
     bool own; /* not the default */
     uint32_t from, to;
-    uint64_t queued;     /* bytes: L1 */
-    uint64_t under_way;  /* messages */
-    uint64_t carried_at; /* when the link has carried all that was sent */
-    uint64_t last_at;    /* when the last of those that keep their order arrives */
+    uint64_t queued;                  /* bytes: L1 */
+    uint64_t under_way;               /* messages */
+    uint64_t carried_at;              /* when the link has carried all that was sent */
+    uint64_t last_at;                 /* when the last of those that keep their order arrives */
+    uint64_t control_at;              /* likewise, of those that overtake data */
+    uint64_t flow_sent, flow_arrived; /* bytes: flow.c */
     struct events held;
     struct event *leaving; /* the first of the held ones, on its way out; in the queue */
 };
 
 /* Copied once; a message that arrives twice has two events and one of these. */
-struct message {
+struct message_copy {
     struct lane *lane;
     unsigned refs;
     size_t len;
@@ -51,6 +53,8 @@ struct network {
     struct sim_net_figures figures;
     uint64_t known[SIM_NET_WORDS]; /* the numbers that some node has, or had */
     unsigned slow[SIM_NET_NODES];
+    uint64_t bandwidth[SIM_NET_NODES]; /* bytes a second; 0: no bound */
+    bool ever_bounded;
     struct net_port *ports[SIM_NET_NODES]; /* of live nodes */
     struct row *rows[SIM_NET_NODES];
 };
@@ -82,9 +86,26 @@ static inline bool lane_clogged(const struct network *network, const struct lane
 }
 
 /* Takes a message off its lane and frees the event; its reference is the caller's. */
-struct message *message_finish(struct sim *sim, struct event *event);
-void message_drop(struct message *message);
+struct message_copy *message_finish(struct sim *sim, struct event *event);
+void message_drop(struct message_copy *message);
 /* Sends the first held message on, when there is one and the lane is clear. */
 void lane_let_out(struct sim *sim, struct lane *lane);
+
+/* Of two rates, where 0 has no bound. */
+static inline uint64_t rate_lower(uint64_t a, uint64_t b)
+{
+    return !a || (b && b < a) ? b : a;
+}
+
+/* --- flow.c --- */
+
+/* Bytes a second that sim_net_bandwidth leaves the lane; 0: no bound. */
+uint64_t flow_bandwidth(const struct network *network, const struct lane *lane);
+bool flow_is_control(const struct message_copy *message);
+/* It is large, and the same bytes are on their way on its lane. */
+bool flow_is_queued(const struct sim *sim, const struct message_copy *message);
+/* So many bytes of data are about to be queued. */
+void flow_count(const struct sim *sim, struct lane *lane, size_t len);
+struct net_flow flow_of(struct net *net, uint32_t peer);
 
 #endif

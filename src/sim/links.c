@@ -95,7 +95,7 @@ static void empty(struct sim *sim, struct lane *lane)
         message_drop(message_finish(sim, event));
     }
     lane->leaving = NULL; /* it was in the queue, and has been swallowed there */
-    lane->under_way = lane->carried_at = lane->last_at = 0;
+    lane->under_way = lane->carried_at = lane->last_at = lane->control_at = 0;
 }
 
 /* Swallows what is under way on cut lanes. */
@@ -152,6 +152,30 @@ void sim_net_slow(struct sim *sim, uint32_t node, unsigned factor)
 {
     INVARIANT(node < SIM_NET_NODES && factor > 0);
     network_of(sim)->slow[node] = factor;
+}
+
+/* Messages that are due at one time arrive in the order in which they were sent: T1 stays. */
+static void drain(struct sim *sim, uint32_t node)
+{
+    uint64_t soon = sim_after(sim, sim->network->fallback.least_ns);
+    for (size_t i = 0; i < sim->count; i++) {
+        struct event *event = sim->heap[i];
+        struct lane *lane = event->kind == EVENT_MESSAGE ? event->message->lane : NULL;
+        if (!lane || event->node || (lane->from != node && lane->to != node) || event->at <= soon)
+            continue;
+        event->at = lane->last_at = lane->control_at = soon;
+        lane->carried_at = sim->now;
+    }
+    queue_restore(sim);
+}
+
+void sim_net_bandwidth(struct sim *sim, uint32_t node, uint64_t bytes_per_s)
+{
+    INVARIANT(node < SIM_NET_NODES);
+    network_of(sim)->bandwidth[node] = bytes_per_s;
+    sim->network->ever_bounded = true;
+    if (!bytes_per_s)
+        drain(sim, node);
 }
 
 void sim_net_heal(struct sim *sim)

@@ -50,7 +50,7 @@ static uint64_t slowed(const struct network *network, const struct lane *lane, u
 /* How long the link is busy with so many bytes (at most NET_MESSAGE_MAX: the product fits). */
 static uint64_t carry_ns(const struct network *network, const struct lane *lane, uint64_t len)
 {
-    uint64_t rate = link_of(network, lane)->bytes_per_s;
+    uint64_t rate = rate_lower(link_of(network, lane)->bytes_per_s, flow_bandwidth(network, lane));
     return rate ? slowed(network, lane, (len * SECOND + rate - 1) / rate) : 0;
 }
 
@@ -61,10 +61,10 @@ static bool happens(struct network *network, unsigned per_million)
 
 /* --- on the way --- */
 
-static struct message *message_new(struct lane *lane, const struct env_iov *pieces, int count,
-                                   size_t len)
+static struct message_copy *message_new(struct lane *lane, const struct env_iov *pieces, int count,
+                                        size_t len)
 {
-    struct message *message = allocated(malloc(sizeof *message + len));
+    struct message_copy *message = allocated(malloc(sizeof *message + len));
     message->lane = lane;
     message->refs = 1;
     message->len = len;
@@ -77,13 +77,13 @@ static struct message *message_new(struct lane *lane, const struct env_iov *piec
     return message;
 }
 
-void message_drop(struct message *message)
+void message_drop(struct message_copy *message)
 {
     if (--message->refs == 0)
         free(message);
 }
 
-static void start(struct sim *sim, struct message *message, uint64_t at)
+static void start(struct sim *sim, struct message_copy *message, uint64_t at)
 {
     struct event *event = event_new(sim, EVENT_MESSAGE, at);
     event->message = message;
@@ -94,16 +94,17 @@ static void start(struct sim *sim, struct message *message, uint64_t at)
 }
 
 /* Takes the message off its lane; the event is free then, and its reference the caller's. */
-struct message *message_finish(struct sim *sim, struct event *event)
+struct message_copy *message_finish(struct sim *sim, struct event *event)
 {
-    struct message *message = event->message;
+    struct message_copy *message = event->message;
     message->lane->queued -= message->len;
     event_free(sim, event);
     return message;
 }
 
-/* When it arrives, and once more? `carried` is when the link has carried it. */
-static void plan(struct sim *sim, struct message *message, uint64_t carried)
+/* When it arrives, and once more? `carried` is when the link has carried it; `last_at`, when the
+ * last message arrives that this one stays behind. */
+static void plan(struct sim *sim, struct message_copy *message, uint64_t carried, uint64_t *last_at)
 {
     struct network *network = sim->network;
     struct lane *lane = message->lane;
@@ -112,8 +113,8 @@ static void plan(struct sim *sim, struct message *message, uint64_t carried)
     bool overtaken = happens(network, link->reordered_per_million);
     uint64_t delay = link->least_ns + chance_exponential(&network->chance, link->mean_ns);
     uint64_t at = plus(carried, slowed(network, lane, delay));
-    if (at < lane->last_at)
-        at = lane->last_at;
+    if (at < *last_at)
+        at = *last_at;
     if (overtaken) {
         uint64_t tenths = 10 + chance_below(&network->chance, 91);
         at = plus(at, slowed(network, lane, link->mean_ns * tenths / 10));
@@ -126,7 +127,7 @@ static void plan(struct sim *sim, struct message *message, uint64_t carried)
         start(sim, message, at);
     }
     if (!overtaken)
-        lane->last_at = at;
+        *last_at = at;
 }
 
 static bool lane_full(const struct network *network, const struct lane *lane, uint64_t len)
@@ -134,6 +135,34 @@ static bool lane_full(const struct network *network, const struct lane *lane, ui
     uint64_t limit = link_of(network, lane)->queue_bytes;
     limit = limit ? limit : QUEUE_DEFAULT;
     return len > limit || lane->queued > limit - len;
+}
+
+/* Behind all that the link has yet to carry. */
+static void queue_up(struct sim *sim, struct message_copy *message, bool bounded)
+{
+    struct network *network = sim->network;
+    struct lane *lane = message->lane;
+    if (bounded)
+        flow_count(sim, lane, message->len);
+    uint64_t from = lane->carried_at > sim->now ? lane->carried_at : sim->now;
+    lane->carried_at = plus(from, carry_ns(network, lane, message->len));
+    if (happens(network, link_of(network, lane)->lost_per_million)) {
+        network->figures.lost++;
+        return;
+    }
+    trace_mix(sim, checksum64(message->data, message->len, 0));
+    plan(sim, message, lane->carried_at, &lane->last_at);
+}
+
+/* Ahead of queued data; control messages keep their own order. */
+static void overtake(struct sim *sim, struct message_copy *message)
+{
+    struct lane *lane = message->lane;
+    uint64_t carried = sim_after(sim, carry_ns(sim->network, lane, message->len));
+    trace_mix(sim, checksum64(message->data, message->len, 0));
+    plan(sim, message, carried, &lane->control_at);
+    if (lane->last_at < lane->control_at)
+        lane->last_at = lane->control_at;
 }
 
 static void carry(struct sim *sim, struct lane *lane, const struct env_iov *pieces, int count,
@@ -146,16 +175,14 @@ static void carry(struct sim *sim, struct lane *lane, const struct env_iov *piec
         network->figures.cut++;
         return;
     }
-    uint64_t from = lane->carried_at > sim->now ? lane->carried_at : sim->now;
-    uint64_t carried = plus(from, carry_ns(network, lane, len));
-    lane->carried_at = carried;
-    if (happens(network, link_of(network, lane)->lost_per_million)) {
+    struct message_copy *message = message_new(lane, pieces, count, len);
+    bool bounded = flow_bandwidth(network, lane) > 0;
+    if (bounded && flow_is_control(message))
+        overtake(sim, message);
+    else if (bounded && flow_is_queued(sim, message))
         network->figures.lost++;
-        return;
-    }
-    struct message *message = message_new(lane, pieces, count, len);
-    trace_mix(sim, checksum64(message->data, len, 0));
-    plan(sim, message, carried);
+    else
+        queue_up(sim, message, bounded);
     message_drop(message);
 }
 
@@ -189,7 +216,7 @@ static void net_listen(struct net *net,
     port->ctx = ctx;
 }
 
-static const struct net_ops net_ops = {.send = net_send, .listen = net_listen};
+static const struct net_ops net_ops = {.send = net_send, .listen = net_listen, .flow = flow_of};
 
 /* --- arrival --- */
 
@@ -213,7 +240,9 @@ static void hand_over(struct sim *sim, struct event *event)
         network_lose(sim, event);
         return;
     }
-    struct message *message = message_finish(sim, event);
+    if (!node_takes(port->node, event))
+        return;
+    struct message_copy *message = message_finish(sim, event);
     network->figures.delivered++;
     trace_mix(sim, (uint64_t)lane->from << 40 ^ (uint64_t)lane->to << 32 ^ message->len);
     port->deliver(port->ctx, lane->from, (struct bytes){message->data, message->len});

@@ -55,6 +55,10 @@ void sim_net_clog(struct sim *sim, uint32_t from, uint32_t to, bool clogged);
 void sim_net_partition(struct sim *sim, uint64_t set, bool cut);
 /* Everything from and to this node takes `factor` times as long (1: as ever). */
 void sim_net_slow(struct sim *sim, uint32_t node, unsigned factor);
+/* Each link from and to this node carries at most so many bytes a second, and behaves as
+ * production's transport does then (flow.c): control messages overtake data. 0 lifts the bound:
+ * what is queued on these links then arrives at once. */
+void sim_net_bandwidth(struct sim *sim, uint32_t node, uint64_t bytes_per_s);
 /* No link is cut, clogged or slow any more. */
 void sim_net_heal(struct sim *sim);
 

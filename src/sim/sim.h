@@ -92,6 +92,9 @@ void sim_resume(struct env *env);
 bool sim_paused(const struct env *env);
 /* The process's jobs and its disk take `factor` times as long from now on (1: as ever). */
 void sim_slow(struct env *env, unsigned factor);
+/* Each timer, message and job keeps the process busy for so long (0: for no time); whatever is due
+ * meanwhile waits its turn. */
+void sim_slow_cpu(struct env *env, uint64_t event_ns);
 /* Every disk operation that begins in the next `ns`, or is under way, ends only after them. Stalls
  * that overlap are one, until the later end. */
 void sim_disk_stall(struct env *env, uint64_t ns);

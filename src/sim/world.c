@@ -26,6 +26,17 @@ void node_event(struct node *node, struct event *event)
         queue_insert(node->sim, event);
 }
 
+bool node_takes(struct node *node, struct event *event)
+{
+    if (node->free_at > node->sim->now) {
+        event->at = node->free_at;
+        node_event(node, event);
+        return false;
+    }
+    node->free_at = sim_after(node->sim, node->event_ns);
+    return true;
+}
+
 static void run_job(struct node *node, struct env_job *job)
 {
     struct sim *sim = node->sim;
@@ -67,7 +78,7 @@ bool sim_step(struct sim *sim)
     trace_mix(sim, event->at ^ (uint64_t)event->kind << 60 ^ event->serial << 24);
     if (event->kind == EVENT_MESSAGE)
         network_arrive(sim, event);
-    else
+    else if (node_takes(event->node, event))
         run_event(sim, event);
     return true;
 }

@@ -31,7 +31,7 @@ enum event_kind {
 };
 
 struct node;
-struct message;
+struct message_copy;
 struct network;
 
 #define EVENT_LISTED SIZE_MAX
@@ -45,7 +45,7 @@ struct event {
     union {
         struct env_job *job;
         struct env_timer *timer;
-        struct message *message;
+        struct message_copy *message;
     };
     uint64_t due;      /* of a timer: in its node's time */
     uint64_t disk_end; /* of EVENT_DONE: until when the disk works for it */
@@ -100,6 +100,7 @@ struct node {
     uint64_t crash_at, io_error_at; /* in terms of the above; 0: never */
     uint64_t busy_ns;               /* virtual time the running job has spent on the disk */
     uint64_t stalled_until;         /* the disk ends nothing before */
+    uint64_t event_ns, free_at;     /* of its processor: for each event; it is busy until then */
     unsigned again_per_mille;
     unsigned slow;         /* everything takes so many times as long */
     bool dead;             /* crashed or stopped */
@@ -134,6 +135,9 @@ bool op_effective(struct node *node);
 
 /* Puts an event of the node where it belongs: into the queue, or aside while the node is paused. */
 void node_event(struct node *node, struct event *event);
+/* An event of the node is due. True: it runs now; false: it has been queued again, for when the
+ * processor is free. */
+bool node_takes(struct node *node, struct event *event);
 /* What a dead node still has open lets go of the disk; only close calls may follow. */
 void node_release(struct node *node);
 void files_release(struct node *node);

@@ -183,20 +183,62 @@ static int load_named(const char *folder, const struct names *names, const char 
                             "see: pactfs sim --list");
 }
 
-int tasks_find(const char *const *words, struct tasks *tasks)
+/* --- the scenarios of a contract --- */
+
+struct fitted {
+    struct tasks *tasks;
+    const char *word; /* the one that is wanted; NULL: all */
+};
+
+static void add_fitted(void *ctx, const struct scenario *scenario, const char *about)
 {
+    const struct fitted *fitted = ctx;
+    if (fitted->word && strcmp(fitted->word, scenario->name) != 0)
+        return;
+    struct task *task = add_task(fitted->tasks);
+    task->file = task->asked = *scenario;
+    snprintf(task->path, sizeof task->path, "%s", scenario->name);
+    snprintf(task->word, sizeof task->word, "%s", scenario->name);
+    snprintf(task->about, sizeof task->about, "%s", about);
+}
+
+/* False: none of them has this name. */
+static bool load_fitted(const struct contract *contract, const char *word, struct tasks *tasks)
+{
+    unsigned before = tasks->count;
+    scenarios_of_contract(contract, add_fitted, &(struct fitted){tasks, word});
+    return tasks->count > before;
+}
+
+static void take_contract(struct task *task, const struct contract *contract)
+{
+    scenario_take_contract(&task->file, contract);
+    run_drop_faults(&task->file);
+    task->asked = task->file;
+}
+
+/* --- all that is asked for --- */
+
+int tasks_find(const char *const *words, const struct contract *contract, struct tasks *tasks)
+{
+    if (contract && !words[0] && load_fitted(contract, NULL, tasks))
+        return EXIT_DONE;
     char folder[SCENARIO_PATH];
     struct names names = {{NULL}, 0};
     int code = EXIT_DONE;
     bool there = find_folder(folder) && list_folder(folder, &names);
     for (unsigned i = 0; code == EXIT_DONE && words[i]; i++) {
         bool file = strchr(words[i], '/') || is_scenario_file(words[i]);
+        if (contract && load_fitted(contract, words[i], tasks))
+            continue;
         if (file)
             code = load(words[i], words[i], tasks);
         else if (!there)
             code = complain("there is no folder of scenarios; name a file, as ./mine.scn");
         else
             code = load_named(folder, &names, words[i], tasks);
+        if (code == EXIT_DONE && contract)
+            take_contract(&tasks->at[tasks->count - 1], contract);
     }
     for (unsigned i = 0; code == EXIT_DONE && !words[0] && i < names.count; i++)
         code = load_named(folder, &names, names.at[i], tasks);

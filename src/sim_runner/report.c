@@ -193,6 +193,10 @@ void replay_command(const struct task *task, const struct sim_options *options,
     text_add(out, " sim ");
     text_add_shell(out, task->word);
     text_add(out, " --seed %llu", (unsigned long long)run->failure.seed);
+    for (unsigned i = 0; i < options->contract_count; i++) {
+        text_add(out, " --contract ");
+        text_add_shell(out, options->contract_words[i]);
+    }
     if (options->mutant)
         text_add(out, " --mutant %s", options->mutant);
     scenario_differences(&task->file, &run->scenario, add_set, out);

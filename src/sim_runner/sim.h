@@ -17,6 +17,7 @@
 
 #include "admin/admin.h"
 #include "sim/run/run.h"
+#include "sim/scenario/contract.h"
 
 #define SECOND_NS     UINT64_C(1000000000)
 #define FAILURE_MAX   16384u
@@ -39,6 +40,9 @@ struct sim_options {
     bool transcript, trace, shrink, keep_going, list, json, marks;
     const char *history, *svg; /* files to write, or NULL */
     const char *mutant;
+    const struct contract *contract;       /* that --contract asks for, or NULL */
+    const char *contract_words[GIVEN_MAX]; /* as they were given */
+    unsigned contract_count;
     struct sim_set sets[SETS_MAX];
     unsigned set_count;
 };
@@ -84,8 +88,9 @@ struct tasks {
 };
 
 /* Reads the scenarios named by `words`, or all there are; EXIT_DONE, or an exit code after saying
- * what is wrong. The caller frees with tasks_free. */
-int tasks_find(const char *const *words, struct tasks *tasks);
+ * what is wrong. With a contract (else NULL) they run on that, and "all" are the scenarios that fit
+ * it. The caller frees with tasks_free. */
+int tasks_find(const char *const *words, const struct contract *contract, struct tasks *tasks);
 int tasks_set(struct tasks *tasks, const struct sim_options *options);
 void tasks_free(struct tasks *tasks);
 /* The names of all scenarios, one a line. */

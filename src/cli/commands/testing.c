@@ -8,6 +8,7 @@ static const struct option for_sim[] = {{"--seeds", "1-1000"},
                                         {"--seed", "7"},
                                         {"--jobs", "2"},
                                         {"--set", "clients=2"},
+                                        {"--contract", "strong"},
                                         {"--minutes", "5"},
                                         {"--hours", "8"},
                                         {"--patience", "60"},
@@ -52,6 +53,7 @@ static const struct option for_record[] = {{"--workload", "list"},
 const struct command testing_commands[] = {
     {"sim",
      "sim [SCENARIO|FILE]... [--seeds A-B|--seed N] [--minutes M|--hours H] [--jobs N]\n"
+     "           [--contract PRESET|FILE|KEY=VALUE]...\n"
      "           [--set KEY=VALUE]... [--transcript] [--history FILE] [--svg FILE]\n"
      "           [--keep-going] [--no-shrink] [--patience SECONDS] [--trace] [--list] [--json]",
      "test the guarantees in a deterministic simulator",
@@ -62,9 +64,13 @@ const struct command testing_commands[] = {
      "--keep-going: continues after a failure; --patience: the timeout of one seed, in seconds\n"
      "of processor time (60). An argument with a '/' or ending in .scn is a file;\n"
      "docs/scenarios.md describes them.\n"
+     "--contract: simulates a volume with that contract, in scenarios that check its guarantees\n"
+     "(--list shows them). Scenarios that you name run on that contract instead of their own,\n"
+     "and keep their checks.\n"
      "Exit code 5: a guarantee was violated.\n"
      "\n"
      "  pactfs sim --list\n"
+     "  pactfs sim --contract mirror --contract failover=1s\n"
      "  pactfs sim power-cuts --seeds 1-10000\n"
      "  pactfs sim --minutes 10                   all of them, with fresh seeds\n"
      "  pactfs sim power-cuts --seed 7 --transcript\n"

@@ -10,6 +10,7 @@
 
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "cli/commands/contract_option.h"
 #include "cli/demo/demo.h"
 #include "cli/demo/sight.h"
 #include "cli/volume.h"
@@ -42,28 +43,6 @@ static int find_place(const struct arguments *arguments, struct demo *demo)
 
 /* --- what is to be shown --- */
 
-/* What --contract says, word by word: KEY=VALUE, or where these start from, a preset or a file. */
-static int wished_contract(const struct arguments *arguments, struct contract *out)
-{
-    const char *words[GIVEN_MAX + 1], *from = NULL;
-    unsigned count = 0;
-    for (unsigned i = 0; i < arguments->given_count; i++) {
-        const char *value = arguments->given[i].value;
-        if (strcmp(arguments->given[i].option->name, "--contract") != 0)
-            continue;
-        if (strchr(value, '=') && access(value, F_OK) != 0)
-            words[count++] = value;
-        else if (from)
-            return complain("a contract starts from one preset or file, not from '%s' and '%s'; "
-                            "leave one of them out",
-                            from, value);
-        else
-            from = value;
-    }
-    words[count] = NULL;
-    return volume_wished(from, words, out);
-}
-
 /* Can so many nodes and mounts show the contract? */
 static int check_size(const struct demo *demo, const struct contract *contract)
 {
@@ -84,7 +63,7 @@ static int take_wish(const struct arguments *arguments, struct demo *demo,
     static const struct option_range node_range = {"--nodes", 1, DEMO_NODES_MAX},
                                      mount_range = {"--mounts", 1, DEMO_MOUNTS_MAX};
     uint64_t nodes = DEMO_NODES, mounts = 1;
-    int code = wished_contract(arguments, contract);
+    int code = contract_option(arguments, contract);
     if (code != EXIT_DONE)
         return code;
     demo->alone = contract->replicate == REPLICATE_ONE;

@@ -48,9 +48,9 @@ bool deed_refused(const struct deed *deed)
     return true;
 }
 
-bool deed_only_reads(const struct deed *deed)
+static bool only_reads(const struct history_act *act)
 {
-    switch ((enum act_code)deed_act(deed)->code) {
+    switch ((enum act_code)act->code) {
     case ACT_READ:
     case ACT_LOOKUP:
     case ACT_LIST:
@@ -61,6 +61,16 @@ bool deed_only_reads(const struct deed *deed)
     default:
         return false;
     }
+}
+
+bool deed_only_reads(const struct deed *deed)
+{
+    return only_reads(deed_act(deed));
+}
+
+bool act_modifies(const struct history_act *act)
+{
+    return !only_reads(act) && !act_synchronises(act);
 }
 
 /* Keys have the numbers 0, 1, ... in the order in which the workload made them. */

@@ -73,6 +73,7 @@ bool deed_locks(const struct deed *deed); /* it takes a lock, or gives one back 
 bool deed_refused(const struct deed *deed);
 /* Without an effect, whatever becomes of it. */
 bool deed_only_reads(const struct deed *deed);
+bool act_modifies(const struct history_act *act); /* a file or a directory */
 /* The key's file or directory (not of a tree). */
 struct acts_file *deed_file(const struct deed *deed);
 /* What POSIX calls an error: an answer, and in a tree an expected one. */

@@ -42,6 +42,8 @@ void line_fill(const char *value, uint8_t *out, uint32_t units)
 static size_t first_other(const uint8_t *data, size_t len)
 {
     size_t at = TEXT_UNIT;
+    if (len >= TEXT_UNIT && memcmp(data, data + TEXT_UNIT, len - TEXT_UNIT) == 0)
+        return len;
     while (at + TEXT_UNIT <= len && memcmp(data, data + at, TEXT_UNIT) == 0)
         at += TEXT_UNIT;
     return at + TEXT_UNIT > len ? len : at;

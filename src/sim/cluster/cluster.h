@@ -23,10 +23,10 @@
 #ifndef PACTFS_SIM_CLUSTER_H
 #define PACTFS_SIM_CLUSTER_H
 
-#include "core/client/session/remote.h"
 #include "core/client/transaction/isolated.h"
 #include "core/replica/manager.h"
 #include "sim/acts/acts.h"
+#include "sim/acts/share.h"
 #include "sim/cluster/cluster_kept.h"
 #include "sim/cluster/cluster_rot.h"
 #include "sim/cluster/cluster_turns.h"
@@ -75,6 +75,7 @@ struct cluster_agent {
     struct env *env;
     struct net *net;
     struct remote *remote;
+    struct share *share; /* or NULL */
     struct arena arena;
     uint64_t held_inos[CLUSTER_HELD];
     uint32_t held_at;
@@ -103,12 +104,6 @@ struct cluster_client {
 extern const struct rm_ops cluster_sole; /* cluster_sole.c: for nodes = 1 */
 
 struct cluster_locks;
-struct cluster_away {
-    struct env_timer timer; /* of the clients' env */
-    uint64_t least_ns;      /* 0: nobody is in trouble */
-    uint32_t kind;
-    struct cluster_agent *agent; /* or NULL */
-};
 
 /* Where in the world a cluster is: several may share it, each with a volume. */
 struct cluster_place {
@@ -124,7 +119,7 @@ struct cluster {
     struct acts acts;
     struct store_identity identity;
     struct contract contract;
-    bool sole; /* its replica manager is cluster_sole */
+    struct volume_options options; /* as production derives them from it */
     struct sim_registry *registry;
     uint32_t node_count, agent_count;
     struct cluster_node nodes[SCENARIO_NODES_MAX];
@@ -135,11 +130,12 @@ struct cluster {
     bool ever_erred, ever_rotted;      /* a disk error was asked for; a bit was flipped */
     bool founded, found_again, fences; /* fences: who is away may lose what it has answered */
     uint64_t messages;                 /* 1: are in the transcript; 2: heartbeats, too */
-    bool inside, gave_up;              /* the registry is in the network; the run is over */
-    uint64_t patience_ns;              /* of the agents; 0: they never give up */
-    uint64_t inos, isolated; /* numbers given to trees; transactions of several acts so far */
-    const char *unrest;      /* why it was not at rest, when that was asked last */
-    const bool *own_over;    /* see cluster_do */
+    bool inside, gave_up, sole; /* the registry is in the network; it is over; cluster_sole */
+    bool fsyncs;                /* a change that is to be durable is followed by a sync */
+    uint64_t patience_ns;       /* of the agents; 0: the contract's */
+    uint64_t inos, isolated;    /* numbers given to trees; transactions of several acts so far */
+    const char *unrest;         /* why it was not at rest, when that was asked last */
+    const bool *own_over;       /* see cluster_do */
     struct cluster_turns turns;
     struct cluster_places places;
     struct cluster_away away;
@@ -165,7 +161,6 @@ static inline struct env *cluster_env(const struct cluster *cluster)
 
 /* NULL: run_broken says why. Ended by system_primary.free. */
 struct cluster *cluster_new(struct run *run, const struct cluster_place *place);
-enum contract_isolate cluster_isolate(const struct scenario *scenario); /* its option */
 
 /* --- cluster_node.c: the life of a node --- */
 
@@ -219,11 +214,6 @@ bool client_expects(const struct cluster_client *client, enum err err);
 void cluster_give_up(struct system *system);
 /* Runs a request of the system's own, through the first agent, to its end. */
 enum err cluster_do(void *cluster, struct request *request);
-
-/* --- cluster_away.c --- */
-
-void away_begin(struct cluster *cluster);
-void away_end(struct cluster *cluster);
 
 /* --- cluster_transaction.c: transactions of several acts --- */
 

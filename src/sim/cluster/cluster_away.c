@@ -8,7 +8,7 @@
 
 #define DRIFT 100000 /* nanoseconds a millisecond, either way */
 
-enum trouble { TROUBLE_SILENT, TROUBLE_DEAF, TROUBLE_PAUSED, TROUBLE_CLOCK, TROUBLES };
+enum trouble { TROUBLE_SILENT, TROUBLE_DEAF, TROUBLE_PAUSED, TROUBLE_CLOCK, TROUBLE_DETOUR };
 
 static void partly_cut(const struct cluster *cluster, const struct cluster_agent *agent, bool cut)
 {
@@ -25,6 +25,10 @@ static void trouble(struct cluster *cluster, struct cluster_agent *agent, bool b
         break;
     case TROUBLE_DEAF:
         partly_cut(cluster, agent, begins);
+        break;
+    case TROUBLE_DETOUR:
+        sim_net_cut(sim, agent->number, cluster->away.node, begins);
+        sim_net_cut(sim, cluster->away.node, agent->number, begins);
         break;
     case TROUBLE_PAUSED:
         if (begins)
@@ -54,7 +58,10 @@ static void due(struct env_timer *timer)
     struct env *env = cluster_env(cluster);
     uint64_t least = cluster->away.least_ns;
     come_back(cluster);
-    cluster->away.kind = run_below(run, TROUBLES);
+    const struct cluster_node *primary = cluster_primary(cluster);
+    bool detour = scenario_option_number(run->scenario, "detour", 0);
+    cluster->away.kind = detour ? TROUBLE_DETOUR : run_below(run, TROUBLE_DETOUR);
+    cluster->away.node = primary ? primary->number : cluster->place.first;
     cluster->away.agent = &cluster->agents[run_below(run, cluster->agent_count)];
     run_say(run, "fault", "agent %u is in trouble", cluster->away.agent->number);
     trouble(cluster, cluster->away.agent, true);

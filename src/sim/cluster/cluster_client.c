@@ -9,7 +9,6 @@
 #include "core/base/assert.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
-#include "sim/cluster/cluster_lazy.h"
 
 #define ARRIVAL_NS 20000u
 #define BEGIN_NS   UINT64_C(60000000000)
@@ -27,13 +26,33 @@ void client_end(struct cluster_client *client, enum outcome outcome)
     run_ended(cluster_run(client->cluster), client->deed.txn, outcome);
 }
 
+/* Whether it has waited for as long as its agent does, by a clock that may run a tenth too fast. */
+static bool has_timed_out(const struct cluster_client *client)
+{
+    const struct cluster *cluster = client->cluster;
+    const struct run *run = cluster_run(cluster);
+    uint64_t waited = sim_now(run->sim) - run->history->txns[client->deed.txn].began_ns;
+    return cluster->gave_up || cluster->patience_ns ||
+           waited + waited / 10 >= cluster->options.client.patience_ns;
+}
+
+/* Closing a file fails when others have changed it, or its primary has failed. */
+static bool is_failed_close(const struct cluster_client *client, enum err err)
+{
+    return client->cluster->options.close_to_open &&
+           (err == ERR_ABORTED || err == ERR_SNAPSHOT_GONE);
+}
+
 bool client_expects(const struct cluster_client *client, enum err err)
 {
     if ((err == ERR_IO || err == ERR_LOCK_LOST) && client->cluster->fences)
         return true;
+    if (is_failed_close(client, err))
+        return true;
     switch (err) {
     case ERR_NOSPC:
-        return cluster_run(client->cluster)->result->fired[FAULT_DISK_FULL] > 0;
+        return cluster_run(client->cluster)->result->fired[FAULT_DISK_FULL] > 0 ||
+               client->cluster->options.size_bytes;
     case ERR_DQUOT:
     case ERR_XDEV:
         return client->cluster->limits != NULL;
@@ -42,9 +61,9 @@ bool client_expects(const struct cluster_client *client, enum err err)
     case ERR_IO:
         if (client->cluster->ever_erred)
             return true; /* the last replica */
-        return client->cluster->gave_up || client->cluster->patience_ns;
+        return has_timed_out(client);
     case ERR_TIMEOUT:
-        return client->cluster->gave_up || client->cluster->patience_ns;
+        return has_timed_out(client);
     case ERR_UNSURE: /* few answers are kept; or it was asked for on both sides of a cut */
         return scenario_option_number(cluster_run(client->cluster)->scenario, "answers", 0) > 0 ||
                client->cluster->contract.replicate == REPLICATE_OPTIMIST;
@@ -58,7 +77,7 @@ static void client_fail(struct cluster_client *client, enum err err)
 {
     struct run *run = cluster_run(client->cluster);
     bool harmless = deed_only_reads(&client->deed) || err == ERR_NOSPC || err == ERR_TIMEOUT ||
-                    err == ERR_DQUOT || err == ERR_XDEV;
+                    err == ERR_DQUOT || err == ERR_XDEV || is_failed_close(client, err);
     if (!client_expects(client, err)) {
         char line[512];
         run_broken(run, "error", "this was answered with %s: %s", err_name(err),
@@ -74,6 +93,32 @@ static bool is_refusal(const struct deed *deed, enum err err)
     return deed_locks(deed) && (err == ERR_HELD || err == ERR_LOCK_LOST);
 }
 
+/* Whether the change has taken effect is not known when its fsync fails. */
+static void client_synced(struct request *request)
+{
+    struct cluster_client *client = (struct cluster_client *)(void *)request;
+    if (request->err == OK)
+        client_end(client, OUTCOME_DONE);
+    else
+        client_fail(client, ERR_IO);
+}
+
+/* With write-back the answer is the client's own, and only fsync makes the change durable. */
+static void client_succeed(struct cluster_client *client)
+{
+    struct executor *executor = remote_executor(client->agent->remote);
+    struct request *request = &client->deed.request;
+    if (!client->cluster->fsyncs || !client->durable || !act_modifies(deed_act(&client->deed))) {
+        client_end(client, OUTCOME_DONE);
+        return;
+    }
+    request_end(request);
+    request_begin(request);
+    request->done = client_synced;
+    if (executor->ops->sync(executor, request))
+        client_synced(request);
+}
+
 static void client_over(struct cluster_client *client, bool asked)
 {
     struct deed *deed = &client->deed;
@@ -87,12 +132,12 @@ static void client_over(struct cluster_client *client, bool asked)
         client_end(client, OUTCOME_FAILED);
     } else if (err == OK) {
         deed_answer(deed);
-        client_end(client, OUTCOME_DONE);
+        client_succeed(client);
     } else if (is_refusal(deed, err)) {
         client_end(client, err == ERR_HELD ? OUTCOME_FAILED : OUTCOME_UNKNOWN);
     } else if (is_answer(err) && deed_is_tree(deed) && deed_act(deed)->code != ACT_SYNC) {
         deed_act(deed)->fault = (uint8_t)err;
-        client_end(client, OUTCOME_DONE);
+        client_succeed(client);
     } else {
         client_fail(client, err);
     }
@@ -106,7 +151,8 @@ static void client_done(struct request *request)
 static void client_begin(struct cluster_client *client)
 {
     struct deed *deed = &client->deed;
-    struct executor *executor = remote_executor(client->agent->remote);
+    struct executor *executor =
+        share_executor(client->agent->share, remote_executor(client->agent->remote));
     bool over, asked = true;
     client->begun = true;
     if (client_isolates(client)) {
@@ -271,48 +317,72 @@ static void on_begun(void *ctx, enum err err)
                    err_name(err));
 }
 
+/* A client that no replica has caught up with forgets what it has seen (NR4 of route_near.c). From
+ * then on nothing is promised about the order in which it sees changes. */
+static void on_forgot(void *ctx)
+{
+    const uint32_t at_the_end = 1u << PROMISE_CONVERGENCE | 1u << PROMISE_COMPLETE |
+                                1u << PROMISE_TOTAL | 1u << PROMISE_RECONCILED;
+    struct cluster_agent *agent = ctx;
+    struct run *run = cluster_run(agent->cluster);
+    if (run->scenario->promises & ~at_the_end)
+        run_ends(run, "agent %u has given up its session guarantees", agent->number);
+}
+
+/* Files that are open here come first, then the kernel. */
+static void on_recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_t token)
+{
+    struct cluster_agent *agent = ctx;
+    INVARIANT(inos && count);
+    share_recalled(
+        agent->share,
+        &(struct editions_asked){
+            .inos = inos, .count = count, .token = token, .done = kernel_recalled, .ctx = agent});
+}
+
+/* Production's options, but for what the scenario says of `slots` and `patience-ms`. */
+static struct remote_options options_of(struct cluster_agent *agent)
+{
+    const struct cluster *cluster = agent->cluster;
+    struct run *run = cluster_run(cluster);
+    struct remote_options options = cluster->options.client;
+    uint32_t slots = (uint32_t)scenario_option_number(run->scenario, "slots", 0);
+    /* Who waits for a transaction has a slot meanwhile: the default has enough. */
+    if (slots && cluster->contract.isolate == ISOLATE_OPTIMISTIC)
+        options.slots = slots;
+    /* Of what was given up in a tree nobody knows the numbers. */
+    if (cluster->patience_ns || run->scenario->workload == WORKLOAD_TREE)
+        options.patience_ns = cluster->patience_ns;
+    /* Most clients run on a machine that has a replica. */
+    if ((options.read_one || options.lazy || options.any) && run_below(run, 4))
+        options.near = cluster->assigned[run_below(run, cluster->node_count)];
+    options.env = agent->env;
+    options.net = agent->net;
+    options.nodes = cluster->assigned;
+    options.node_count = cluster->node_count;
+    options.failed = on_failed;
+    options.holds = kernel_holds;
+    options.recalled = on_recalled;
+    options.renewed = on_renewed;
+    options.forgot = on_forgot;
+    options.ctx = agent;
+    memcpy(options.volume, cluster->identity.uuid, sizeof options.volume);
+    return options;
+}
+
 void agent_begin(struct cluster *cluster, uint32_t index)
 {
     struct cluster_agent *agent = &cluster->agents[index];
     struct run *run = cluster_run(cluster);
-    bool reads_any = contract_reads_any(&cluster->contract) && !cluster_is_lazy(cluster);
-    bool near = (reads_any || cluster_is_lazy(cluster)) && run_below(run, 4);
     agent->cluster = cluster;
     agent->number = cluster->place.first_agent + index;
     agent->env = sim_env_add(run->sim, NULL);
     agent->net = sim_net(agent->env, agent->number);
     arena_init(&agent->arena);
-    /* Who waits for a transaction has a slot meanwhile: the default has enough. */
-    bool waits = cluster->contract.isolate != ISOLATE_OPTIMISTIC;
-    struct remote_options options = {
-        .env = agent->env,
-        .net = agent->net,
-        .nodes = cluster->assigned,
-        .node_count = cluster->node_count,
-        .timing = contract_timing(&cluster->contract),
-        .slots = waits ? 0 : (uint32_t)scenario_option_number(run->scenario, "slots", 0),
-        .patience_ns = cluster->patience_ns,
-        .read_one = reads_any,
-        .alone = contract_reads_alone(&cluster->contract),
-        .hosted = contract_certifies(&cluster->contract),
-        .near = near ? cluster->assigned[run_below(run, cluster->node_count)] : 0,
-        .caches = cluster->contract.access == ACCESS_CACHE,
-        .stateless = cluster->contract.server == SERVER_STATELESS,
-        .lazy = cluster_is_lazy(cluster),
-        .behind = cluster->contract.cache == CACHE_WRITE_BACK,
-        .tokens = contract_has_tokens(&cluster->contract),
-        .total = contract_has_total_tokens(&cluster->contract),
-        .sync = cluster->contract.sync,
-        .synced = cluster->contract.durable == DURABLE_SYNCED,
-        .failed = on_failed,
-        .holds = kernel_holds,
-        .recalled = kernel_recalled,
-        .renewed = on_renewed,
-        .ctx = agent,
-    };
-    memcpy(options.volume, cluster->identity.uuid, sizeof options.volume);
+    const struct remote_options options = options_of(agent);
     enum err err = remote_new(&options, &agent->remote);
     INVARIANT(err == OK);
+    agent->share = share_new(run, agent->env, remote_executor(agent->remote), &cluster->options);
     agent->net->ops->listen(agent->net, deliver, agent);
     remote_begin(agent->remote, BEGIN_NS, on_begun, agent);
     cluster->acts.named = kernel_named;
@@ -320,6 +390,11 @@ void agent_begin(struct cluster *cluster, uint32_t index)
 
 void agent_end(struct cluster_agent *agent)
 {
+    if (agent->share) {
+        agent->cluster->gave_up = true;
+        remote_give_up(agent->remote);
+    }
+    share_free(agent->share);
     sim_stop(agent->env);
     remote_abandon(agent->remote);
     arena_free(&agent->arena);

@@ -5,6 +5,7 @@
  *   always     agents know nothing that is not so. A last change can be made; then every replica
  *              has the same objects, byte for byte, and invariants of stores, replica managers and
  *              agents hold
+ *              (With the options latency-ms and mean-latency-ms: operations took no longer.)
  *   structure  the tree of files is one; what has no name goes once no agent holds it
  *   scrub      every checksum is right, also after bits have flipped: then the replicas have mended
  *              one another; and an object that is made another on one replica is found and mended
@@ -19,6 +20,7 @@
 #include "sim/cluster/cluster_kernel.h"
 #include "sim/cluster/cluster_lazy.h"
 
+#define MS       UINT64_C(1000000)
 #define RETRY_NS UINT64_C(200000000)
 
 static bool at_rest(struct cluster *cluster)
@@ -63,6 +65,33 @@ static bool last_change(struct cluster *cluster)
     if (err)
         run_broken(run, "progress", "after all faults a change is answered with %s", err_name(err));
     return !err;
+}
+
+/* --- latency --- */
+
+static void check_latency(struct run *run)
+{
+    const struct history *history = run->history;
+    uint64_t most = scenario_option_number(run->scenario, "latency-ms", 0);
+    uint64_t mean = scenario_option_number(run->scenario, "mean-latency-ms", 0);
+    uint64_t sum_ns = 0, count = 0;
+    char line[512];
+    for (uint32_t i = 0; i < history->txn_count; i++) {
+        const struct history_txn *txn = &history->txns[i];
+        if (txn->outcome != OUTCOME_DONE)
+            continue;
+        uint64_t ns = txn->ended_ns - txn->began_ns;
+        sum_ns += ns;
+        count++;
+        if (most && ns / MS > most) {
+            run_broken(run, "latency", "this took %llu ms, more than latency-ms: %s",
+                       (unsigned long long)(ns / MS), txn_print(history, i, line, sizeof line));
+            return;
+        }
+    }
+    if (mean && count && sum_ns / count / MS > mean)
+        run_broken(run, "latency", "operations took %llu ms on average, more than mean-latency-ms",
+                   (unsigned long long)(sum_ns / count / MS));
 }
 
 /* --- orphans --- */
@@ -251,6 +280,7 @@ void cluster_inspect(struct system *system)
     struct cluster *cluster = cluster_of(system);
     uint32_t inspect = system->run->scenario->inspect;
     uint64_t digest = 0;
+    check_latency(system->run);
     compare_agents(cluster);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !rest(cluster) ||

@@ -155,11 +155,11 @@ static void forget(struct env_timer *timer)
 }
 
 /* Of all, whatever was asked for. */
-void kernel_recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_t token)
+void kernel_recalled(void *ctx, uint64_t token)
 {
     struct cluster_agent *agent = ctx;
     struct run *run = cluster_run(agent->cluster);
-    INVARIANT(inos && count && agent->token_count < CLUSTER_TOKENS);
+    INVARIANT(agent->token_count < CLUSTER_TOKENS);
     agent->tokens[agent->token_count++] = token;
     agent->lets_go.fire = forget;
     if (run_below(run, 2))

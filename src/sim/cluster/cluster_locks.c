@@ -247,13 +247,13 @@ static void machine_start(struct machine *machine)
     machine->env = sim_env_add(cluster_run(cluster)->sim, NULL);
     machine->net = sim_net(machine->env, machine->number);
     machine->away = HERE;
-    struct remote_options options = {.env = machine->env,
-                                     .net = machine->net,
-                                     .nodes = cluster->assigned,
-                                     .node_count = cluster->node_count,
-                                     .timing = contract_timing(&cluster->contract),
-                                     .stateless = cluster->contract.server == SERVER_STATELESS,
-                                     .ctx = machine};
+    struct remote_options options = cluster->options.client;
+    options.env = machine->env;
+    options.net = machine->net;
+    options.nodes = cluster->assigned;
+    options.node_count = cluster->node_count;
+    options.patience_ns = 0; /* its programs wait for their locks, however long it is away */
+    options.ctx = machine;
     memcpy(options.volume, cluster->identity.uuid, sizeof options.volume);
     enum err err = remote_new(&options, &machine->remote);
     INVARIANT(err == OK);

@@ -234,7 +234,18 @@ enum err node_open_store(struct cluster_node *node, struct store_error *error)
     enum err err = node->formatted ? OK : format(node, error);
     if (!err && !sim_crashed(node->env))
         err = store_open(node->env, &node->options, &node->store, error);
+    if (!err && !sim_crashed(node->env))
+        store_set_most(node->store, node->cluster->options.size_bytes);
     return sim_crashed(node->env) ? ERR_CRASHED : err;
+}
+
+/* Replicas that gossip take updates in batches, and each has to fit a segment. Those are far
+ * smaller here than in production. */
+static uint32_t record_bytes(const struct cluster_node *node)
+{
+    uint32_t usual =
+        contract_is_lazy(&node->cluster->contract) ? node->options.limits.segment_bytes / 4 : 0;
+    return (uint32_t)scenario_option_number(run_of(node)->scenario, "record-bytes", usual);
 }
 
 static enum err open_all(struct cluster_node *node, struct store_error *error)
@@ -256,7 +267,7 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         .ctx = node,
         .answers = (uint32_t)scenario_option_number(run_of(node)->scenario, "answers", 0),
         .leases = (uint32_t)scenario_option_number(run_of(node)->scenario, "leases", 0),
-        .record_bytes = (uint32_t)scenario_option_number(run_of(node)->scenario, "record-bytes", 0),
+        .record_bytes = record_bytes(node),
         .repair_bytes_per_s = scenario_option_number(run_of(node)->scenario, "repair-kib", 0) << 10,
     };
     err = cluster->sole ? cluster_sole.make(&options, node->store, &node->manager)

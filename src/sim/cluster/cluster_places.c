@@ -4,6 +4,8 @@
  * the one before it shall have one again. When the registry's view is without it, its copy is
  * deleted, as a node does.
  */
+#include <string.h>
+
 #include "core/base/assert.h"
 #include "sim/cluster/cluster.h"
 
@@ -13,6 +15,25 @@ static void ignore(void *ctx, enum err err)
     (void)err;
 }
 
+/* The first node founds the volume, so it needs a vote and the data: those without come last. */
+struct rm_place places_at(const struct cluster *cluster, uint32_t index)
+{
+    const struct contract *c = &cluster->contract;
+    struct rm_place named[GROUP_MAX + 1], place = {.votes = 1};
+    uint32_t count = 0;
+    if (c->witness[0])
+        named[count++] =
+            (struct rm_place){.votes = contract_votes_of(c, c->witness), .witness = true};
+    for (int voting = 0; voting < 2; voting++)
+        for (uint32_t i = 0; i < c->vote_count; i++)
+            if ((c->votes[i].votes > 0) == voting && strcmp(c->votes[i].node, c->witness) != 0)
+                named[count++] = (struct rm_place){.votes = c->votes[i].votes};
+    if (cluster->node_count - 1 - index < count)
+        place = named[cluster->node_count - 1 - index];
+    place.node = cluster->assigned[index];
+    return place;
+}
+
 void places_tell(struct cluster_node *node)
 {
     const struct cluster *cluster = node->cluster;
@@ -20,7 +41,7 @@ void places_tell(struct cluster_node *node)
     uint32_t count = 0;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (cluster->assigned[i] != cluster->places.without)
-            places[count++] = (struct rm_place){.node = cluster->assigned[i], .votes = 1};
+            places[count++] = places_at(cluster, i);
     rm_assigned(node->manager, places, count);
 }
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT
  *
  * cluster_turns.h: what befalls one node after another, beside the faults of a run: it is away, or
- * shall have no replica.
+ * shall have no replica. And what befalls one agent after another.
  */
 #ifndef PACTFS_SIM_CLUSTER_TURNS_H
 #define PACTFS_SIM_CLUSTER_TURNS_H
 
-#include "core/env/env.h"
+#include "core/replica/manager.h"
 
 struct cluster;
+struct cluster_agent;
 struct cluster_node;
 
 struct cluster_turns {
@@ -23,6 +24,19 @@ struct cluster_places {
     uint32_t without;       /* a node's number: it shall have no replica; 0: all have one */
 };
 
+struct cluster_away {
+    struct env_timer timer; /* of the clients' env */
+    uint64_t least_ns;      /* 0: nobody is in trouble */
+    uint32_t kind;
+    uint32_t node;               /* of a detour: the one that the agent does not reach */
+    struct cluster_agent *agent; /* or NULL */
+};
+
+/* --- cluster_away.c --- */
+
+void away_begin(struct cluster *cluster);
+void away_end(struct cluster *cluster);
+
 /* --- cluster_turns.c --- */
 
 void turns_begin(struct cluster *cluster);
@@ -30,6 +44,8 @@ void turns_end(struct cluster *cluster);
 
 /* --- cluster_places.c --- */
 
+/* The place of the node with this index. Nodes that the contract names are the last ones. */
+struct rm_place places_at(const struct cluster *cluster, uint32_t index);
 void places_begin(struct cluster *cluster);
 void places_tell(struct cluster_node *node); /* one that has started: who shall have a replica */
 void places_end(struct cluster *cluster);    /* all shall */

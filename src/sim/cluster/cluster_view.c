@@ -42,16 +42,19 @@ void cluster_note_proposal(struct cluster_node *node)
         node->proposed = status.proposed;
 }
 
-/* Where copies vote, most of them have to be, and none of those in the middle of a copy. */
+/* Where copies vote, a quorum has to be, and none of those in the middle of a copy. */
 static bool has_whole(const struct cluster *cluster, const struct view *view,
                       const struct cluster_node *but)
 {
     bool votes = cluster->contract.replicate == REPLICATE_QUORUM;
-    uint32_t whole = 0, enough = votes ? cluster->node_count / 2 + 1 : 1;
+    const struct contract *c = &cluster->contract;
+    uint32_t quorum = c->write_votes > c->read_votes ? c->write_votes : c->read_votes;
+    uint32_t whole = 0, enough = votes ? quorum : 1;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        whole += node != but && !node->lost && !node->rotten && !(votes && node->torn) &&
-                 view_has(view, node->number);
+        if (node != but && !node->lost && !node->rotten && !(votes && node->torn) &&
+            view_has(view, node->number))
+            whole += places_at(cluster, i).votes;
     }
     return whole >= enough;
 }

@@ -2,16 +2,22 @@
  *
  * system_primary.c: the system "primary" as a run sees it: its options, its faults.
  *
+ * The volume has the scenario's contract. Options such as `read`, `least` and `copies` change it,
+ * or describe one where the scenario has none (cluster_contract.c).
+ *
  * Options  read            primary, or one: then reads may be answered by any one copy; with copies
  *                          active: one, or latest
  *          least           with fewer members in the view, writes wait
  *          failover-ms     of the contract
  *          agents          so many, which the clients share; 0: one each
  *          slots           requests that an agent has under way at once; 0: as many as by default
- *          patience-ms     after which an agent gives a request up; 0: never
+ *          patience-ms     after which an agent gives a request up; 0: as the contract has it
+ *          latency-ms      no operation takes longer, and
+ *          mean-latency-ms on the average they do not; 0: no bound
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
+ *          detour          1: its trouble is that it reaches every replica but the primary
  *          repair-kib      sent a second to a replica that is repaired; 0: no bound
  *          lockers         so many machines with programs that lock parts of a file, and that are
  *                          killed, stopped and cut off; see cluster_locks.c
@@ -25,7 +31,7 @@
  *          synced          1: replicas answer for what they have in memory. What is not durable may
  *                          be lost when all of them start anew: there the run ends
  *          record-bytes    a transaction that changes more is prepared, and takes effect in steps;
- *                          0: 3 MiB
+ *                          0: 3 MiB. Where replicas gossip, a quarter of a segment by default
  *          volumes, three-phase, mixed, lost-clients   of the system volumes
  *          look-back-ms    machines read the volume as it was, again and again, for so long or
  *                          twice that, and versions are kept; 0: none. See cluster_past.c
@@ -55,8 +61,10 @@
 #include "core/base/assert.h"
 #include "core/base/chance.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_past.h"
+#include "sim/scenario/contract.h"
 
 #define MS           UINT64_C(1000000)
 #define SEGMENT_MIN  262144u /* a whole block and more */
@@ -72,69 +80,61 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 }
 
 static const char *const option_keys[] = {
-    "least",         "failover-ms",  "agents",        "slots",           "patience-ms",
-    "turns-ms",      "away-ms",      "repair-kib",    "registry-loss",   "segment-bytes",
-    "overlay-bytes", "replay-bytes", "pending-bytes", "clean-percent",   "spare-segments",
-    "unsynced-ms",   "pad",          "messages",      "registry-inside", "again",
-    "atime",         "lockers",      "stateless",     "answers",         "write-back",
-    "synced",        "record-bytes", "volumes",       "three-phase",     "mixed",
-    "lost-clients",  "die-in",       "first-away-ms", "look-back-ms",    "sole",
-    "votes",         "witnesses",    "places-ms",     "remote",          "limits-ms",
-    "snapshots",     "forced",       "leases",        "rules",
+    "least",
+    "failover-ms",
+    "agents",
+    "slots",
+    "patience-ms",
+    "turns-ms",
+    "away-ms",
+    "repair-kib",
+    "registry-loss",
+    "segment-bytes",
+    "overlay-bytes",
+    "replay-bytes",
+    "pending-bytes",
+    "clean-percent",
+    "spare-segments",
+    "unsynced-ms",
+    "pad",
+    "messages",
+    "registry-inside",
+    "again",
+    "atime",
+    "lockers",
+    "stateless",
+    "answers",
+    "write-back",
+    "synced",
+    "record-bytes",
+    "volumes",
+    "three-phase",
+    "mixed",
+    "lost-clients",
+    "die-in",
+    "first-away-ms",
+    "look-back-ms",
+    "sole",
+    "votes",
+    "witnesses",
+    "places-ms",
+    "remote",
+    "limits-ms",
+    "snapshots",
+    "forced",
+    "leases",
+    "rules",
+    "detour",
+    "latency-ms",
+    "mean-latency-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
-/* One more than there are: no such. */
-static enum contract_isolate isolate_of(const char *value)
-{
-    static const char *const names[] = {"optimistic", "2pl", "timestamp"};
-    unsigned i = 0;
-    while (i <= ISOLATE_TIMESTAMP && strcmp(names[i], value) != 0)
-        i++;
-    return (enum contract_isolate)i;
-}
-
-/* As contracts have it; REPLICATE_PRIMARY: no such. */
-static enum contract_replicate copies_of(const struct scenario *s)
-{
-    const char *value = scenario_option(s, "copies", "");
-    return strcmp(value, "write-all") == 0           ? REPLICATE_WRITE_ALL
-           : strcmp(value, "available") == 0         ? REPLICATE_AVAILABLE
-           : strcmp(value, "virtual-partition") == 0 ? REPLICATE_PARTITION
-           : strcmp(value, "active") == 0            ? REPLICATE_ACTIVE
-           : strcmp(value, "gossip") == 0            ? REPLICATE_GOSSIP
-           : strcmp(value, "bayou") == 0             ? REPLICATE_BAYOU
-           : strcmp(value, "optimistic") == 0        ? REPLICATE_OPTIMIST
-                                                     : REPLICATE_PRIMARY;
-}
-
-/* Which of some words it is, the first where nothing is said; as many as there are: none. */
-static unsigned word_of(const struct scenario *s, const char *key, const char *const *words)
-{
-    const char *value = scenario_option(s, key, words[0]);
-    unsigned i = 0;
-    while (words[i] && strcmp(words[i], value) != 0)
-        i++;
-    return i;
-}
-
-static const char *const order_words[] = {"total", "causal", "fifo", NULL};
-static const char *const sync_words[] = {"always", "weak", "release", "entry", NULL};
-
-static bool option_known(const struct scenario *s, const char *key, const char *value)
+static bool option_known(const struct scenario *s, const char *key)
 {
     size_t k = 0;
-    if (strcmp(key, "read") == 0)
-        return strcmp(value, "primary") == 0 || strcmp(value, "one") == 0 ||
-               strcmp(value, "latest") == 0;
-    if (strcmp(key, "copies") == 0)
-        return copies_of(s) != REPLICATE_PRIMARY;
-    if (strcmp(key, "order") == 0)
-        return order_words[word_of(s, key, order_words)] != NULL;
-    if (strcmp(key, "sync") == 0)
-        return sync_words[word_of(s, key, sync_words)] != NULL;
-    if (strcmp(key, "isolate") == 0)
-        return isolate_of(value) <= ISOLATE_TIMESTAMP;
+    if (cluster_word_known(s, key))
+        return true;
     while (k < OPTION_KEYS && strcmp(option_keys[k], key) != 0)
         k++;
     return k < OPTION_KEYS && option(s, key, 0) == option(s, key, 1); /* a number */
@@ -142,7 +142,7 @@ static bool option_known(const struct scenario *s, const char *key, const char *
 
 static bool has_rules(const struct scenario *s)
 {
-    enum contract_replicate copies = copies_of(s);
+    enum contract_replicate copies = cluster_contract(s, s->nodes).replicate;
     return copies == REPLICATE_GOSSIP || copies == REPLICATE_BAYOU;
 }
 
@@ -150,7 +150,7 @@ static const char *refuses(const struct scenario *s)
 {
     uint64_t segment = option(s, "segment-bytes", SEGMENT_MIN), least = option(s, "least", 1);
     for (uint32_t i = 0; i < s->option_count; i++)
-        if (!option_known(s, s->options[i].key, s->options[i].value))
+        if (!option_known(s, s->options[i].key))
             return "its options are read (primary, one or latest), isolate (optimistic, 2pl or "
                    "timestamp), "
                    "and numbers: least, failover-ms, "
@@ -196,8 +196,10 @@ static void knobs(struct scenario *s, struct chance *chance)
     scenario_set_option(s, "clean-percent", 5 + chance_below(chance, 30));
     scenario_set_option(s, "pad", pads[chance_below(chance, 6)]);
     scenario_set_option(s, "again", chance_below(chance, 4) ? 100 : chance_below(chance, 900));
-    scenario_set_option(s, "least", 1 + chance_below(chance, s->nodes / 2 + 1));
-    scenario_set_option(s, "failover-ms", 500 + 250 * chance_below(chance, 9));
+    if (!scenario_has_contract(s)) {
+        scenario_set_option(s, "least", 1 + chance_below(chance, s->nodes / 2 + 1));
+        scenario_set_option(s, "failover-ms", 500 + 250 * chance_below(chance, 9));
+    }
     scenario_set_option(s, "agents", chance_below(chance, 3));
     scenario_set_option(s, "slots", chance_below(chance, 5));
     scenario_set_option(s, "registry-inside", chance_below(chance, 2));
@@ -206,53 +208,22 @@ static void knobs(struct scenario *s, struct chance *chance)
 
 /* --- making --- */
 
-/* Of a volume on so many nodes; there may be several. */
-static uint32_t least_of(const struct scenario *s, enum contract_replicate replicate,
-                         uint32_t nodes)
-{
-    uint32_t least = (uint32_t)option(s, "least", (nodes + 1) / 2), half = nodes / 2 + 1;
-    if (replicate == REPLICATE_WRITE_ALL)
-        return nodes;
-    return replicate == REPLICATE_PARTITION && least < half ? half : least;
-}
-
 static void set_contract(struct cluster *cluster, const struct scenario *s)
 {
-    enum contract_replicate copies = copies_of(s);
-    const char *read = scenario_option(s, "read", "primary");
-    bool one = copies != REPLICATE_PRIMARY || strcmp(read, "one") == 0;
-    bool active = copies == REPLICATE_ACTIVE, latest = active && strcmp(read, "latest") == 0;
-    bool lazy = contract_is_lazy(&(struct contract){.replicate = copies}),
-         votes = option(s, "votes", 0);
-    bool stateless = votes || active || lazy || option(s, "stateless", 0);
-    bool keeps = !stateless && !option(s, "sole", 0) && !option(s, "remote", 0) &&
-                 (!one || copies != REPLICATE_PRIMARY);
-    cluster->contract = (struct contract){
-        .preset = PRESET_STRONG,
-        .replicate = votes ? REPLICATE_QUORUM : copies,
-        .share = SHARE_UNIX,
-        .versions = VERSIONS_NONE,
-        .read = copies == REPLICATE_OPTIMIST ? READ_PRIMARY
-                : latest                     ? READ_LATEST
-                : one                        ? READ_ONE
-                                             : READ_PRIMARY,
-        .access = keeps ? ACCESS_CACHE : ACCESS_REMOTE,
-        .server = stateless ? SERVER_STATELESS : SERVER_STATEFUL,
-        .cache = option(s, "write-back", 0) ? CACHE_WRITE_BACK : CACHE_INVALIDATE,
-        .isolate = cluster->place.isolate,
-        .durable = option(s, "synced", 0) ? DURABLE_SYNCED : DURABLE_ANSWERED,
-        .replicas = cluster->node_count,
-        .least = lazy ? 1 : least_of(s, copies, cluster->node_count),
-        .failover_ns = option(s, "failover-ms", 2000) * MS,
-        .witnesses = (uint32_t)option(s, "witnesses", 0),
-    };
-    if (active) {
-        cluster->contract.order = (enum contract_order)word_of(s, "order", order_words);
-        cluster->contract.sync = (enum contract_sync)word_of(s, "sync", sync_words);
-        contract_follow(&cluster->contract);
-    }
+    cluster->contract = cluster_contract(s, cluster->node_count);
+    cluster->contract.isolate = cluster->place.isolate;
+    cluster->options = volume_options(&cluster->contract, CLIENT_FILES, NULL);
+    if (option(s, "look-back-ms", 0) && !option(s, "snapshots", 0) &&
+        cluster->options.versions.keep_ns < KEPT_NS)
+        cluster->options.versions.keep_ns = KEPT_NS;
     cluster->patience_ns = option(s, "patience-ms", 0) * MS;
     cluster->sole = option(s, "sole", 0) > 0;
+    cluster->fsyncs = cluster->options.client.behind && scenario_has_contract(s);
+    cluster->fences = contract_has_tokens(&cluster->contract) ||
+                      (cluster->options.client.behind && option(s, "away-ms", 0)) ||
+                      (cluster->fsyncs && s->fault_count);
+    if (cluster->options.close_to_open || cluster->options.seals)
+        cluster->agent_count = s->clients; /* see sim/acts/share.h */
 }
 
 static void set_limits(struct store_limits *limits, const struct scenario *s)
@@ -358,11 +329,6 @@ static void cluster_free(struct system *system)
     free(cluster);
 }
 
-enum contract_isolate cluster_isolate(const struct scenario *scenario)
-{
-    return isolate_of(scenario_option(scenario, "isolate", "optimistic"));
-}
-
 struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
 {
     const struct scenario *s = run->scenario;
@@ -379,10 +345,8 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     cluster->inos = FS_ROOT_INO;
     cluster->inside = option(s, "registry-inside", 0) > 0;
     cluster->messages = option(s, "messages", 0);
-    cluster->fences = option(s, "write-back", 0) && option(s, "away-ms", 0);
     make_identity(cluster);
     set_contract(cluster, s);
-    cluster->fences |= contract_has_tokens(&cluster->contract);
     const struct sim_registry_options options = {
         .late_per_million = (unsigned)option(s, "registry-loss", 0) / 4,
         .lost_per_million = (unsigned)option(s, "registry-loss", 0),
@@ -390,8 +354,7 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     cluster->registry = place->registry ? place->registry : sim_registry_new(run->sim, &options);
     for (uint32_t i = 0; i < SCENARIO_NODES_MAX; i++) {
         set_limits(&cluster->nodes[i].options.limits, s);
-        cluster->nodes[i].options.policy.keep_ns =
-            option(s, "look-back-ms", 0) && !option(s, "snapshots", 0) ? KEPT_NS : 0;
+        cluster->nodes[i].options.policy = cluster->options.versions;
     }
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
         cluster->clients[i].cluster = cluster;
@@ -411,7 +374,7 @@ static struct system *make(struct run *run)
         cluster_new(run, &(struct cluster_place){.first = CLUSTER_FIRST,
                                                  .nodes = s->nodes,
                                                  .first_agent = CLUSTER_FIRST + s->nodes,
-                                                 .isolate = cluster_isolate(s)});
+                                                 .isolate = cluster_contract(s, s->nodes).isolate});
     return cluster ? &cluster->system : NULL;
 }
 
@@ -572,7 +535,7 @@ const struct system_ops system_primary = {
               BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(DISK_LOST) | BIT(ROT) | BIT(CLOCK_JUMP) |
               BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) |
               BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) | BIT(REGISTRY_CUT) | BIT(HAND_OVER) |
-              BIT(RESTART) | BIT(CLOCK_YEAR),
+              BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * bft.h: the system "byzantine": replicas of a volume some of which lie, and clients that believe
- * what enough of them say. The replica managers are those of the product; the clients are as small
- * as clients can be (core/replica/pbft/letter.h).
+ * what enough of them say. The replica managers and the clients are those of the product.
  *
  *   system_byzantine.c  as a run sees it: options, faults, what is looked at in the end
  *   bft_node.c          the life of a replica
@@ -16,10 +15,12 @@
 #ifndef PACTFS_SIM_BFT_H
 #define PACTFS_SIM_BFT_H
 
+#include "core/client/routing/jury.h"
 #include "core/replica/pbft/byzantine.h"
 #include "core/replica/pbft/letter.h"
 #include "core/replica/pbft/liar.h"
 #include "sim/acts/acts.h"
+#include "sim/acts/share.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
@@ -51,31 +52,23 @@ struct bft_client {
     struct env *env;
     struct net *net;
     struct signer *signer;
-    struct pass pass;
-    struct request *request; /* that is asked for: the deed's, or the system's own */
-    void (*over)(struct bft_client *client);
-    struct belief belief;
-    struct arena letters, answers, arena;
-    struct bytes letter;
-    uint64_t serial, question;
-    int64_t clock_us; /* the replicas' clock is so far ahead */
-    enum ask_how how;
-    bool busy, whole;
-    uint32_t tries;
-    struct env_timer again;
+    struct jury *jury;
+    struct remote *remote;
+    struct share *share; /* or NULL */
+    struct arena arena;  /* of the message that is delivered */
 };
 
 struct bft {
     struct system system; /* comes first */
     struct acts acts;
     struct contract contract;
+    struct volume_options options; /* as production derives them from it */
     struct charter charter;
     struct store_identity identity;
     uint8_t record[CHARTER_BYTES]; /* the charter */
     struct bytes record_bytes;
     uint64_t world; /* of signatures */
     uint32_t liars, lies;
-    uint64_t retry_ns;
     uint32_t node_count, client_count;
     struct bft_node nodes[GROUP_MAX];
     struct bft_client clients[SCENARIO_CLIENTS_MAX];

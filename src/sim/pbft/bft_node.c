@@ -162,6 +162,7 @@ static enum err open_all(struct bft_node *node, struct store_error *error)
     enum err err = open_store(node, error);
     if (err)
         return err;
+    store_set_most(node->store, bft->options.size_bytes);
     struct net *net = net_of(node);
     const struct rm_options options = {
         .env = node->env,

@@ -5,7 +5,7 @@
  *
  * Options  liars        so many of the replicas lie, at most f
  *          lies         in which ways: the sum of the numbers in core/replica/pbft/liar.h; 255
- *          failover-ms  of the contract; 1000
+ *          failover-ms  of the contract; 1000 where the scenario has none
  *          pad, segment-bytes, overlay-bytes, replay-bytes, unsynced-ms   as of the system volume
  */
 #include <stdio.h>
@@ -16,6 +16,7 @@
 #include "core/base/chance.h"
 #include "sim/acts/look.h"
 #include "sim/pbft/bft.h"
+#include "sim/scenario/contract.h"
 #include "sim/signer.h"
 
 #define MS          UINT64_C(1000000)
@@ -66,7 +67,8 @@ static void knobs(struct scenario *s, struct chance *chance)
     scenario_vary_option(s, chance, "overlay-bytes", 48u << 10);
     scenario_vary_option(s, chance, "replay-bytes", 512u << 10);
     scenario_vary_option(s, chance, "unsynced-ms", 40);
-    scenario_set_option(s, "failover-ms", 500 + 250 * chance_below(chance, 5));
+    if (!scenario_has_contract(s))
+        scenario_set_option(s, "failover-ms", 500 + 250 * chance_below(chance, 5));
     if (option(s, "liars", 0))
         scenario_set_option(s, "lies", 1 + chance_below(chance, LIES - 1));
 }
@@ -120,6 +122,17 @@ static void free_all(struct system *system)
     free(bft);
 }
 
+static struct contract contract_for(const struct scenario *s)
+{
+    struct contract c = contract_of(PRESET_BFT);
+    if (scenario_has_contract(s))
+        return scenario_legal_contract(s);
+    c.replicas = s->nodes;
+    c.least = c.read_votes = c.write_votes = s->nodes - (s->nodes - 1) / 3;
+    c.failover_ns = option(s, "failover-ms", 1000) * MS;
+    return c;
+}
+
 static struct system *make(struct run *run)
 {
     const struct scenario *s = run->scenario;
@@ -130,11 +143,8 @@ static struct system *make(struct run *run)
     bft->client_count = s->clients;
     bft->liars = (uint32_t)option(s, "liars", 0);
     bft->lies = (uint32_t)option(s, "lies", LIES - 1);
-    bft->contract = (struct contract){.preset = PRESET_STRONG,
-                                      .replicate = REPLICATE_PRIMARY,
-                                      .replicas = s->nodes,
-                                      .failover_ns = option(s, "failover-ms", 1000) * MS};
-    bft->retry_ns = contract_timing(&bft->contract).retry;
+    bft->contract = contract_for(s);
+    bft->options = volume_options(&bft->contract, CLIENT_FILES, NULL);
     acts_begin(&bft->acts, run, option(s, "pad", 0));
     bft->acts.new_ino = no_number;
     bft->acts.no_atime = true;
@@ -339,7 +349,7 @@ const struct system_ops system_byzantine = {
     .faults = BIT(POWER_CUT) | BIT(KILL) | BIT(PAUSE) | BIT(SLOW) | BIT(DISK_STALL) |
               BIT(DISK_FULL) | BIT(DISK_LOST) | BIT(CLOCK_JUMP) | BIT(CLOCK_DRIFT) |
               BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) | BIT(SLOW_LINKS) |
-              BIT(RESTART),
+              BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH),
     .net_first = BFT_FIRST,
     .fault = fault,
     .node_env = node_env,

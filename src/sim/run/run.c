@@ -18,7 +18,9 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "sim/acts/share.h"
 #include "sim/run/run_private.h"
+#include "sim/scenario/contract.h"
 
 #define PROGRESS_LEAST 2u /* transactions of each client, after the faults */
 
@@ -208,6 +210,17 @@ static const struct system_ops *find_system(const char *word)
     return NULL;
 }
 
+/* A scenario that leaves `nodes` at its default has a node for each replica of its contract. */
+static struct scenario with_nodes(const struct scenario *scenario)
+{
+    struct scenario s = *scenario;
+    struct contract contract;
+    struct contract_fault fault;
+    if (s.nodes == 1 && scenario_has_contract(&s) && scenario_contract(&s, &contract, &fault) == OK)
+        s.nodes = contract.replicas * scenario_volumes(&s);
+    return s;
+}
+
 static struct running *running_new(const struct scenario *scenario, uint64_t seed,
                                    const struct run_watch *watch, struct run_result *result)
 {
@@ -247,7 +260,8 @@ void run_scenario(const struct scenario *scenario, uint64_t seed, const struct r
                   struct run_result *result)
 {
     memset(result, 0, sizeof *result);
-    struct running *r = running_new(scenario, seed, watch, result);
+    const struct scenario whole = with_nodes(scenario);
+    struct running *r = running_new(&whole, seed, watch, result);
     r->ops = find_system(scenario->system);
     INVARIANT(r->ops != NULL); /* run_refuses was asked */
     r->system = r->ops->make(&r->run);
@@ -297,7 +311,39 @@ static bool refuse_faults(const struct scenario *s, const struct system_ops *ops
     return false;
 }
 
-bool run_refuses(const struct scenario *scenario, struct text *why)
+void run_drop_faults(struct scenario *scenario)
+{
+    const struct system_ops *ops = find_system(scenario->system);
+    for (uint32_t i = 0; ops && i < scenario->fault_count; i++)
+        scenario->faults[i].off |= !(ops->faults >> scenario->faults[i].kind & 1);
+}
+
+static bool refuse_contract(const struct scenario *s, struct text *why)
+{
+    struct contract contract;
+    struct contract_fault fault;
+    if (!scenario_has_contract(s))
+        return false;
+    if (scenario_contract(s, &contract, &fault) != OK) {
+        text_add(why, "its contract is refused: %s", fault.text);
+        return true;
+    }
+    const char *system = scenario_system_for(s, &contract), *share = share_refuses(s, &contract);
+    uint32_t nodes = contract.replicas * scenario_volumes(s);
+    if (strcmp(system, s->system) != 0)
+        text_add(why, "the system %s cannot run the contract %s; write system = %s", s->system,
+                 contract_name(&contract), system);
+    else if (nodes != s->nodes)
+        text_add(why, "its contract has %u replicas, each on a node; write nodes = %u",
+                 contract.replicas, nodes);
+    else if (share)
+        text_add(why, "%s", share);
+    else
+        return false;
+    return true;
+}
+
+static bool refuse(const struct scenario *scenario, struct text *why)
 {
     const struct system_ops *ops = find_system(scenario->system);
     if (!ops) {
@@ -312,6 +358,8 @@ bool run_refuses(const struct scenario *scenario, struct text *why)
                  SCENARIO_NODES_MAX);
         return true;
     }
+    if (refuse_contract(scenario, why))
+        return true;
     if (scenario->workload == WORKLOAD_TREE && !ops->new_inode) {
         text_add(why, "the system %s has no trees of files", ops->word);
         return true;
@@ -324,6 +372,12 @@ bool run_refuses(const struct scenario *scenario, struct text *why)
     if (sentence)
         text_add(why, "the system %s cannot do this: %s", ops->word, sentence);
     return sentence || refuse_faults(scenario, ops, why);
+}
+
+bool run_refuses(const struct scenario *scenario, struct text *why)
+{
+    const struct scenario whole = with_nodes(scenario);
+    return refuse(&whole, why);
 }
 
 void run_knobs(struct scenario *scenario, uint64_t seed)

@@ -44,6 +44,9 @@ struct run_result {
 /* The sentence why no system can run this scenario, in `why`; false: it can be run. */
 bool run_refuses(const struct scenario *scenario, struct text *why);
 
+/* Turns off the faults that the scenario's system does not take. */
+void run_drop_faults(struct scenario *scenario);
+
 /* Fills *result, which the caller ends with run_result_free. `scenario` has swarm off (vary it
  * before). `watch` may be NULL. */
 void run_scenario(const struct scenario *scenario, uint64_t seed, const struct run_watch *watch,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "sim/acts/acts.h"
 #include "sim/run/run_private.h"
 
 #define THINK_LEAST_NS UINT64_C(1000)
@@ -137,10 +138,10 @@ void run_lost(struct run *run, uint32_t client)
         struct history_txn *txn = &history->txns[i];
         if (txn->process != client || txn->outcome != OUTCOME_DONE)
             continue;
-        if (history_act(history, txn, 0)->code == ACT_SYNC)
+        const struct history_act *act = history_act(history, txn, 0);
+        if (act->code == ACT_SYNC || (txn->durable && act_modifies(act)))
             return;
-        if (!txn->durable)
-            lose(history, txn);
+        lose(history, txn);
     }
 }
 

@@ -13,17 +13,19 @@
 #include "core/base/assert.h"
 #include "sim/run/run_private.h"
 
-#define MS          UINT64_C(1000000)
-#define JUMP_MS     60000u /* farthest jump of a wall clock */
-#define YEAR_NS     (INT64_C(365) * 86400 * 1000000000)
-#define DRIFT_MOST  100000u
-#define SLOW_LEAST  10u
-#define SLOW_MOST   100u
-#define BIT(number) (UINT64_C(1) << (number))
+#define MS           UINT64_C(1000000)
+#define JUMP_MS      60000u /* farthest jump of a wall clock */
+#define YEAR_NS      (INT64_C(365) * 86400 * 1000000000)
+#define DRIFT_MOST   100000u
+#define SLOW_LEAST   10u
+#define SLOW_MOST    100u
+#define CPU_LEAST_NS 100000u /* for each event of a slow processor */
+#define CPU_MOST_NS  2000000u
+#define BIT(number)  (UINT64_C(1) << (number))
 
 static bool is_network(enum fault_kind kind)
 {
-    return kind >= FAULT_PARTITION && kind <= FAULT_SLOW_LINKS;
+    return (kind >= FAULT_PARTITION && kind <= FAULT_SLOW_LINKS) || kind == FAULT_LOW_BANDWIDTH;
 }
 
 /* Whether it makes sense only while the node is up. */
@@ -78,6 +80,9 @@ static void node_fault_begin(struct running *r, const struct run_active *fault, 
     case FAULT_SLOW:
         sim_slow(env, SLOW_LEAST + strength % (SLOW_MOST - SLOW_LEAST + 1));
         break;
+    case FAULT_SLOW_CPU:
+        sim_slow_cpu(env, CPU_LEAST_NS + strength % (CPU_MOST_NS - CPU_LEAST_NS + 1));
+        break;
     case FAULT_DISK_STALL:
         sim_disk_stall(env, lasts);
         break;
@@ -110,6 +115,10 @@ static void node_fault_end(struct running *r, const struct run_active *fault)
     case FAULT_SLOW:
         if (env)
             sim_slow(env, 1);
+        break;
+    case FAULT_SLOW_CPU:
+        if (env)
+            sim_slow_cpu(env, 0);
         break;
     case FAULT_DISK_STALL:
         break;

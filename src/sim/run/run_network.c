@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "sim/run/run_private.h"
 
+#define MBIT        125000u /* bytes a second */
 #define BIT(number) (UINT64_C(1) << (number))
 
 static uint32_t all_nodes(const struct running *r)
@@ -52,6 +53,8 @@ bool network_fault_begin(struct running *r, struct run_active *fault, uint64_t d
     bool whole = fault->kind == FAULT_PARTITION || fault->kind == FAULT_LOSSY;
     if (fault->kind == FAULT_CUT || fault->kind == FAULT_CLOG)
         choose_link(r, fault, draw);
+    else if (fault->kind == FAULT_LOW_BANDWIDTH) /* of a client, too */
+        fault->node = (uint32_t)(draw >> 32) % all_nodes(r);
     else if (!whole)
         fault->node = (uint32_t)(draw >> 32) % r->run.scenario->nodes;
     if (r->on[fault->kind] & BIT(fault->node))
@@ -81,6 +84,9 @@ bool network_fault_begin(struct running *r, struct run_active *fault, uint64_t d
     case FAULT_SLOW_LINKS:
         sim_net_slow(sim, first + fault->node, factor);
         break;
+    case FAULT_LOW_BANDWIDTH:
+        sim_net_bandwidth(sim, first + fault->node, MBIT * (1 + (draw & 0xffff) % 20));
+        break;
     default:
         INVARIANT(false);
     }
@@ -109,6 +115,9 @@ void network_fault_end(struct running *r, const struct run_active *fault)
     }
     case FAULT_SLOW_LINKS:
         sim_net_slow(sim, first + fault->node, 1);
+        break;
+    case FAULT_LOW_BANDWIDTH:
+        sim_net_bandwidth(sim, first + fault->node, 0);
         break;
     default:
         INVARIANT(false);

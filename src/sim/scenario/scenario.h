@@ -40,11 +40,12 @@
 #include "core/base/text.h"
 #include "workload/workload.h"
 
-#define SCENARIO_FAULTS_MAX  24u
-#define SCENARIO_OPTIONS_MAX 24u
-#define SCENARIO_WORD_MAX    64u
-#define SCENARIO_NODES_MAX   63u
-#define SCENARIO_CLIENTS_MAX 64u
+#define SCENARIO_FAULTS_MAX   32u
+#define SCENARIO_OPTIONS_MAX  24u
+#define SCENARIO_WORD_MAX     64u
+#define SCENARIO_NODES_MAX    63u
+#define SCENARIO_CLIENTS_MAX  64u
+#define SCENARIO_CONTRACT_MAX 2400u /* holds any contract, printed in full */
 
 /* X(code, word, has a duration, what it does) */
 #define FAULT_TABLE(X)                                                                         \
@@ -69,7 +70,9 @@
     X(REGISTRY_CUT, "registry-cut", true, "one node and the registry do not hear each other")  \
     X(HAND_OVER, "hand-over", false, "the primary's part is moved to another node")            \
     X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")            \
-    X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")
+    X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")    \
+    X(SLOW_CPU, "slow-cpu", true, "each event takes a node's processor 0.1 to 2 ms")           \
+    X(LOW_BANDWIDTH, "low-bandwidth", true, "the links of one node carry 1 to 20 Mbit/s")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,
@@ -98,7 +101,7 @@ enum scenario_inspect {                        /* bits: what else is looked at, 
 struct scenario {
     char name[SCENARIO_WORD_MAX]; /* of the file, without .scn */
     char system[SCENARIO_WORD_MAX];
-    char contract[256];
+    char contract[SCENARIO_CONTRACT_MAX]; /* see sim/scenario/contract.h */
     uint32_t nodes, clients, keys, acts;
     enum workload_kind workload;
     uint32_t read_percent, durable_percent, sync_percent;

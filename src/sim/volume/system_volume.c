@@ -14,6 +14,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/chance.h"
+#include "sim/scenario/contract.h"
 #include "sim/volume/volume.h"
 
 #define MS           UINT64_C(1000000)
@@ -115,6 +116,8 @@ static struct system *make(struct run *run)
     v->options = (struct store_options){.path = VOLUME_PATH, .node = VOLUME_NODE};
     acts_begin(&v->acts, run, option(run->scenario, "pad", 0));
     set_limits(v, run->scenario);
+    if (scenario_has_contract(run->scenario))
+        v->size_bytes = scenario_legal_contract(run->scenario).size_bytes;
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
         v->slots[i].volume = v;
         v->slots[i].deed.acts = &v->acts;
@@ -222,8 +225,9 @@ const struct system_ops system_volume = {
     .submit = volume_submit,
     .new_inode = new_inode,
     .stepped = volume_stepped,
-    .faults = BIT(POWER_CUT) | BIT(KILL) | BIT(PAUSE) | BIT(SLOW) | BIT(DISK_STALL) |
-              BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(ROT) | BIT(CLOCK_JUMP) | BIT(CLOCK_DRIFT),
+    .faults = BIT(POWER_CUT) | BIT(KILL) | BIT(PAUSE) | BIT(SLOW) | BIT(SLOW_CPU) |
+              BIT(DISK_STALL) | BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(ROT) | BIT(CLOCK_JUMP) |
+              BIT(CLOCK_DRIFT),
     .fault = fault,
     .node_env = node_env,
     .node_disk = node_disk,

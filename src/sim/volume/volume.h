@@ -59,6 +59,7 @@ struct volume {
     struct local_executor executor;
     struct agent *agent;
     struct store_options options;
+    uint64_t size_bytes; /* of its contract */
     bool up, held;
     bool restart;                 /* the process is to die and start again: its store has failed */
     bool disk_erred;              /* since the last power cut */

@@ -50,7 +50,7 @@ static bool is_expected(const struct volume_slot *slot, enum err err)
     const struct volume *v = slot->volume;
     switch (err) {
     case ERR_NOSPC:
-        return slot->volume->system.run->result->fired[FAULT_DISK_FULL] > 0;
+        return v->system.run->result->fired[FAULT_DISK_FULL] > 0 || v->size_bytes;
     case ERR_AGAIN:
         return true;
     case ERR_CORRUPT:

@@ -138,8 +138,10 @@ static enum err open_all(struct volume *v, struct store_error *error)
 {
     struct agent_limits limits = agent_limits_default();
     enum err err = store_open(v->env, &v->options, &v->store, error);
-    if (!err && !sim_crashed(v->env))
+    if (!err && !sim_crashed(v->env)) {
+        store_set_most(v->store, v->size_bytes);
         err = replica_new(v->env, v->store, VOLUME_NODE, 0, 0, &v->replica);
+    }
     if (!err && !sim_crashed(v->env))
         err = agent_new(v->env, local_executor_init(&v->executor, v->replica), &limits, &v->agent);
     return sim_crashed(v->env) ? ERR_CRASHED : err;

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "sim/cluster/cluster_contract.h"
+#include "sim/scenario/contract.h"
 #include "sim/volumes/volumes.h"
 
 static struct volumes *volumes_of(struct system *system)
@@ -39,6 +41,8 @@ static const char *refuses(const struct scenario *s)
         return "nodes and clients, those once for each volume, are at most 62";
     if (s->workload == WORKLOAD_TREE)
         return "a tree is in one volume";
+    if (cluster_contract(s, s->nodes / count).share == SHARE_IMMUTABLE)
+        return "its transactions change files: share cannot be immutable";
     if (scenario_option_number(s, "least", 1) > s->nodes / count)
         return "least is at most the number of nodes of one volume";
     return system_primary.refuses(s);
@@ -51,7 +55,8 @@ static void knobs(struct scenario *s, struct chance *chance)
     scenario_set(s, "option.agents", "0", &error);
     scenario_set(s, "option.slots", "0", &error);
     scenario_set(s, "option.registry-inside", "0", &error);
-    if (scenario_option_number(s, "least", 1) > s->nodes / volume_count(s))
+    if (!scenario_has_contract(s) &&
+        scenario_option_number(s, "least", 1) > s->nodes / volume_count(s))
         scenario_set(s, "option.least", "1", &error);
 }
 
@@ -77,8 +82,9 @@ static bool make_clusters(struct volumes *volumes)
             .nodes = volumes->nodes,
             .first_agent = CLUSTER_FIRST + s->nodes + i * s->clients,
             .registry = volumes->registry,
-            .isolate = (enum contract_isolate)((cluster_isolate(s) + (mixed ? i : 0)) %
-                                               (ISOLATE_TIMESTAMP + 1)),
+            .isolate = (enum contract_isolate)(
+                (cluster_contract(s, volumes->nodes).isolate + (mixed ? i : 0)) %
+                (ISOLATE_TIMESTAMP + 1)),
         };
         volumes->clusters[i] = cluster_new(run, &place);
         if (!volumes->clusters[i])
@@ -94,7 +100,7 @@ static struct system *make(struct run *run)
     volumes->system = (struct system){&system_volumes, run};
     volumes->count = volume_count(s);
     volumes->nodes = s->nodes / volumes->count;
-    volumes->three_phase = scenario_option_number(s, "three-phase", 0);
+    volumes->three_phase = cluster_contract(s, volumes->nodes).commit == COMMIT_3PC;
     volumes->lost_per_mille = scenario_option_number(s, "lost-clients", 0);
     volumes->die_in = (uint32_t)scenario_option_number(s, "die-in", 0);
     volumes->first_away_ns = scenario_option_number(s, "first-away-ms", 0) * 1000000;
@@ -185,7 +191,8 @@ const struct system_ops system_volumes = {
     .faults = BIT(POWER_CUT) | BIT(KILL) | BIT(PAUSE) | BIT(SLOW) | BIT(DISK_STALL) |
               BIT(DISK_ERROR) | BIT(CLOCK_JUMP) | BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) |
               BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) | BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) |
-              BIT(REGISTRY_CUT) | BIT(HAND_OVER) | BIT(RESTART),
+              BIT(REGISTRY_CUT) | BIT(HAND_OVER) | BIT(RESTART) | BIT(SLOW_CPU) |
+              BIT(LOW_BANDWIDTH),
     .net_first = CLUSTER_FIRST,
     .fault = fault,
     .node_env = node_env,

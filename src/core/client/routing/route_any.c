@@ -24,6 +24,7 @@
  */
 #include <string.h>
 
+#include "core/base/mark.h"
 #include "core/client/routing/locate.h"
 
 #define MS           UINT64_C(1000000)
@@ -114,6 +115,8 @@ static void was_late(struct route *route, struct candidate *one, uint64_t now)
 {
     if (one->lates && now < one->again_ns)
         return; /* the same once more */
+    if (MUTANT(any_prefers_late))
+        return;
     one->lates += one->lates < LATES_MAX;
     one->distance_ns = 0;
     one->on_trial = false;
@@ -128,12 +131,13 @@ static uint32_t whom(const struct remote *remote, const struct slot *slot)
 {
     const struct route *route = &remote->route;
     uint32_t asked = slot->asked_of == everyone(route) ? 0 : slot->asked_of; /* A3 */
-    if (!remote->session || !route->serves)
+    if (!remote->session || !route->serves ||
+        (MUTANT(any_never_retries) && slot->tries >= route->candidate_count))
         return 0;
     for (uint32_t i = 0; i < route->candidate_count && !asked; i++)
         if (route->candidates[i].on_trial)
             return route->candidates[i].node;
-    return best(route, asked, slot->read)->node;
+    return best(route, MUTANT(any_asks_same_replica) ? 0 : asked, slot->read)->node;
 }
 
 /* How often all have been asked for it. */
@@ -157,6 +161,8 @@ static uint64_t sent(struct remote *remote, struct slot *slot)
     wait = wait < PATIENCE_MIN ? PATIENCE_MIN : wait > PATIENCE_MAX ? PATIENCE_MAX : wait;
     if (slot->asked_of == everyone(route))
         wait = remote->timing.retry << rounds(route, slot);
+    if (MUTANT(any_waits_long))
+        wait = remote->timing.retry << BACKOFF_MAX;
     remote_wake(remote, now + wait + drain_takes_ns(&remote->drain, remote->on_way));
     return wait;
 }

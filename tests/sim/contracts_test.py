@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs sim --contract: every preset, and settings of every kind, keep the guarantees that are checked for them; a guarantee
+that a contract does not give is seen broken; what is no contract is refused.
+
+  contracts_test.py PACTFS      PACTFS_SOAK=1: 100 seeds each
+"""
+import json
+import os
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+PACTFS = os.path.abspath(sys.argv[1])
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
+PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar')
+SETTINGS = (
+    'share=session conflict=keep-both',
+    'share=transaction versions=close(1d)',
+    'bft share=immutable',
+    'read=one',
+    'cache=expire(5s) size=64M',
+    'durable=synced isolate=2pl',
+    'mirror witness=c votes=a:2',
+    'config order=causal',
+    'config sync=entry',
+    'edge propagate=rumour(2)',
+    'replicate=available-optimistic',
+)
+
+
+def sim(*words):
+    return subprocess.run([PACTFS, 'sim', *words], cwd=TOP, capture_output=True, text=True, check=False)
+
+
+def contract(words):
+    return [part for word in words.split() for part in ('--contract', word)]
+
+
+class Contracts(unittest.TestCase):
+    def test_each_keeps_its_guarantees(self):
+        for words in PRESETS + SETTINGS:
+            with self.subTest(words):
+                size = ['--seeds', '1-100'] if SOAK else ['--seed', '1', '--set', 'length=5s']
+                said = sim(*contract(words), *size, '--json', '--no-shrink')
+                self.assertEqual(said.returncode, 0, said.stderr or json.loads(said.stdout)['failure'])
+                for row in json.loads(said.stdout)['scenarios']:
+                    self.assertGreater(row['transactions'], 10, row)
+
+    def test_a_file_is_the_same_as_its_settings(self):
+        def traces(words):
+            said = sim(*words, 'contract-registers', '--seed', '1', '--set', 'length=1s', '--trace', '--json')
+            return [row['trace'] for row in json.loads(said.stdout)['scenarios']]
+
+        with tempfile.NamedTemporaryFile('w', prefix='pactfs-contract-') as file:
+            file.write('# Five replicas that vote.\npreset = mirror\nreplicas = 5\n')
+            file.flush()
+            from_file = traces(['--contract', file.name])
+        self.assertEqual(from_file, traces(contract('mirror replicas=5')))
+        self.assertNotEqual(from_file, traces(contract('mirror')))
+
+    def test_the_checks_fit_the_contract(self):
+        for words, check, lacks in (('mirror', 'linearisable', 'causal'), ('config order=causal', 'causal', 'linearisable'),
+                                    ('edge', 'convergence', 'linearisable')):
+            said = sim(*contract(words), 'contract-registers', '--seed', '1', '--set', 'length=1s', '--transcript').stdout
+            self.assertIn(f'{check}: holds', said)
+            self.assertNotIn(f'{lacks}: ', said)
+
+    def test_a_guarantee_that_is_not_given_breaks_and_replays(self):
+        """With conflict = ignore the later close replaces what others have appended."""
+        words = ['share-session', '--seeds', '1-10', '--set', 'length=3s', '--json', '--no-shrink']
+        self.assertEqual(sim(*words).returncode, 0)
+        said = sim(*words, *contract('share=session conflict=ignore'))
+        self.assertEqual(said.returncode, 5, said.stderr)
+        failure = json.loads(said.stdout)['failure']
+        self.assertEqual(failure['promise'], 'linearisable')
+        again = subprocess.run(shlex.split(failure['replay']), cwd=TOP, capture_output=True, text=True, check=False)
+        self.assertIn(f'BROKEN: share-session, seed {failure["seed"]}: linearisable', again.stdout)
+
+    def test_what_is_no_contract_is_refused(self):
+        for words, says in ((contract('mirorr'), 'mirror'), (contract('colour=red'), 'colour'),
+                            (contract('strong mirror'), 'one preset or file'),
+                            (['primary-calm', '--set', 'contract=nonsense'], 'nonsense')):
+            said = sim(*words, '--seed', '1')
+            self.assertEqual(said.returncode, 2, words)
+            self.assertIn(says, said.stderr)
+
+
+if __name__ == '__main__':
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)
