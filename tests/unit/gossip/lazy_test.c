@@ -702,8 +702,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_is_committed_is_listed),
         cmocka_unit_test(what_was_removed_is_forgotten),
         cmocka_unit_test(what_found_no_room_is_not_there),
-        cmocka_unit_test(news_spreads),
-        cmocka_unit_test(rumours_miss_some),
         cmocka_unit_test(who_has_lost_its_seat_listens_first),
         cmocka_unit_test(the_log_is_cut_behind_all),
         /* These take seconds: what others notice too is noticed before. */

@@ -1,5 +1,9 @@
 # Replicas that all take changes, in memory; and once more with the mutants of their rules.
-lazy_sources = files('lazy_test.c', 'spread_test.c', 'council_test.c', 'judge_test.c', 'ruled_test.c', 'together.c', 'world.c', '../fs/fixture.c')
+lazy_sources = files('lazy_test.c', 'council_test.c', 'judge_test.c', 'ruled_test.c', 'together.c', 'world.c', '../fs/fixture.c')
 test('lazy', executable('lazy_test', lazy_sources, dependencies: [core_dep, cmocka]), suite: 'unit')
 lazy_instrumented = executable('lazy_instrumented', lazy_sources, build_by_default: false,
   dependencies: [core_instrumented_dep, cmocka])
+# Whom they tell, and when: real replicas in the simulator.
+test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
+spread_instrumented = executable('spread_instrumented', 'spread_test.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -75,8 +75,6 @@ void world_tidy(struct world *w);
 void world_converge(struct world *w);
 /* Has it, but for what only replicas keep, what the plain volume has? */
 bool replica_is_plain(const struct replica *r);
-void news_spreads(void **state); /* spread_test.c */
-void rumours_miss_some(void **state);
 void there_is_one_decision_for_each_place(void **state); /* council_test.c */
 void who_has_lost_its_seat_listens_first(void **state);  /* likewise */
 void verdicts_by_example(void **state);                  /* judge_test.c */

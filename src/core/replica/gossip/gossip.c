@@ -68,7 +68,8 @@ struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
 void gossip_tell(struct lazy *l, uint32_t to, bool asks)
 {
     struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
-    struct have have = {.asks = asks, .whole = l->serves};
+    struct have have = {.asks = asks && !(MUTANT(gossip_never_asks) && l->serves),
+                        .whole = l->serves};
     if (l->serves) {
         have.time = decide_floor(l, l->durable_time); /* LG3 */
         have.past = l->durable_past;
@@ -206,6 +207,8 @@ void gossip_synced(struct lazy *l)
 static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t now)
 {
     bool wanted = n->wants || spread_tells(&l->spread, l->interested);
+    if (MUTANT(gossip_tells_unasked) || MUTANT(gossip_tells_only_asked))
+        wanted = n->wants || MUTANT(gossip_tells_unasked);
     return n->known && n->whole && now >= n->wait && wanted &&
            !transfer_pending(&n->told, l->group.net) &&
            !past_covers(&n->has, journal_past(l->journal));
@@ -319,9 +322,11 @@ void gossip_tick(struct lazy *l)
     if (!l->serves || !l->neighbour_count)
         return;
     uint32_t one = (uint32_t)(l->env->ops->random(l->env) % l->neighbour_count);
+    if (MUTANT(gossip_calls_one))
+        one = 0;
     gossip_tell(l, l->neighbours[one].node, spread_asks(&l->spread, l->round++) || l->leaves);
     if (past_covers(&l->neighbours[one].has, journal_past(l->journal)) &&
-        spread_tires(&l->spread, l->env->ops->random(l->env)))
+        spread_tires(&l->spread, l->env->ops->random(l->env)) && !MUTANT(gossip_never_tires))
         l->interested = false;
     struct journal_status status;
     journal_status(l->journal, &status);
