@@ -255,13 +255,12 @@ def catchers_of(options):
     found = []
     if options.sim:
         found.append(Sim(options.sim, options.scenarios))
-    if options.primary:
+    if getattr(options, 'primary', None):
         found.append(Primary(options.primary, options.scenarios))
     found += [Manager(program) for program in getattr(options, 'manager', None) or []]
     if getattr(options, 'apart', None):
         found.append(Apart(options.apart))
-    if getattr(options, 'lazy', None):
-        found.append(Lazy(options.lazy))
+    found += [Lazy(program) for program in getattr(options, 'lazy', None) or []]
     if getattr(options, 'journey', None):
         found.append(Journey(options.journey))
     found += [Byzantine(program) for program in getattr(options, 'byzantine', None) or []]

@@ -31,7 +31,7 @@ ONLY = {'recovery_refused': 'sim', 'read_refused': 'sim'}
 ONLY.update({name: 'journey' for name in ('apart_alone', 'apart_joined', 'apart_answer_found', 'apart_answer_unknown', 'apart_lock_lost', 'trace_trimmed', 'copy_rejoined')})
 # Replicas that all take changes: tests/unit/gossip.
 ONLY.update({name: 'lazy' for name in ('lazy_cause_missing', 'lazy_not_whole', 'lazy_outvoted')})
-# Of a replicated volume: reached by its own scenarios, in a run of their own.
+# Of a replicated volume: scenarios_test.py demands these of the seeds that it runs.
 PRIMARY = (
     'quota_reached',
     'quota_counted',
@@ -144,6 +144,12 @@ UNREACHED = (
 )
 ONLY.update({name: 'primary' for name in PRIMARY})
 ONLY.update({name: 'nobody' for name in UNREACHED})
+# Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been.
+LIKELY = {}
+
+
+def missing_of_volumes(counts, soak):
+    return [name for name in PRIMARY if not counts.get(name) and (soak or name not in RARE)]
 
 
 def count(catchers, seeds, jobs):
@@ -170,7 +176,6 @@ def main(arguments):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--sim')
     parser.add_argument('--scenarios', nargs='+', default=[])
-    parser.add_argument('--primary')
     parser.add_argument('--cut')
     parser.add_argument('--replica')
     parser.add_argument('--seeds', type=int, default=200)
@@ -185,8 +190,7 @@ def main(arguments):
         return 2
     try:
         table = {name: text for c in catchers for name, text in c.table('--list-marks').items()}
-        quick = {'cut': options.seeds, 'replica': options.seeds, 'sim': options.sim_seeds or options.seeds,
-                 'primary': options.sim_seeds or options.seeds}
+        quick = {'cut': options.seeds, 'replica': options.seeds, 'sim': options.sim_seeds or options.seeds}
         seeds = {c.name: SOAK_SEEDS if soak else quick[c.name] for c in catchers}
         problems = count(catchers, seeds, options.jobs)
     except Trouble as trouble:
@@ -196,8 +200,6 @@ def main(arguments):
     for name, text in table.items():
         hits = {c.name: c.marks.get(name, 0) for c in catchers}
         print(f'{name:28} ' + ' '.join(f'{who} {n:<10}' for who, n in hits.items()) + text)
-        if given == ['primary'] and name not in PRIMARY:
-            continue
         if not any(hits.values()) and (soak or name not in RARE) and ONLY.get(name, given[0]) in given:
             problems.append(f'never: {name}: {text}')
     for problem in problems:

@@ -11,8 +11,9 @@ foreach name : ['power-cuts', 'lists', 'registers', 'clocks', 'disk-errors', 'di
 endforeach
 test('mutants_test', python, suite: 'sim', args: [files('mutants_test.py'), cut_instrumented], timeout: 120)
 caught = ['--known', files('caught.txt')]
+# The test marks runs the same catchers without a mutant.
 test('mutants', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
-  args: [files('mutants.py'), '--limit', '500', '--sim-limit', '12', '--clean', '10', caught, catchers])
+  args: [files('mutants.py'), '--limit', '500', '--sim-limit', '12', '--clean', '0', caught, catchers])
 test('marks', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
   args: [files('marks.py'), '--seeds', '400', '--sim-seeds', '20', catchers])
 
@@ -24,7 +25,8 @@ foreach name : ['agents', 'attributes', 'cut-off', 'machines', 'write-back', 'fe
 endforeach
 foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestamp-lists', 'synced-kills', 'synced-everything',
     'volumes-bank', 'volumes-lists', 'volumes-mixed', 'copies-available', 'copies-transactions', 'active-reads', 'active-lists', 'active-causal', 'active-crossing', 'active-release', 'active-entry', 'quorum-kills', 'quorum-pauses', 'quorum-partitions', 'quorum-everything3',
-    'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'bayou-rules']
+    'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'bayou-rules',
+    'mirror-detour', 'primary-few-slots']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
@@ -33,7 +35,7 @@ if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]
 endif
 test('mutants_primary', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
-  args: [files('mutants.py'), '--limit', '30', '--clean', '2', caught, by_hand, primary])
+  args: [files('mutants.py'), '--limit', '30', '--clean', '1', '--sim-is-clean', caught, by_hand, primary])
 if is_variable('apart_instrumented')
   test('mutants_apart', python, suite: 'sim', timeout: 300,
     args: [files('mutants.py'), '--clean', '1', '--apart', apart_instrumented])
@@ -45,20 +47,16 @@ if is_variable('byzantine_instrumented')
     args: [files('mutants.py'), '--clean', '1', '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
       '--byzantine', byzantine_carried_instrumented])
 endif
-test('marks_primary', python, suite: 'sim', timeout: 600, is_parallel: false, priority: -1,
-  args: [files('marks.py'), '--sim-seeds', '12', primary])
 
 if is_variable('lazy_instrumented')
   test('mutants_lazy', python, suite: 'sim', timeout: 300,
-    args: [files('mutants.py'), '--clean', '1', '--lazy', lazy_instrumented])
+    args: [files('mutants.py'), '--clean', '1', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented])
 endif
 
-# Every scenario: hundreds of minutes of virtual time. PACTFS_SOAK=1: a hundred times as much.
-test('scenarios', python, suite: 'sim', timeout: 600, depends: pactfs,
-  args: [files('scenarios_test.py'), pactfs, '300'])
+# Every scenario. Its first seed; then those behind it, with the marks of replicated volumes and a check of determinism.
+test('scenarios_quick', python, suite: ['sim', 'quick'], timeout: 300, depends: pactfs, args: [files('scenarios_test.py'), pactfs])
+test('scenarios', python, suite: 'sim', timeout: 1200, depends: pactfs, priority: 1,
+  args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
+test('sim_contracts', python, suite: 'sim', timeout: 300, args: [files('contracts_test.py'), pactfs])
 # What is broken is reported, made smaller, replayed; processes that die, hang, are interrupted.
 test('sim_test', python, suite: 'sim', timeout: 600, args: [files('sim_test.py'), pactfs, pactfs_instrumented])
-# The same seed is the same run: some 250 seeds. make determinism: 1,000, and from either compiler. That both give the same here too is
-# what tests/unit/sim/trace_test.c watches, in a build of its own.
-test('determinism', python, suite: 'sim', timeout: 900, depends: pactfs, priority: 1,
-  args: [files('determinism.py'), pactfs, meson.project_source_root(), '--seeds', '3', '--no-build'])

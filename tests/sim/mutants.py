@@ -3,14 +3,14 @@
 """Switches on every deliberate bug of the core (core/base/marks.h), one after another, and demands that it is noticed.
 
   mutants.py [--sim PROGRAM --scenarios FILE...] [--cut PROGRAM] [--replica PROGRAM] [--primary PROGRAM]
-             [--manager PROGRAM] [--apart PROGRAM] [--journey PROGRAM] [--lazy PROGRAM] [--byzantine PROGRAM...] [--limit N] [--sim-limit N] [--clean N] [--known FILE [--note]] [--json FILE] [MUTANT...]
+             [--manager PROGRAM] [--apart PROGRAM] [--journey PROGRAM] [--lazy PROGRAM...] [--byzantine PROGRAM...] [--limit N] [--sim-limit N] [--clean N] [--known FILE [--note]] [--json FILE] [MUTANT...]
 
 For each mutant the first seed that fails is looked for, up to --sim-limit in the scenarios, then up to --limit in
 cut (PACTFS_SOAK=1: 10,000 in both). Prints a line for each: name, catcher, seeds needed, seconds, what was broken.
 Exit code 1 when one was not caught, or when --clean seeds without a mutant fail.
 
-FILE (caught.txt) has where each was caught the last time: that seed is tried first, so that the search is only for what has changed
-since. --note searches for all, and writes it anew.
+FILE (caught.txt) has where each was caught the last time: that seed is tried first, then other seeds of that scenario, and only then
+all scenarios. --note writes what was found into it.
 """
 import argparse
 import json
@@ -19,10 +19,11 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from catcher import Trouble, catchers_of
+from catcher import Sim, Trouble, catchers_of
 
 SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
+NEARBY = 600  # seeds of the scenario that caught it last: as many as ten of every scenario
 # These need more seeds than a test can afford: tried under PACTFS_SOAK=1 only. Name: seeds, as measured.
 SOAK_ONLY = {}
 # Of the store of a replica: power cuts under it alone.
@@ -100,6 +101,13 @@ PRIMARY = (
     'rule_own_time',
     'rule_own_numbers',
     'rule_loses_late',
+    'lazy_client_goes_back',
+    'any_asks_same_replica',
+    'any_waits_long',
+    'any_prefers_late',
+    'any_never_retries',
+    'queued_change_overtaken',
+    'queued_change_unseen',
 )
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
@@ -271,9 +279,12 @@ LAZY = (
     'judge_overlooks_circle',
     'judge_goes_by_forgotten',
     'rule_replaces_unseen',
+    'gossip_tells_unasked',
+    'gossip_tells_only_asked',
+    'gossip_never_asks',
+    'gossip_never_tires',
+    'gossip_calls_one',
 )
-# Of mounts that change their replica: by hand, `pactfs-instrumented sim gossip-sessions --mutant NAME`.
-GOSSIP = ('lazy_client_goes_back',)
 # Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (
     'believes_too_few',
@@ -328,7 +339,6 @@ ONLY.update({name: 'manager' for name in BY_HAND})
 ONLY.update({name: 'replica' for name in REPLICA})
 ONLY.update({name: 'lazy' for name in LAZY})
 ONLY.update({name: 'apart' for name in APART})
-ONLY.update({name: 'gossip' for name in GOSSIP})
 ONLY.update({name: 'journey' for name in JOURNEY})
 ONLY.update({name: 'byzantine' for name in BYZANTINE})
 
@@ -373,10 +383,12 @@ def write_known(path, rows):
 
 
 def where_it_was(catchers, mutant, known):
-    """The catcher and the failure that the last search found; None: it is not there any more."""
+    """The catcher and the failure in the scenario that caught it last; None: that does not any more."""
     name, scenario, seed = known
     same = next((one for one in (c.at(scenario) for c in catchers if c.name == name) if one), None)
     failure = same.run(seed, seed, mutant) if same else None
+    if (not failure or failure.promise == 'hang') and isinstance(same, Sim):
+        failure = first_failure(same, mutant, NEARBY)
     return (same, failure) if failure and failure.promise != 'hang' else None
 
 
@@ -439,7 +451,7 @@ def choose(catchers, wanted, soak):
     given = [catcher.name for catcher in catchers]
     if given == ['apart']:
         return list(APART)
-    if given == ['lazy']:
+    if set(given) == {'lazy'}:
         return list(LAZY)
     if given == ['journey']:
         return list(JOURNEY)
@@ -462,13 +474,14 @@ def parse(arguments):
     parser.add_argument('--manager', action='append')
     parser.add_argument('--apart')
     parser.add_argument('--journey')
-    parser.add_argument('--lazy')
+    parser.add_argument('--lazy', action='append')
     parser.add_argument('--byzantine', action='append')
     parser.add_argument('--cut')
     parser.add_argument('--replica')
     parser.add_argument('--limit', type=int, default=64)
     parser.add_argument('--sim-limit', type=int)
     parser.add_argument('--clean', type=int, default=20)
+    parser.add_argument('--sim-is-clean', action='store_true', help='scenarios_test.py runs the scenarios without a mutant')
     parser.add_argument('--jobs', type=int, default=os.cpu_count() or 2)
     parser.add_argument('--json')
     parser.add_argument('--known')
@@ -501,12 +514,13 @@ def main(arguments):
         return 2
     try:
         names = choose(catchers, options.mutants, soak)
-        good = clean_run(catchers, SOAK_LIMIT if soak else options.clean)
+        good = clean_run([c for c in catchers if soak or not (options.sim_is_clean and isinstance(c, Sim))],
+                         SOAK_LIMIT if soak else options.clean)
     except Trouble as trouble:
         print(f'mutants.py: {trouble}')
         return 1
     rows = []
-    known = {} if soak or options.note else read_known(options.known)
+    known = {} if soak else read_known(options.known)
     with ThreadPoolExecutor(options.jobs) as pool:
         for row in pool.map(lambda name: safely(catchers, name, known.get(name)), names):
             print(line_of(row), flush=True)

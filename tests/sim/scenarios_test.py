@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Every scenario with distinct seeds, and what must be true of the whole: no promise is broken, every canary is caught, each
-kind of fault that a scenario names has happened, at least MINUTES of virtual time were simulated.
+"""Every scenario with distinct seeds, each computed once, and what must be true of the whole: no promise is broken, every canary
+is caught, each kind of fault that a scenario names has happened, every mark of a replicated volume is reached (marks.py), and
+the plain program computes the same run as the instrumented one.
 
-  scenarios_test.py PACTFS [MINUTES]      PACTFS_SOAK=1: a hundred times as much
+  scenarios_test.py PACTFS                  the first seed of each scenario
+  scenarios_test.py PACTFS INSTRUMENTED     the seeds behind it; PACTFS_SOAK=1: a hundred times as many
 """
 import json
 import os
@@ -11,82 +13,126 @@ import re
 import subprocess
 import sys
 
+import marks
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = os.path.join(TOP, 'scenarios')
-LENGTH = 12  # seconds of virtual time that a seed has at least, in the mean over all scenarios
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
+SEEDS = 1400 if SOAK else 14
+CANARY_SEEDS = 100  # a canary ends with the first one that catches it
+MINUTES = 20 * SEEDS  # of virtual time, at least
 UNDECIDED = 0.03  # of the seeds: judging disk errors leaves doubt, and takes a search
+SUMMED = ('seeds', 'simulated_ns', 'cpu_ns', 'transactions', 'unknown', 'undecided')
 
 
-def named_faults(scenario):
+def lines_of(scenario, key):
+    """The first word of each line with this key."""
     with open(os.path.join(FOLDER, scenario + '.scn'), encoding='utf-8') as file:
-        return set(re.findall(r'^fault\s*=\s*([a-z-]+)', file.read(), re.M))
+        return set(re.findall(rf'^{key}\s*=\s*([a-z-]+)', file.read(), re.M))
 
 
-def missing(row):
-    """Faults that the scenario names, and that no seed has had."""
-    return named_faults(row['scenario']) - set(row['faults']) if row['expect'] == 'holds' else set()
+class Tally:
+    """What all runs so far have come to."""
+
+    def __init__(self):
+        self.rows, self.marks, self.problems = {}, {}, []
+
+    def run(self, program, scenarios, first, last, *options):
+        """Returns the trace of each scenario."""
+        if self.problems or not scenarios:
+            return {}
+        report = self.simulate(program, scenarios, '--seeds', f'{first}-{last}', *options)
+        for row in report['scenarios']:
+            total = self.rows.setdefault(row['scenario'], {'faults': set(), **dict.fromkeys(SUMMED, 0)})
+            total['faults'].update(row['faults'])
+            for key in SUMMED:
+                total[key] += row[key]
+        for name, count in (report['marks'] or {}).items():
+            self.marks[name] = self.marks.get(name, 0) + count
+        return {row['scenario']: row['trace'] for row in report['scenarios']}
+
+    def simulate(self, program, scenarios, *options):
+        done = subprocess.run([program, 'sim', *scenarios, *options, '--json', '--no-shrink', '--keep-going'], cwd=TOP,
+                              stdout=subprocess.PIPE)
+        if done.returncode not in (0, 5):
+            raise SystemExit(f'{program} ended with {done.returncode}')
+        report = json.loads(done.stdout)
+        self.problems += [f'{row["scenario"]} is not as it must be: {row}' for row in report['scenarios'] if not row['good']]
+        if report['failure']:
+            failure = report['failure']
+            self.problems.append(f'{failure["scenario"]}, seed {failure["seed"]}: {failure["promise"]}: {failure["text"]}\n'
+                                 f'to see it: {failure.get("replay", "")}')
+        if len(report['scenarios']) != len(scenarios):
+            self.problems.append('there is a scenario that was not run')
+        return report
+
+    def missing_faults(self, scenario):
+        return lines_of(scenario, 'fault') - self.rows[scenario]['faults']
+
+    def show(self):
+        for name, row in self.rows.items():
+            print(f'{name:24} {row["seeds"]:6} seeds {row["cpu_ns"] / 1e9:6.1f} s {row["transactions"]:9} transactions '
+                  f'{row["unknown"]:6} unknown {row["undecided"]:3} undecided')
+        print(f'{self.total("simulated_ns") / 60e9:.0f} minutes simulated in {self.total("cpu_ns") / 1e9:.0f} s of a processor')
+
+    def total(self, key):
+        return sum(row[key] for row in self.rows.values())
 
 
-def run(program, scenarios, first, last):
-    """Exit code and report; without scenarios, of all."""
-    done = subprocess.run([os.path.abspath(program), 'sim', *scenarios, '--seeds', f'{first}-{last}', '--json'], cwd=TOP, stdout=subprocess.PIPE)
-    return done.returncode, json.loads(done.stdout)
+def check_determinism(tally, plain, instrumented, scenarios):
+    """The one seed that is computed twice: by another program, in other processes."""
+    one = tally.run(instrumented, scenarios, 2, 2, '--marks', '--trace')
+    if one:
+        other = tally.simulate(plain, scenarios, '--seed', '2', '--trace', '--jobs', '3')['scenarios']
+        tally.problems += [f'{row["scenario"]}: seed 2 is not the same run twice' for row in other
+                           if row['trace'] != one[row['scenario']]]
 
 
-def look_for_rare_faults(program, report, seeds):
-    """Swarm leaves out half of the faults: more seeds, of the scenarios alone that lack one. Returns the exit code."""
-    rows = {row['scenario']: row for row in report['scenarios'] if missing(row)}
-    if not rows or report['failure']:
-        return 0
-    code, more = run(program, list(rows), seeds + 1, 4 * seeds)
-    for row in more['scenarios']:
-        rows[row['scenario']]['faults'].update(row['faults'])
-        rows[row['scenario']]['good'] &= row['good']
-    report['failure'] = more['failure']
-    return code
+def look_for_rare_things(tally, instrumented, scenarios):
+    """Swarm leaves out half of the faults: more seeds, of those scenarios alone that lack one, or that lead to a missing mark."""
+    for seed in range(SEEDS + 1, 5 * SEEDS, SEEDS // 2):
+        wanted = {name for name in scenarios if name in tally.rows and tally.missing_faults(name)}
+        wanted.update(name for mark in marks.missing_of_volumes(tally.marks, SOAK) for name in marks.LIKELY.get(mark, ()))
+        tally.run(instrumented, sorted(wanted), seed, seed + SEEDS // 2 - 1, '--marks')
 
 
-def judge(report, minutes):
-    """What is wrong with the report, as sentences."""
-    problems = []
-    for row in report['scenarios']:
-        name = row['scenario']
-        if not row['good']:
-            problems.append(f'{name} is not as it must be: {row}')
-        if missing(row):
-            problems.append(f'{name} never had {", ".join(sorted(missing(row)))}')
+def judge(tally, scenarios):
+    """What is wrong with the whole, as sentences."""
+    for name in scenarios:
+        row = tally.rows[name]
+        if tally.missing_faults(name):
+            yield f'{name} never had {", ".join(sorted(tally.missing_faults(name)))}'
         if row['undecided'] > max(2, row['seeds'] * UNDECIDED):
-            problems.append(f'{name}: {row["undecided"]} of {row["seeds"]} checks took too long')
+            yield f'{name}: {row["undecided"]} of {row["seeds"]} checks took too long'
         if row['transactions'] < 20 * row['seeds']:
-            problems.append(f'{name} does next to nothing: {row["transactions"]} transactions')
-    simulated = report['simulated_ns'] / 60e9
-    if simulated < minutes:
-        problems.append(f'only {simulated:.0f} minutes were simulated, {minutes} are wanted')
-    return problems
+            yield f'{name} does next to nothing: {row["transactions"]} transactions'
+    for name in marks.missing_of_volumes(tally.marks, SOAK):
+        yield f'the mark {name} was never reached'
+    if tally.total('simulated_ns') / 60e9 < MINUTES:
+        yield f'less than {MINUTES} minutes were simulated'
 
 
-def main():
-    minutes = float(sys.argv[2]) if len(sys.argv) > 2 else 100.0
-    if os.environ.get('PACTFS_SOAK'):
-        minutes *= 100
-    wanted = sorted(name[:-4] for name in os.listdir(FOLDER) if name.endswith('.scn'))
-    seeds = max(14, int(minutes * 60 / LENGTH / len(wanted)) + 1)
-    code, report = run(sys.argv[1], [], 1, seeds)
-    code = code or look_for_rare_faults(sys.argv[1], report, seeds)
-    for row in report['scenarios']:
-        ratio = row['simulated_ns'] / max(1, row['cpu_ns'])
-        print(f'{row["scenario"]:20} {row["seeds"]:6} seeds {ratio:8.0f} x {row["transactions"]:9} transactions '
-              f'{row["unknown"]:6} unknown {sum(row["faults"].values()):6} faults')
-    if report['failure']:
-        print(json.dumps({key: value for key, value in report['failure'].items() if key != 'transcript'}, indent=2))
-        print('to see it: ' + report['failure'].get('replay', ''))
-    problems = judge(report, minutes) if code in (0, 5) else ['it could not be run']
-    problems += ['there is a scenario that was not run'] if len(report['scenarios']) != len(wanted) else []
-    for problem in problems:
+def main(plain, instrumented=None):
+    names = sorted(name[:-4] for name in os.listdir(FOLDER) if name.endswith('.scn'))
+    canaries = [name for name in names if lines_of(name, 'expect') == {'broken'}]
+    scenarios = [name for name in names if name not in canaries]
+    tally = Tally()
+    if not instrumented:
+        tally.run(plain, scenarios, 1, 1)
+        tally.run(plain, canaries, 1, CANARY_SEEDS)
+    else:
+        check_determinism(tally, plain, instrumented, scenarios)
+        tally.run(instrumented, scenarios, 3, SEEDS, '--marks')
+        look_for_rare_things(tally, instrumented, scenarios)
+        if SOAK and subprocess.run([os.path.join(TOP, 'tests', 'sim', 'determinism.py'), plain, TOP, '--seeds', '3']).returncode:
+            tally.problems.append('the other compiler gives other runs')
+        tally.problems = tally.problems or list(judge(tally, scenarios))
+        print('marks: ' + ', '.join(f'{name} {tally.marks.get(name, 0)}' for name in marks.PRIMARY))
+    tally.show()
+    for problem in tally.problems:
         print(problem)
-    print(f'{report["simulated_ns"] / 60e9:.0f} minutes simulated in {report["real_ns"] / 1e9:.0f} s')
-    return 1 if problems or code else 0
+    return 1 if tally.problems else 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    sys.exit(main(*(os.path.abspath(path) for path in sys.argv[1:3])))
