@@ -2,7 +2,7 @@ libpactfs(3)
 
 # NAME
 
-libpactfs - files of a PactFS volume for programs, and transactions over them
+libpactfs - access PactFS volumes and run transactions without a mount
 
 # SYNOPSIS
 
@@ -29,45 +29,44 @@ cc program.c $(pkg-config --cflags --libs libpactfs)
 
 # DESCRIPTION
 
-A program uses a volume of the cell without a mount, as the user of the certificate in _home_ (*pactfs init*, *pactfs
-join*). When *pactfs_connect* fails, it puts a sentence with the reason into _why_.
+*pactfs_connect* opens a cell's volume with the certificate in _home_. On failure it writes the reason to _why_. Any thread may call
+any function. A child of *fork*(2) must not use its parent's connections.
 
-*Calls.* Every operation is a *struct pactfs_call*: what to do, a path or an open file, a buffer, the result. The header says what each
-operation takes and gives.
+## Calls
 
-*pactfs_do* makes one call and waits for it. *pactfs_do_all* makes many at once, in no order, and waits for all of them; that takes much
-less time than one after another. *pactfs_submit* does not wait: *pactfs_fd* is readable when a call has ended, and *pactfs_next* returns
-that call. *pactfs_stat*, *pactfs_read*, *pactfs_write*, *pactfs_mkdir*, *pactfs_unlink* and *pactfs_rename* are short forms of frequent calls.
+Each operation is a *struct pactfs_call*, which the header documents. *pactfs_do* runs one and waits. *pactfs_do_all* runs many in
+parallel, in no order, which is much faster. *pactfs_submit* does not wait: *pactfs_fd* becomes readable when a call has finished, and
+*pactfs_next* returns it. *pactfs_stat*, *pactfs_read*, *pactfs_write*, *pactfs_mkdir*, *pactfs_unlink* and *pactfs_rename* are short
+forms.
 
-*Transactions.* *pactfs_begin* begins one. Calls that name it see the volume as it was at that moment, with the transaction's own changes. (With
-_isolate_ = 2pl or timestamp in the contract, what they have read stays as it is.) Nobody else sees these changes before *pactfs_commit*
-has returned 0; then everybody sees all of them.
+## Transactions
 
-*-EAGAIN* says that others were in the way, or that the primary has changed. Nothing has happened, and the program should begin the transaction
-again. When that has happened several times, begin it with the flag *PACTFS_LOST*.
+*pactfs_begin* starts a transaction. Its calls see a consistent state with its own changes. Other clients see all of the changes once
+*pactfs_commit* returns 0.
 
-With the flag *PACTFS_ALL*, a transaction covers all volumes that are connected beside each other: *pactfs_connect_beside*
-adds one to _first_. Calls on any of them may name the transaction, and all their changes take effect together.
+*-EAGAIN* means that a conflict or a failover aborted the transaction without effect; start it again. After several aborts, pass
+*PACTFS_LOST* to give it precedence.
 
-*Earlier states.* *pactfs_begin_at* begins a transaction that reads the volume as it was _ns_ nanoseconds after the beginning of 1970 (0: at
-the earliest moment that the volume keeps). The volume's contract has to keep versions (*pactfs*(5)). All calls of the transaction see that one
-state; calls that would change something get *-EROFS*. *-ESTALE* says that the volume does not reach back so far. *pactfs_rollback* ends it.
-*pactfs_begin_snapshot* does the same for a snapshot, by its name. The calls *PACTFS_SNAPSHOT*, *PACTFS_SNAPSHOT_DELETE*, *PACTFS_SNAPSHOT_FIND*
-and *PACTFS_SNAPSHOT_LIST* take, delete, find and list snapshots.
+With *PACTFS_ALL* the transaction covers _first_ and every volume added to it by *pactfs_connect_beside*.
 
-*Names that exist once.* In a volume with *replicate = gossip* or *bayou*, two machines can make the same name without knowing of each other.
-With the flag *PACTFS_FORCED* or *PACTFS_IMMEDIATE*, a call that makes, moves or removes a name waits until more than half of the replicas have
-decided that change.
+With _replicate = available-optimistic_ a transaction can be undone after a partition. *pactfs_commit_tell* commits, and returns 1
+instead of 0 if that may still happen. *pactfs_stays* returns 1 once a file's changes are final, and 0 before.
 
-*Transactions that may be undone.* In a volume with *replicate = available-optimistic*, machines that are cut off from each other go on, and of
-transactions that fit no order some are undone when they meet. *pactfs_commit_tell* does the same as *pactfs_commit*, and returns 1 in the place of 0
-when that may yet happen to this one. *pactfs_stays* returns 1 when what was done to a file is not undone any more, and 0 before.
+## Earlier states
 
-*Threads.* Any thread may call everything. A child of *fork*(2) must not use what its parent has opened.
+*pactfs_begin_at* starts a read-only transaction at the Unix time _ns_ in nanoseconds, or at the earliest retained state for 0. The
+contract must keep versions. *-ESTALE* means that the state is gone, and changes fail with *-EROFS*. *pactfs_begin_snapshot* does the
+same for a snapshot's name. *pactfs_rollback* ends both. The calls *PACTFS_SNAPSHOT*, *PACTFS_SNAPSHOT_DELETE*, *PACTFS_SNAPSHOT_FIND*
+and *PACTFS_SNAPSHOT_LIST* manage snapshots.
+
+## Forced and immediate updates
+
+With _replicate = gossip_ or _bayou_, two machines can create the same name concurrently. With *PACTFS_FORCED* a change of a name waits
+until a majority of the replicas has ordered it. *PACTFS_IMMEDIATE* needs all replicas.
 
 # RETURN VALUE
 
-Functions that fail return a negative error number of *errno*(3).
+Functions return a negative *errno*(3) value on failure.
 
 # EXAMPLE
 
@@ -81,7 +80,7 @@ pactfs_begin(volume, 0, &txn);
 pactfs_write(volume, txn, "accounts/a", "90", 2);
 pactfs_write(volume, txn, "accounts/b", "110", 3);
 if (pactfs_commit(volume, txn) == -EAGAIN)
-    errx(75, "others were faster: nothing has happened");
+    errx(75, "conflict: nothing was changed");
 ```
 
 # SEE ALSO

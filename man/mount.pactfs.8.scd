@@ -2,7 +2,7 @@ mount.pactfs(8)
 
 # NAME
 
-mount.pactfs - mounts a volume of PactFS for mount(8), fstab(5), systemd and autofs
+mount.pactfs - mount a PactFS volume for mount(8), fstab(5), systemd and autofs
 
 # SYNOPSIS
 
@@ -12,55 +12,53 @@ _SOURCE_ _DIR_ *pactfs* _OPTION_[,_OPTION_]... *0 0*	(a line of _/etc/fstab_)
 
 # DESCRIPTION
 
-*mount*(8) runs *mount.pactfs* for the type _pactfs_. It returns when the volume can be used. _SOURCE_ is one of these:
+*mount*(8) runs *mount.pactfs* for the type _pactfs_. It returns when the volume is usable. _SOURCE_ is one of:
 
 _CELL_/_VOLUME_
 	A volume of a cell that this machine has joined, by the cell's name or UUID.
 
 _HOST_:/_VOLUME_
-	The same of the cell that has this node: its name or host, as in _alpha:/work_.
+	A volume of the cell with that node, as in _alpha:/work_.
 
 _VOLUME_
-	The same of the cell whose home is the usual one of this user, or of the only cell that the machine has joined.
+	A volume of the default home's cell, or of the only joined cell.
 
 _/HOME_
-	The volume in this home, on this machine alone. When no process serves it, *mount.pactfs* starts one, which ends with the mount.
+	A local volume. If no process serves it, *mount.pactfs* starts one, which ends with the mount.
 
-A mount waits for a cell whose machines are themselves starting, and says in one line what it waits for. Its process leaves the control
-group of the service that ran *mount*. To mount what is mounted there already succeeds. While another process mounts or unmounts it,
-*mount.pactfs* waits for the outcome.
+The mount waits for a cell that is still starting, and for a concurrent mount or unmount. Repeating a mount succeeds. The mount's process
+leaves the control group of its caller.
 
-*umount*(8) runs *umount.fuse.pactfs*, which returns when all is written back and the process has ended. While programs use the mount it
-names them and changes nothing; *umount -f* unmounts all the same.
+*umount*(8) runs *umount.fuse.pactfs*, which returns after the write-back. If programs use the mount, it lists them and refuses;
+*umount -f* overrides that.
 
 # OPTIONS
 
 *timeout=*_SECONDS_, *wait=*_SECONDS_
-	So long the mount waits at most; 80 without this option. With 0 it looks once. systemd gives a mount 90 seconds
-	(*x-systemd.mount-timeout=*). In maps of autofs write *wait=*, because autofs keeps *timeout=* for itself.
+	The longest wait for the volume; 80 by default, and 0 tries once. systemd allows 90 seconds (*x-systemd.mount-timeout=*). Use
+	*wait=* in autofs maps, because autofs consumes *timeout=*.
 
 *home=*_DIR_
-	The home of this machine in the cell. Without this option *mount.pactfs* looks for the cell among those that the machine has joined
-	(the links in _/var/lib/pactfs/cells_), and in the usual home of the user.
+	This machine's home in the cell. By default the links in _/var/lib/pactfs/cells_ and the default home are searched.
 
 *at=*_TIME_|_SNAPSHOT_
-	Shows the volume as it was then, to be read; _TIME_ as for *pactfs mount --at*, _SNAPSHOT_ from *pactfs snapshot list*. A blank is written _\\040_ in fstab.
+	Mount an earlier state read-only, as *pactfs mount --at* does. Write a space as _\\040_ in fstab.
 
 *cache=*_SIZE_
-	Only with _/HOME_: the memory for the volume's index, as for *pactfs up --cache*.
+	The memory for a local volume's index, as for *pactfs up --cache*.
 
 *allow_other*
-	Opens the mount to all users. Mounts that root makes are open anyway.
+	Open the mount to all users. Root's mounts always are.
 
 *ro*, *rw*, *nosuid*, *nodev*, *noexec*, *noatime*, *sync*, *dirsync*
-	As for other file systems. *mount -o remount* changes them, and passes over all other options.
+	As for other file systems. *mount -o remount* changes only these. A guest's mounts are always nosuid and nodev.
 
-*mount.pactfs* passes over options that are for others, as *\_netdev*, *nofail*, *noauto*, *user*, *comment=* and *x-systemd.automount*. It
-refuses options that it does not know, unless *mount* has *-s*.
+Options for other programs are ignored, such as *\_netdev*, *nofail*, *noauto*, *user*, *comment=* and *x-systemd.automount*. Unknown
+options are refused unless *mount* has *-s*.
 
-# EXIT CODES
+# EXIT STATUS
 
-0: the volume can be used. 1: the options or words are not understood. 32: the mount failed; a sentence says why.
+0: the volume is usable. 1: invalid arguments. 32: the mount failed.
 
 # EXAMPLES
 
@@ -70,4 +68,4 @@ lab/work   /srv/work  pactfs  _netdev,nofail,x-systemd.automount  0 0
 
 # SEE ALSO
 
-*pactfs*(1), *mount*(8), *fstab*(5), *systemd.mount*(5), *autofs*(5), _docs/mounts.md_
+*pactfs*(1), *mount*(8), *fstab*(5), *systemd.mount*(5), *autofs*(5), _docs/guides/mounts.md_

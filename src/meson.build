@@ -1,4 +1,4 @@
-# Arrows point one way: cli, node -> io -> core/env; sim -> core. See docs/architecture.md.
+# Arrows point one way: cli, node -> io -> core/env; sim -> core. See docs/internals/source-tree.md.
 subdir('core')
 subdir('check')
 subdir('workload')

@@ -7,6 +7,7 @@ endif
 add_test_setup('ours', env: environment({'PACTFS_CELLS': meson.project_build_root() / 'cells', 'PACTFS_WAYS': 'kept'}), is_default: true)
 subdir('pure')
 subdir('lint')
+subdir('docs')
 subdir('cli')
 subdir('unit')
 subdir('check')

@@ -166,7 +166,7 @@ static int report(const struct mounting_end *end, uint32_t tries)
         return EXIT_AGAIN;
     case TRANSACTION_TOO_LARGE:
         return complain("the transaction is larger than one may be: nothing of it has happened. "
-                        "docs/transactions.md has the limits");
+                        "docs/guides/transactions.md has the limits");
     case TRANSACTION_TIMED_OUT:
         complain("the command took longer than --timeout: nothing of it has happened");
         return EXIT_TIMEOUT;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * web.h: the dashboard (pactfs web): a process of this machine, which browsers ask, and which asks
- * the cell over the cell's own connections. docs/dashboard.md says why it is no part of a node.
+ * the cell over the cell's own connections. docs/internals/architecture.md says why.
  *
  * HOME/web.control is where that process is asked (io/control): link {} -> {"url", "seconds"};
  * status {} -> {"address"}; revoke {} ends all links and sessions; stop {}.

@@ -4,7 +4,7 @@ executable('load', 'load.c', dependencies: cell_dep) # for bench/repair.py
 library_tool = executable('library', 'library.c', dependencies: [libpactfs_dep, dependency('threads')])
 executable('contention', 'contention.c', dependencies: [libpactfs_dep, dependency('threads')]) # for bench/contention.py
 crowd_tool = executable('crowd', 'crowd.c', dependencies: cell_dep)
-# The next version: the same program but for what speaks to others (docs/wire.md).
+# The next version: the same program but for what speaks to others (docs/internals/wire.md).
 pactfs_next = executable('pactfs_next', wire_sources, objects: pactfs.extract_all_objects(recursive: false),
   c_args: '-DWIRE_VERSION=3u', dependencies: cli_deps, build_by_default: false)
 cell_env = environment({'PACTFS_NEXT': pactfs_next.full_path(),

@@ -12,7 +12,7 @@ import time
 
 import volume
 
-DOCUMENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../docs/figures.md')
+DOCUMENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../docs/reference/metrics.md')
 SAMPLE = re.compile(r'([a-z_]+)(?:\{((?:[a-z]+="(?:[^"\\\n]|\\[\\"n])*",?)*)\})? (\S+)\Z')
 TIME = r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z pactfs: '
 

@@ -58,13 +58,13 @@ class Install(unittest.TestCase):
         documents = os.path.dirname(self.one('doc/pactfs/README.md'))
         seen = set()
         for where, text in self.texts():
-            for page in re.findall(r'docs/[\w-]+\.md', text):
+            for page in re.findall(r'docs/[\w/-]+\.md', text):
                 seen.add(page)
                 self.assertTrue(os.path.exists(os.path.join(documents, page)), f'{where} names {page}')
             for page, section in re.findall(r'\b((?:lib)?pactfs)\(([1-8])\)', text):
                 seen.add(page + section)
                 self.assertTrue(self.one(f'man{section}/{page}.{section}'), where)
-        self.assertLessEqual({'docs/transactions.md', 'docs/scenarios.md', 'pactfs5'}, seen)
+        self.assertLessEqual({'docs/guides/transactions.md', 'docs/internals/simulator.md', 'pactfs5'}, seen)
 
     def test_program(self):
         """In plain C, too, where headers say less of each other."""

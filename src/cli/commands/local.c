@@ -95,7 +95,7 @@ const struct command local_commands[] = {
      for_top, 0, 1, command_top},
     {"metrics", "metrics [VOLUME|DIR|HOME] [--home HOME]", "metrics for Prometheus",
      "Prints the metrics of this machine's processes in the Prometheus text format;\n"
-     "docs/figures.md lists them.\n" DEFAULTS "\n"
+     "docs/reference/metrics.md lists them.\n" DEFAULTS "\n"
      "\n"
      "  pactfs metrics\n"
      "  pactfs metrics /srv/cell > pactfs.prom.new && mv pactfs.prom.new pactfs.prom",

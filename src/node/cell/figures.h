@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * figures.h: a node's figures for Prometheus: itself, the registry, its replicas, and, of volumes
- * whose primary it has, how all replicas are. docs/figures.md lists them.
+ * whose primary it has, how all replicas are. docs/reference/metrics.md lists them.
  */
 #ifndef PACTFS_NODE_CELL_FIGURES_H
 #define PACTFS_NODE_CELL_FIGURES_H

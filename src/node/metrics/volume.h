@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * volume.h: figures that the home of a volume, a node of a cell and a mount have in common. Their
- * names and meanings are in docs/figures.md.
+ * names and meanings are in docs/reference/metrics.md.
  *
  * `labels` say which volume; they end with one without a name, and there are FIGURE_LABELS at most.
  */

@@ -158,7 +158,7 @@ static const struct figure met = {"pactfs_taken_changes_total", FIGURE_COUNTER,
                                   "Changes that were made on the copy and went to the volume, by "
                                   "what became of them"};
 
-/* As in the table of docs/apart.md. */
+/* As in the table of docs/guides/conflicts.md. */
 static const char *const fates[APART_FATE_COUNT] = {
     [APART_DONE] = "done",           [APART_NOTHING] = "nothing",
     [APART_KEPT] = "kept",           [APART_BESIDE] = "beside",

@@ -272,7 +272,7 @@ void acts_end(struct acts *acts)
     free(acts->inos);
 }
 
-/* Option forced: what happens to names in it has to be decided (docs/gossip.md). */
+/* Option forced: what happens to names in it has to be decided (docs/guides/multi-site.md). */
 static void force_names(struct request *request, uint64_t dir)
 {
     request_end(request);

@@ -2,7 +2,7 @@
  *
  * scenario.h: what is tried: a system, clients, their workload, faults, and what has to hold.
  *
- * As text: lines `key = value`, `#` begins a comment. docs/scenarios.md describes every key.
+ * As text: lines `key = value`, `#` begins a comment. docs/internals/simulator.md has the keys.
  *
  *     # One volume on one node; the power fails under a tree of files.
  *     system    = volume            # volume; or a reference system: abd, memory

@@ -231,7 +231,7 @@ enum err read_fault_kind(struct reading *r, struct word word, enum fault_kind *k
     return reading_unknown(r, word,
                            &(struct unknown){"fault",
                                              "write power-cut, kill, pause, disk-full, rot, "
-                                             "partition, ... (docs/scenarios.md has all)",
+                                             "partition, ... (docs/internals/simulator.md has all)",
                                              words});
 }
 

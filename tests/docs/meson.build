@@ -1,0 +1,4 @@
+# The manual: every link and path exists, and every command of the tutorial works.
+test('docs_links', python, suite: ['lint', 'quick'], args: [files('links_test.py'), meson.project_source_root()])
+test('docs_tutorial', python, suite: ['cell', 'quick'], args: [files('tutorial_test.py'), meson.project_source_root()],
+  depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
