@@ -39,7 +39,7 @@ struct net_ops {
      * beginning. */
     void (*listen)(struct net *net, void (*deliver)(void *ctx, uint32_t from, struct bytes message),
                    void *ctx);
-    struct net_flow (*flow)(struct net *net, uint32_t peer); /* may be NULL */
+    struct net_flow (*flow)(struct net *net, uint32_t peer); /* or NULL; of `self`: the sums */
 };
 
 struct net {

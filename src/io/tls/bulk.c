@@ -33,7 +33,7 @@
 
 #define QUANTUM_MS    10u
 #define QUANTUM_LEAST (8u << 10)
-#define QUANTUM_MOST  (512u << 10)
+#define QUANTUM_MOST  (2u << 20)
 #define SEGMENT_LEAST (4u << 10)
 #define BACKLOG_LONG  (8u << 20) /* whatever TCP takes the rate to be */
 #define QUEUE_MS      30u        /* more delay than this: there is a queue on the way */
@@ -69,7 +69,7 @@ void bulk_begin(struct conn *conn)
     struct bulk *bulk = &conn->bulk;
     bulk->agreed = true;
     bulk->window = WINDOW_FIRST;
-    bulk->base = bulk->written = bulk->arrived = conn->transport->bulk_sent; /* B4 */
+    bulk->base = bulk->written = bulk->arrived = conn->transport->bulk.sent; /* B4 */
     bulk->in =
         (struct frames){.longest = conn->in.longest, .trusted = conn->in.trusted, .packs = true};
     conn->in.bulk = &bulk->in;
@@ -297,7 +297,7 @@ bool bulk_put(struct conn *conn, const struct env_iov *pieces, int count, uint32
         return true;
     uint64_t written = bulk->written, queued = bulk->queue.bytes;
     bool good = packed_put(conn, true, pieces, count, len) || put_as_it_is(conn, pieces, len);
-    conn->transport->bulk_sent += bulk->written - written + bulk->queue.bytes - queued;
+    conn->transport->bulk.sent += bulk->written - written + bulk->queue.bytes - queued;
     if (conn->peer >= TRANSPORT_GUESTS)
         conn->transport->guests_queued += bulk->queue.bytes - queued;
     if (good)
@@ -315,6 +315,7 @@ static void acknowledge(struct conn *conn)
     uint64_t count = conn->in.received - conn->bulk.said;
     INVARIANT(count <= FRAMES_COUNT_MOST); /* READ_BUDGET */
     conn->bulk.said += count;
+    conn->transport->bulk.received += count;
     if (count == 0 || conn->shut)
         return;
     frames_put_head(head, (uint32_t)count | FRAMES_ACK);
@@ -332,6 +333,7 @@ bool bulk_after_reading(struct conn *conn)
     acknowledge(conn);
     if (bulk->base + conn->in.acknowledged == bulk->arrived)
         return true;
+    conn->transport->bulk.arrived += bulk->base + conn->in.acknowledged - bulk->arrived;
     bulk->arrived = bulk->base + conn->in.acknowledged;
     bulk->progress_ms = transport_now(conn->transport);
     adjust_window(conn, bulk->progress_ms);

@@ -125,6 +125,8 @@ static void net_listen(struct net *net, void (*deliver)(void *, uint32_t, struct
 static struct net_flow net_flow(struct net *net, uint32_t peer)
 {
     const struct conn *conn = peer_conn(transport_of(net), peer);
+    if (peer == net->self)
+        return transport_of(net)->bulk;
     return conn && conn->bulk.agreed ? bulk_flow(conn) : (struct net_flow){0};
 }
 

@@ -142,7 +142,7 @@ struct transport {
     struct own_queue own;
     uint64_t own_bytes;
     uint32_t count, guests, strangers, public_guests;
-    uint64_t bulk_sent;     /* bytes of all bulk streams so far */
+    struct net_flow bulk;   /* the sums of all bulk streams so far */
     uint64_t guests_queued; /* of GUESTS_QUEUED */
     size_t parts;
     bool parts_short, parts_freed; /* a guest waits for memory; some has become free */

@@ -24,7 +24,7 @@
 
 #define UNACKED_LEAST (256u << 10)
 #define EXCUSED       2u
-#define EXCUSED_BYTES (1u << 20) /* more than a heartbeat queues behind */
+#define EXCUSED_BYTES (3u << 20) /* more than a heartbeat queues behind */
 
 void stream_init(struct primary *p, struct peer *peer)
 {
