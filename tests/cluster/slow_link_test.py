@@ -59,7 +59,7 @@ class SlowLinks(unittest.TestCase):
     def show(self):
         return self.nodes[0].json('volume', 'show', self.volume)
 
-    def begin(self, preset, mounts):
+    def begin(self, preset, mounts, *contract):
         """A new volume on fast links; returns its mounts."""
         for machine in self.nodes + self.clients:
             machine.heal_network()
@@ -68,7 +68,7 @@ class SlowLinks(unittest.TestCase):
         # The 100 ms after which `mirror` suspects a node are too few for a test machine that has other work.
         extra = ['failover=1s'] if preset == 'mirror' and not SOAK else []
         first = self.nodes[0]
-        first.run('volume', 'create', self.volume, '--contract', preset, *extra, '--home', first.home)
+        first.run('volume', 'create', self.volume, '--contract', preset, *extra, *contract, '--home', first.home)
         first.run('volume', 'show', self.volume, '--watch', '--home', first.home)
         self.dirs = [client.mount(self.volume, f'{self.volume}-{client.name}') for client in self.clients[:mounts]]
         self.view = self.show().get('view')
@@ -146,6 +146,22 @@ class SlowLinks(unittest.TestCase):
             with self.subTest(preset):
                 self.write_while_read(preset, self.nodes, 4 if SOAK else 2)
                 self.end()
+
+    def test_new_replica_copies_a_snapshot(self):
+        """Nothing is sent twice, and the view changes once."""
+        where, = self.begin('strong', 1, 'replicas=2')
+        blocks = 8 if SOAK else 2
+        write(f'{where}/file', blocks)
+        for machine in self.nodes:
+            shape(machine, '5mbit')
+        first, began = self.nodes[0], time.monotonic()
+        first.run('volume', 'set', self.volume, 'replicas=3', '--home', first.home)
+        mm.until('the third replica has joined', lambda: len(self.show()['view']['members']) == 3)
+        sent = sum(map(sent_bytes, self.nodes)) / blocks / MIB
+        print(f'\na snapshot of {blocks} MiB at 5 Mbit/s: {time.monotonic() - began:.1f} s; sent for each byte: {sent:.2f}')
+        self.assertLess(sent, 1.8)
+        self.view = dict(self.view, number=self.view['number'] + 1, members=[1, 2, 3])
+        self.end()
 
     def test_failure_and_catch_up(self):
         """A backup that stops under load is expelled. It catches up over the slow link, and that changes the view once."""

@@ -64,6 +64,7 @@ static void ask(struct repair *r)
     m.count = c->most;
     c->asked = now_ns(r);
     send_message(r->group, r->group->view.primary, &m);
+    c->transfer = transfer_begin(r->group->net, r->group->view.primary);
 }
 
 static void end(struct repair *r, enum err err)
@@ -204,6 +205,8 @@ void compare_tick(struct repair *r)
             end(r, OK);
     } else if (c->tries > TRIES_MOST) {
         end(r, ERR_TIMEOUT);
+    } else if (transfer_progressed(&c->transfer, r->group->net)) {
+        c->asked = now_ns(r);
     } else if (now_ns(r) - c->asked > r->timing.retry) {
         c->tries += r->doubts.count < DOUBTS_MOST / 2;
         ask(r);

@@ -203,6 +203,12 @@ void copy_leaves(struct repair *r, uint32_t from, const struct message *m)
 
 /* --- asking --- */
 
+static void ask_donor(struct repair *r, const struct message *m)
+{
+    send_message(r->group, r->copy.donor, m);
+    r->copy.transfer = transfer_begin(r->group->net, r->copy.donor);
+}
+
 static void ask_leaves(struct repair *r)
 {
     struct message m = message_new(r->group, MESSAGE_DIGEST);
@@ -210,7 +216,7 @@ static void ask_leaves(struct repair *r)
     m.from = r->copy.leaf_from;
     r->copy.leaves_asked = true;
     r->copy.asked = now_ns(r);
-    send_message(r->group, r->copy.donor, &m);
+    ask_donor(r, &m);
 }
 
 static void ask_names(struct repair *r)
@@ -221,7 +227,7 @@ static void ask_names(struct repair *r)
     m.to = r->copy.names_to;
     r->copy.names_asked = true;
     r->copy.asked = now_ns(r);
-    send_message(r->group, r->copy.donor, &m);
+    ask_donor(r, &m);
 }
 
 static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
@@ -233,7 +239,7 @@ static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
     m.name_count = fetch->count;
     m.end = fetch->bare;
     fetch->asked = now_ns(r);
-    send_message(r->group, r->copy.donor, &m);
+    ask_donor(r, &m);
 }
 
 static void fill_fetch(struct repair *r, struct fetch_slot *fetch)
@@ -432,19 +438,26 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
     pump(r);
 }
 
+/* While answers are arriving, the missing one is likely to be behind them. */
+static bool is_overdue(const struct repair *r, uint64_t asked)
+{
+    return now_ns(r) - (asked > r->copy.progressed ? asked : r->copy.progressed) > r->timing.retry;
+}
+
 /* What was asked and not answered is asked again. */
 void repair_copy_tick(struct repair *r)
 {
     struct copy *copy = &r->copy;
-    uint64_t now = now_ns(r);
     if (!copy->active)
         return;
-    if (copy->leaves_asked && now - copy->asked > r->timing.retry)
+    if (transfer_progressed(&copy->transfer, r->group->net))
+        copy->progressed = now_ns(r);
+    if (copy->leaves_asked && is_overdue(r, copy->asked))
         ask_leaves(r);
-    if (copy->names_asked && now - copy->asked > r->timing.retry)
+    if (copy->names_asked && is_overdue(r, copy->asked))
         ask_names(r);
     for (uint32_t i = 0; i < FETCHES; i++)
-        if (copy->fetches[i].busy && now - copy->fetches[i].asked > r->timing.retry)
+        if (copy->fetches[i].busy && is_overdue(r, copy->fetches[i].asked))
             ask_fetch(r, &copy->fetches[i]);
     pump(r);
 }

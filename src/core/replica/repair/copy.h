@@ -5,6 +5,7 @@
 #ifndef PACTFS_REPLICA_REPAIR_COPY_H
 #define PACTFS_REPLICA_REPAIR_COPY_H
 
+#include "core/env/transfer.h"
 #include "core/store/replicate.h"
 #include "core/wire/message.h"
 
@@ -47,7 +48,9 @@ struct copy {
     struct object_key leaf_begin; /* where the next one to compare does */
     bool retry;                   /* something could not be changed */
     bool leaves_done, leaves_asked;
-    uint64_t asked; /* when leaves or names were last asked for */
+    uint64_t asked;           /* when leaves or names were last asked for */
+    struct transfer transfer; /* of the last question of any kind */
+    uint64_t progressed;      /* when data last moved for it */
     struct message_leaf *leaves;
     uint32_t leaf_count, leaf_next, leaf_room;
     struct object_key names_from, names_to; /* of the leaf whose names were asked for */
@@ -78,9 +81,10 @@ struct mending {
     bool active;
     uint32_t from; /* as in the job */
     struct object_key *keys;
-    uint32_t count, batch; /* batch: objects asked for at once */
-    bool adopted;          /* some came */
-    uint64_t serial, asked, since;
+    uint32_t count, batch;         /* batch: objects asked for at once */
+    bool adopted;                  /* some came */
+    uint64_t serial, asked, since; /* asked: or when data last moved for that */
+    struct transfer transfer;
     uint32_t donor_turn, tries;
     void (*done)(void *ctx, enum err err);
     void *ctx;

@@ -98,6 +98,7 @@ static void ask(struct repair *r)
         names[i].key = mending->keys[i];
     m.names = names;
     send_message(r->group, donor, &m);
+    mending->transfer = transfer_begin(r->group->net, donor);
 }
 
 static bool same_version(struct repair *r, const struct message_name *name)
@@ -206,6 +207,8 @@ void mend_objects(struct repair *r, uint32_t from, const struct message *m)
 void mend_tick(struct repair *r)
 {
     leave_to_others(r);
+    if (r->mending.active && transfer_progressed(&r->mending.transfer, r->group->net))
+        r->mending.asked = now_ns(r);
     if (r->mending.active && now_ns(r) - r->mending.asked > r->timing.retry)
         ask(r);
 }

@@ -6,6 +6,7 @@
 #ifndef PACTFS_REPLICA_REPAIR_SCRUB_H
 #define PACTFS_REPLICA_REPAIR_SCRUB_H
 
+#include "core/env/transfer.h"
 #include "core/membership/view.h"
 #include "core/replica/manager.h"
 
@@ -63,7 +64,8 @@ struct comparing {
     struct object_key from, to; /* where the next leaf begins; naming: its last key */
     uint32_t most;              /* objects in the next leaf */
     uint32_t tries;
-    uint64_t asked, view;
+    uint64_t asked, view; /* asked: or when data last moved for that */
+    struct transfer transfer;
     struct env_timer timer;
     void (*done)(struct repair *r, enum err err);
 };
