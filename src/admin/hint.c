@@ -125,6 +125,14 @@ void hint_received(const char *sentence, struct text *text)
     text_free(&escaped);
 }
 
+const char *hint_sentence(const char *sentence)
+{
+    static struct text text;
+    text_clear(&text);
+    hint_received(sentence, &text);
+    return text_string(&text);
+}
+
 void hint_format(struct text *text, const char *format, va_list arguments)
 {
     if (strcmp(format, "%s") == 0)

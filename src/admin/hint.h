@@ -34,6 +34,8 @@ void hint_complete(const char *words, struct text *text);
 /* Adds a sentence that a node or a library has made, escaped. Its names are in it already: what
  * looks like a command inside of a path, or of a name that the user gave, is left as it is. */
 void hint_received(const char *sentence, struct text *text);
+/* The same as a string, to be an argument of a longer sentence. Valid until the next call. */
+const char *hint_sentence(const char *sentence);
 /* As format_escaped, with hints completed. The format "%s" stands for a received sentence. */
 __attribute__((format(printf, 2, 0))) void hint_format(struct text *text, const char *format,
                                                        va_list arguments);

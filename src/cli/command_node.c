@@ -175,7 +175,7 @@ static int clean_cell(const struct arguments *arguments, const struct cell_home 
         const char *trouble = answer_text(row, "trouble");
         unsigned long long node = answer_number(row, "node");
         if (trouble[0])
-            code = complain("node %llu: %s", node, trouble);
+            code = complain("node %llu: %s", node, hint_sentence(trouble));
         else
             printf("node %llu: %s given back\n", node,
                    print_bytes(answer_number(row, "freed"), freed, sizeof freed));
@@ -191,7 +191,7 @@ static int store_of_cell(const struct arguments *arguments, const struct cell_ho
         return clean_cell(arguments, home);
     if (strcmp(arguments->command, "sync") == 0)
         return complain("a volume of a cell is synced where it is mounted: what fsync or sync(1) "
-                        "return from there is on the disks of its copies");
+                        "return from there is on the disks of its replicas");
     return complain("the nodes of a cell write their indexes by themselves, and when they stop");
 }
 

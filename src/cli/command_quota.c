@@ -43,7 +43,7 @@ static int explain_errno(const struct quota_place *place, int number)
                         "while",
                         place->path);
     case ENOTDIR:
-        return complain("%s is no directory; limits are for directories, and with --user or "
+        return complain("%s is no directory; quotas are for directories, and with --user or "
                         "--group for those who own files",
                         place->path);
     default:
@@ -69,7 +69,7 @@ static int choose(const struct arguments *arguments, char name[NAME_MOST])
     uint32_t id;
     snprintf(name, NAME_MOST, "%s", QUOTA_ATTRIBUTE);
     if (user && group) {
-        complain("--user and --group are two limits: set one after the other");
+        complain("--user and --group are two quotas: set one after the other");
         return EXIT_USAGE;
     }
     const struct passwd *passwd = user ? getpwnam(user) : NULL;
@@ -125,7 +125,7 @@ static int remove_limit(const struct arguments *arguments, const struct quota_pl
         return code;
     if (quota_place_remove(place, name) != 0)
         return errno == ENODATA
-                   ? complain("there is no such limit; see: pactfs quota %s", arguments->words[1])
+                   ? complain("there is no such quota; see: pactfs quota %s", arguments->words[1])
                    : explain_errno(place, errno);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
@@ -314,7 +314,7 @@ static void print_listing(struct listing *l)
     else if (quota_place_offers(l->place, &why) != OK)
         puts(why.text);
     else
-        printf("there are no limits here. Set one with: pactfs quota set %s 10G\n", l->place->path);
+        printf("there are no quotas here. Set one with: pactfs quota set %s 10G\n", l->place->path);
     if (l->counted < 100)
         printf("%u %% of what was there before is counted; the rest follows\n", l->counted);
     else if (l->counting)

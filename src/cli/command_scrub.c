@@ -87,7 +87,7 @@ static int print_report(struct report *report)
                print_bytes(report->bytes, bytes, sizeof bytes),
                (unsigned long long)report->records);
     else
-        printf("%llu damaged places in %s; restore the files concerned from a backup: one copy "
+        printf("%llu damaged places in %s; restore the files concerned from a backup: one replica "
                "cannot be repaired\n",
                (unsigned long long)report->count, print_bytes(report->bytes, bytes, sizeof bytes));
     return report->count ? EXIT_DAMAGE : EXIT_DONE;
@@ -192,7 +192,7 @@ static int print_volume(struct report *report, json_t *answer)
         printf("%s: %s in %llu records were verified%s%s%s\n", complete ? "clean" : "incomplete",
                print_bytes(answer_number(answer, "bytes"), bytes, sizeof bytes),
                answer_number(answer, "records"),
-               compared ? ", and all copies are the same" : "; the copies were not compared",
+               compared ? ", and all replicas are the same" : "; the replicas were not compared",
                needless[0] ? ": " : "", needless);
     } else {
         for (size_t i = 0; i < json_array_size(repairs); i++)

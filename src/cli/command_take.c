@@ -110,9 +110,10 @@ static int check_room(const struct subject *subject, uint64_t size)
     uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
     if (left >= wanted)
         return EXIT_DONE;
-    return complain("a copy of '%s' needs %s on the disk of %s, and %s are free. Make room there",
-                    subject->volume, print_bytes(wanted, need, sizeof need), subject->home,
-                    print_bytes(left, there, sizeof there));
+    return complain(
+        "a copy of '%s' needs %s on the disk of %s, and %s are free. Free some space there",
+        subject->volume, print_bytes(wanted, need, sizeof need), subject->home,
+        print_bytes(left, there, sizeof there));
 }
 
 static int look_at_volume(const struct subject *subject, uint64_t *size)
@@ -147,10 +148,9 @@ static json_t *await_copy(const struct subject *subject, uint64_t size)
         json_t *taken = taken_ask(subject->home, &subject->entry);
         bool over = taken && strcmp(answer_text(taken, "state"), "copying") != 0;
         bool full = json_get_true(taken, "full");
-        const char *trouble =
-            full ? "this machine's disk is nearly full. Make room there, and the copying "
-                   "goes on; pactfs status says when all is there"
-                 : answer_text(taken, "trouble");
+        const char *trouble = full ? "this machine's disk is nearly full. Free some space there, "
+                                     "and the copying goes on; pactfs status says when all is there"
+                                   : answer_text(taken, "trouble");
         if (taken && !over && !trouble[0])
             show_progress(subject, taken, size);
         if ((over || trouble[0]) && isatty(STDERR_FILENO))

@@ -33,11 +33,11 @@ static int find_volume(const struct arguments *arguments, const char *word,
         snprintf(place->path, sizeof place->path, "%s", word);
     if (place->path[0])
         return EXIT_DONE;
-    return error.text[0]
-               ? complain("'%s' is no directory here; and as a volume: %s", word, error.text)
-               : complain("'%s' is neither a directory nor a volume that this machine "
-                          "knows",
-                          word);
+    return error.text[0] ? complain("'%s' is no directory here; and as a volume: %s", word,
+                                    hint_sentence(error.text))
+                         : complain("'%s' is neither a directory nor a volume that this machine "
+                                    "knows",
+                                    word);
 }
 
 int quota_place_find(const struct arguments *arguments, const char *word, struct quota_place *place)

@@ -131,11 +131,11 @@ static const char *state_words(const json_t *taken, char *buf, size_t size)
     const char *state = answer_text(taken, "state"), *volume = answer_text(taken, "volume");
     char time[32], changes[64], bytes[32];
     if (answer_text(taken, "trouble")[0])
-        snprintf(buf, size, "TROUBLE: %s", answer_text(taken, "trouble"));
+        snprintf(buf, size, "TROUBLE: %s", hint_sentence(answer_text(taken, "trouble")));
     else if (strcmp(state, "copying") == 0 && json_get_true(taken, "full"))
         snprintf(buf, size,
-                 "NOT yet to be unplugged: this machine's disk is nearly full. Make room there, "
-                 "and the copying goes on");
+                 "NOT yet to be unplugged: this machine's disk is nearly full. Free some space "
+                 "there, and the copying goes on");
     else if (strcmp(state, "copying") == 0)
         snprintf(buf, size, "NOT yet to be unplugged: the copy is being made, %s so far",
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));

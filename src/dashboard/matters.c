@@ -172,7 +172,7 @@ static void say_replacement(const struct judge *judge, json_t *matter, uint64_t 
     }
     if (!copies)
         return;
-    say(matter, 0, "When it is back, its copies are brought up to date by themselves.");
+    say(matter, 0, "When it is back, its replicas catch up automatically.");
     if (spare)
         say(matter, judge->now_ms + next, "Otherwise another node begins to take its place at");
 }
@@ -188,7 +188,7 @@ static void judge_away(struct judge *judge, const json_t *node)
     char when[RECORD_NAME_MAX + 64];
     snprintf(when, sizeof when, "On %s, when the machine is on:", name);
     step(json, false, when, "pactfs up");
-    step_on(json, "Here, when the machine is lost for good:", "leave", name);
+    step_on(json, "Here, if the machine is permanently lost:", "leave", name);
 }
 
 /* Copies that the node is getting, or catching up with. */
@@ -213,7 +213,7 @@ static void judge_repairs(struct judge *judge, const json_t *node)
         json_t *json =
             matter(judge, LEVEL_LESS, "%s is being brought up to date", answer_text(node, "name"));
         say(json, 0, "It gets its %s of %s. Programs go on meanwhile.",
-            names.count == 1 ? "copy" : "copies", end_names(&names));
+            names.count == 1 ? "replica" : "replicas", end_names(&names));
         if (bytes)
             say(json, 0, "%s are left.", print_bytes(bytes, left, sizeof left));
         if (longest)
@@ -231,7 +231,8 @@ static void judge_disk(struct judge *judge, const json_t *node)
         return;
     json_t *json =
         matter(judge, LEVEL_LESS, "The disk of %s is nearly full", answer_text(node, "name"));
-    say(json, 0, "%s of %s are left. When it is full, changes of volumes with a copy there fail.",
+    say(json, 0,
+        "%s of %s are left. When it is full, writes to volumes with a replica there can fail.",
         print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all));
     step(json, true, "After deleting files, for each volume:", "pactfs clean VOLUME");
 }
@@ -244,8 +245,7 @@ static void judge_certificate(struct judge *judge, const json_t *node)
     json_t *json = matter(judge, LEVEL_LESS, "The certificate of %s was not renewed",
                           answer_text(node, "name"));
     say(json, until * 1000,
-        "The node asks for another one by itself. Until it gets one, it can "
-        "take part until");
+        "The node requests a new one automatically. Until it gets one, it can take part until");
     step(json, true, "To see who has which:", "pactfs certificates");
 }
 
@@ -258,9 +258,9 @@ static void judge_speed(struct judge *judge, const json_t *node)
     if (took_ms < SLOW_MS)
         return;
     json_t *json = matter(judge, LEVEL_LESS, "%s is slow", answer_text(node, "name"));
-    say(json, 0, "A call that it answers takes %llu ms%s%s.", took_ms,
+    say(json, 0, "Its latency is %llu ms%s%s.", took_ms,
         waits_for[0] ? ", most of it waiting for " : "", waits_for);
-    step(json, true, "To see who asks for what:", "pactfs top");
+    step(json, true, "To see the busiest clients and files:", "pactfs top");
 }
 
 static void judge_node(struct judge *judge, const json_t *node)
@@ -268,7 +268,7 @@ static void judge_node(struct judge *judge, const json_t *node)
     if (json_get_true(node, "leaving")) {
         json_t *json =
             matter(judge, LEVEL_LESS, "%s is leaving the cell", answer_text(node, "name"));
-        say(json, 0, "Its copies move to other nodes first.");
+        say(json, 0, "Its replicas move to other nodes first.");
     } else if (!json_get_true(node, "answers")) {
         judge_away(judge, node);
     }
@@ -288,10 +288,10 @@ static void judge_registry(struct judge *judge)
     size_t i;
     if (!json_is_false(json_object_get(registry, "reachable")))
         return;
-    json_t *json = matter(judge, LEVEL_LESS, "The registry is out of reach");
+    json_t *json = matter(judge, LEVEL_LESS, "The registry is unreachable");
     say(json, 0,
-        "Volumes go on whose copies reach one another. Nothing of the cell can be "
-        "changed, and no other copy can take over.");
+        "Volumes continue while their replicas reach one another. The cell's configuration cannot "
+        "change, and no failover is possible.");
     json_array_foreach(members, i, member)
     {
         add_name(&names, node_name(judge, (uint64_t)json_integer_value(member)));
@@ -301,7 +301,7 @@ static void judge_registry(struct judge *judge)
         snprintf(when, sizeof when,
                  "More than half of %s have to run. On those that do not:", end_names(&names));
         step(json, false, when, "pactfs up");
-        step(json, false, "When most of them are lost for good, on one that is left:",
+        step(json, false, "If most of them are permanently lost, on one that is left:",
              "pactfs down; pactfs up --rescue-registry");
     }
     text_free(&names.text);
@@ -400,12 +400,13 @@ static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
             say_explained(json, group.first);
         if (is_stuck(group.first) && group.names.count == 1 &&
             volume_contract(group.first, &contract) && contract.failover_ns)
-            say(json, 0, "When enough copies are in reach, one of them takes over within %s.",
+            say(json, 0, "When enough replicas are reachable, one of them takes over within %s.",
                 duration_print(contract.failover_ns, failover));
-        step(json, false, "On each machine whose copy is away:", "pactfs up");
+        step(json, false, "On each machine whose replica is away:", "pactfs up");
         if (is_stuck(group.first) && !json_object_get(group.first, "charter"))
-            step_on(json, "Here, only when all copies that were up to date are lost for good:",
-                    "volume rescue", name);
+            step_on(json,
+                    "Here, only if all up-to-date replicas are permanently lost:", "volume rescue",
+                    name);
     }
     text_free(&group.names.text);
 }
@@ -416,10 +417,10 @@ static void judge_space(struct judge *judge)
     if (find_group(judge, is_full, &group)) {
         const json_t *view = json_object_get(group.first, "view");
         json_t *json =
-            matter(judge, LEVEL_WAITS, "There is no room left for %s", end_names(&group.names));
+            matter(judge, LEVEL_WAITS, "There is no space left for %s", end_names(&group.names));
         say(json, 0,
-            "Calls that need more of it fail. The disk of %s is full, or the contract's "
-            "size is reached.",
+            "Calls that need more space fail. The disk of %s is full, or the contract's size is "
+            "reached.",
             node_name(judge, answer_number(view, "primary")));
         step_on(json, "After deleting files:", "clean", answer_text(group.first, "name"));
     }
@@ -437,7 +438,7 @@ static void judge_missing(struct judge *judge)
     struct group group;
     if (find_group(judge, lacks_nodes, &group)) {
         unsigned long long missing = answer_number(group.first, "missing");
-        json_t *json = matter(judge, LEVEL_LESS, "Too few machines for all copies of %s",
+        json_t *json = matter(judge, LEVEL_LESS, "Too few machines for all replicas of %s",
                               end_names(&group.names));
         say(json, 0, "%llu more %s to join.", missing, missing == 1 ? "has" : "have");
         step(json, true, "For each of them, this prints a code that lets it in:", "pactfs invite");
@@ -451,8 +452,8 @@ static void judge_damage(struct judge *judge)
     if (find_group(judge, is_damaged, &group)) {
         json_t *json =
             matter(judge, LEVEL_LESS, "Damaged data was found in %s", end_names(&group.names));
-        say(json, 0, "It is never served: programs get it from another copy.");
-        step_on(json, "To have it replaced:", "scrub", answer_text(group.first, "name"));
+        say(json, 0, "It is never served: programs get it from another replica.");
+        step_on(json, "To repair it:", "scrub", answer_text(group.first, "name"));
     }
     text_free(&group.names.text);
 }
@@ -466,7 +467,7 @@ static void judge_troubles(struct judge *judge)
         json_array_foreach(json_object_get(volume, "troubles"), j, one)
         {
             json_t *json =
-                matter(judge, LEVEL_LESS, "The copy of %s on %s does not run",
+                matter(judge, LEVEL_LESS, "The replica of %s on %s does not run",
                        answer_text(volume, "name"), node_name(judge, answer_number(one, "node")));
             say(json, 0, "%s", answer_text(one, "text"));
         }
@@ -482,9 +483,9 @@ json_t *matters_of(const json_t *overview)
     const json_t *one;
     size_t i;
     if (json_get_true(overview, "isolated")) {
-        json_t *json = matter(&judge, LEVEL_LESS, "This node is cut off, as was asked for");
-        say(json, 0, "What is said of others is what it sees.");
-        step(json, true, "To join it again:", "pactfs demo heal");
+        json_t *json = matter(&judge, LEVEL_LESS, "This node is partitioned, as requested");
+        say(json, 0, "The other nodes are shown as this node sees them.");
+        step(json, true, "To reconnect it:", "pactfs demo heal");
     }
     json_array_foreach(json_object_get(overview, "nodes"), i, one)
     {

@@ -70,7 +70,8 @@ static void say_waits(void *ctx, const json_t *line)
     struct asked *asked = ctx;
     const char *why = json_get_string(line, "waits");
     if (why && !asked->waited)
-        complain("waiting for %s, %u s at most: %s", asked->source, asked->wait_s, why);
+        complain("waiting for %s, %u s at most: %s", asked->source, asked->wait_s,
+                 hint_sentence(why));
     asked->waited = true;
 }
 

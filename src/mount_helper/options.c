@@ -167,6 +167,7 @@ int asked_parse(int argc, char **argv, struct asked *asked, bool *done)
     struct text texts = {0};
     int letter;
     *asked = (struct asked){.wait_s = ASKED_WAIT_S};
+    opterr = 0; /* getopt would print the letter raw */
     *done = argc == 2 && strcmp(argv[1], "--help") == 0;
     while (!*done && (letter = getopt(argc, argv, "fhno:st:vN:")) != -1) {
         if (letter == 'o')
@@ -179,6 +180,8 @@ int asked_parse(int argc, char **argv, struct asked *asked, bool *done)
             complain("mount.pactfs cannot mount into another namespace; run mount there: nsenter "
                      "--mount=%s mount ...",
                      optarg);
+        if (letter == '?')
+            complain("invalid option -%c, or its value is missing; see: man mount.pactfs", optopt);
         if (letter == 'N' || letter == '?') {
             text_free(&texts);
             return EXIT_USAGE;

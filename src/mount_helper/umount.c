@@ -43,6 +43,7 @@ int umount_helper(int argc, char **argv)
     static const struct option force = {"--force", NULL};
     struct arguments arguments = {.program = "pactfs", .command = "umount", .word_count = 1};
     struct unwanted unwanted = {0};
+    opterr = 0; /* getopt would print the letter raw */
     struct mounted mounted;
     int letter, code;
     while ((letter = getopt(argc, argv, "flnrvt:N:")) != -1) {

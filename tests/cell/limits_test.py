@@ -64,11 +64,11 @@ class Limits(Mounting):
     def test_of_a_volume_that_is_not_mounted(self):
         self.cell_of(2)
         self.volume('v', replicas=2)
-        self.assertIn('no limits', self.quota('v'))
+        self.assertIn('no quotas', self.quota('v'))
         self.quota('set', 'v', '1G', '--user', '4242')
         self.assertIn('4242', self.quota('v'))
         self.quota('remove', 'v', '--user', '4242')
-        self.assertIn('no such limit', self.quota('remove', 'v', '--user', '4242', code=1))
+        self.assertIn('no such quota', self.quota('remove', 'v', '--user', '4242', code=1))
         self.assertIn('no directory here', self.quota('w', code=1))
 
     def test_against_one_limit(self):

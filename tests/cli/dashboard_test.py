@@ -53,7 +53,7 @@ class Dashboard(unittest.TestCase):
         parts = ('primary', 'away', 'backup')
         text = self.check(self.state(node(1, 'a'), node(2, 'b', answers=False, gone_ms=NOW - 2 * MINUTE), node(3, 'c'), events=events,
                                      volumes=[volume(parts=parts, spares=1), volume('mail', parts=parts)]), 1, 'b does not answer')
-        for words in ('a took over: work."', 'brought up to date by themselves', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up', 'pactfs leave', ' b"'):
+        for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up', 'pactfs leave', ' b"'):
             self.assertIn(words, text)
 
     def test_waits(self):
@@ -72,26 +72,26 @@ class Dashboard(unittest.TestCase):
         state = self.state(volumes=rows)
         text = self.check(state, 1, 'c is being brought up to date')
         self.assertEqual(state['headline'], 'Programs go on, and the cell repairs itself')
-        for words in ('copies of work, mail', '5.0 MiB are left', f'"at_ms": {NOW + MINUTE}'):
+        for words in ('replicas of work, mail', '5.0 MiB are left', f'"at_ms": {NOW + MINUTE}'):
             self.assertIn(words, text)
 
     def test_nodes(self):
         text = self.check(self.state(node(1, 'a', disk_available=1 << 30), node(2, 'b', certificate={'not_after': NOW // 1000 + 86400}),
                                      node(3, 'c', leaving=True), node(4, 'd', load={'calls': 9, 'took_us': 900_000, 'waits_for': 'a disk'})), 1,
                           'The disk of a is nearly full', 'The certificate of b was not renewed', 'c is leaving the cell', 'd is slow')
-        self.assertIn('takes 900 ms, most of it waiting for a disk', text)
+        self.assertIn('latency is 900 ms, most of it waiting for a disk', text)
 
     def test_volumes(self):
         """Many of the same kind are one matter; the worst comes first."""
         rows = [volume(f'v{i}', missing=1, parts=('primary', 'backup')) for i in range(6)]
         rows += [volume('hurt', problems=3), volume('odd', troubles=[{'node': 2, 'text': 'Its disk is gone.'}]), volume('full', full=True)]
-        text = self.check(self.state(volumes=rows), 2, 'There is no room left for full', 'The copy of odd on b does not run',
-                          'Too few machines for all copies of v0, v1, v2, v3 and 2 more', 'Damaged data was found in hurt')
+        text = self.check(self.state(volumes=rows), 2, 'There is no space left for full', 'The replica of odd on b does not run',
+                          'Too few machines for all replicas of v0, v1, v2, v3 and 2 more', 'Damaged data was found in hurt')
         for words in ('Its disk is gone.', 'pactfs invite', 'pactfs scrub', '1 more has to join'):
             self.assertIn(words, text)
 
     def test_registry(self):
-        text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is out of reach')
+        text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
         self.assertIn('More than half of a, b, c have to run', text)
         self.assertIn('--rescue-registry', text)
 

@@ -192,7 +192,7 @@ class Demo(Shown):
         self.good('volume', 'move', 'demo', 'gamma', '--home', home)
         self.assertEqual(self.status()['volume']['view']['primary'], 3)
         self.write('fifth', 'after a move')
-        self.assertIn('all copies are the same', self.good('scrub', 'demo', '--home', home))
+        self.assertIn('all replicas are the same', self.good('scrub', 'demo', '--home', home))
         self.bad('volume', 'delete', 'demo', '--home', home, says=['--yes'])
 
     def as_client(self):
@@ -289,7 +289,7 @@ class Contracts(Shown):
         self.assertNotIn('more than', self.demo('kill', '5'))
         self.assertNotIn('more than', self.demo('kill', '4'))
         self.write('file', 'with three copies')
-        self.assertIn('2 of 5 copies are left, and changes need 3', self.demo('kill', '3'))
+        self.assertIn('2 of 5 replicas are left, and changes need 3', self.demo('kill', '3'))
         self.demo('heal')
         self.write('file', 'with all of them')
         self.demo('down')

@@ -121,7 +121,7 @@ class Liars(demo_test.Shown):
         found = json.loads(self.good('scrub', 'demo', '--home', home, '--json', code=4))
         self.assertEqual([row['node'] for row in found['repairs']], [3], found)
         self.assertEqual((found['mended'], found['left'], found['compared']), (found['objects'], 0, True), found)
-        self.assertIn('all copies are the same', self.good('scrub', 'demo', '--home', home))
+        self.assertIn('all replicas are the same', self.good('scrub', 'demo', '--home', home))
 
     def refused(self):
         home = os.path.join(self.dir, 'alpha')

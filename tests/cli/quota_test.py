@@ -61,7 +61,7 @@ class Quota(volume.Case):
         os.makedirs(self.path('films', 'old'))
         for i in range(150):
             self.write(5000, 'films', 'old', str(i))
-        self.assertIn('no limits', self.good('quota', self.mount))
+        self.assertIn('no quotas', self.good('quota', self.mount))
         self.good('quota', 'set', self.path('films'), '4M', '--files', '159')
         row = self.counted(self.path('films'))[('directory', '/films')]
         self.assertEqual((row['used_bytes'], row['used_files']), self.du('films'))
@@ -87,7 +87,7 @@ class Quota(volume.Case):
         self.assertEqual(row['used_files'], 7)
         self.good('quota', 'remove', self.path('films'))
         self.counted(self.mount)
-        self.assertIn('no limits', self.good('quota', self.mount))
+        self.assertIn('no quotas', self.good('quota', self.mount))
 
     def test_many_directories(self):
         """Their paths are found together, and named as they are."""
@@ -119,10 +119,10 @@ class Quota(volume.Case):
         self.bad('quota', 'set', self.mount, 'much', code=2, says=["'much' is no size", '10G'])
         self.bad('quota', 'set', self.mount, '1G', 'x', code=2, says=['one argument too many'])
         self.bad('quota', 'set', self.mount, '1G', '--user', 'nobody-here', says=['no user'])
-        self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two limits'])
+        self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two quotas'])
         self.bad('quota', 'set', self.top, '1G', says=['not in a PactFS volume'])
         self.bad('quota', 'nothing', says=['neither a directory nor a volume'])
-        self.bad('quota', 'remove', self.mount, says=['no such limit'])
+        self.bad('quota', 'remove', self.mount, says=['no such quota'])
         self.bad('quota', 'sett', self.mount, '1G', code=2, says=['did you mean', 'quota set'])
         self.write(1, 'file')
         self.bad('quota', 'set', self.path('file'), '1G', says=['no directory'])

@@ -76,6 +76,16 @@ class Demo(volume.Case):
             subprocess.run([helper, 'demo', where, '-o', options], check=True, timeout=volume.TIMEOUT)
             self.assertEqual(flags(where), UNTRUSTED, options)
 
+    def test_nice_is_kept(self):
+        if os.geteuid() != 0 or os.nice(0) != 0:
+            self.skipTest('needs root, at the usual priority')
+        self.start(3)
+        where = self.top + '/nice'
+        self.good('mount', 'demo', where, *self.alpha, preexec_fn=lambda: os.nice(5))
+        self.addCleanup(self.run_pactfs, 'umount', where, '--force', *self.alpha)
+        mounts = json.loads(self.good('status', '--json', *self.alpha))['mounts']
+        self.assertEqual([os.getpriority(os.PRIO_PROCESS, one['pid']) for one in mounts if one['dir'] == where], [5])
+
 
 class Local(volume.Case):
     def test_mount_flags(self):

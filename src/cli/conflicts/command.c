@@ -113,10 +113,9 @@ static enum err carry_out(struct conflicts *c, const struct arguments *arguments
     }
     if (!who || conflicts_may_mean(c, who))
         return conflicts_settle(c, arguments, code);
-    complain(
-        "no version is by %s. --keep takes the name of a machine, 'others' for those that were "
-        "in reach, 'beside' for the version that lies beside the file, or 'named'",
-        shell_word(who));
+    complain("no version is by %s. --keep takes the name of a machine, 'others' for those that "
+             "were in reach, 'beside' for the conflict copy, or 'named'",
+             shell_word(who));
     *code = EXIT_USAGE;
     return OK;
 }

@@ -48,7 +48,7 @@ static void note(struct outcome *o, const struct conflict *one, const char *why)
     else if (o->json)
         json_array_append_new(o->merged_paths, json_name(one->path));
     else if (why)
-        complain("%s and the file beside which it lies stay as they are: %s", shell_word(one->path),
+        complain("%s (a conflict copy) and its file stay as they are: %s", shell_word(one->path),
                  why);
     else if (o->dry)
         printf("would be merged: %s\n", shell_word(one->path));

@@ -111,7 +111,7 @@ bool sight_goes_on(const struct demo *demo, const struct sight *sight, unsigned 
         text_add(why, "%u of %u votes %s left, and changes need %u", rest.votes,
                  contract_votes(&contract), rest.votes == 1 ? "is" : "are", contract.write_votes);
     else if (rest.lost && !votes && rest.copies < contract.least)
-        text_add(why, "%u of %u copies %s left, and changes need %u", rest.copies,
+        text_add(why, "%u of %u replicas %s left, and changes need %u", rest.copies,
                  contract.replicas, rest.copies == 1 ? "is" : "are", contract.least);
     else if (rest.lost && !votes && !contract_is_lazy(&contract) && 2 * rest.voters <= rest.members)
         text_add(why, "%u of %u members of the registry %s left, too few to agree on who goes on",

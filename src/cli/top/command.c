@@ -207,7 +207,7 @@ int command_metrics(const struct arguments *arguments)
         code = nothing_runs(&subject);
     figures_print(&figures, &text);
     if (fputs(text_string(&text), stdout) < 0 || fflush(stdout) != 0 || ferror(stdout))
-        code = complain("the figures could not be written: %s", strerror(errno));
+        code = complain("the metrics could not be written: %s", strerror(errno));
     text_free(&text);
     figures_free(&figures);
     subject_free(&subject);

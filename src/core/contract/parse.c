@@ -117,8 +117,8 @@ static enum err take_replicas(struct reading *r, const struct line *line)
         return not_legal(r, line, "it is not a whole number", "3");
     if (n < 2)
         return not_legal(r, line,
-                         "with one copy nothing is left when a machine is lost, and preset = local "
-                         "is for that",
+                         "with one replica nothing is left when a machine is lost, and preset = "
+                         "local is for that",
                          "2");
     if (n > GROUP_MAX)
         return not_legal(r, line, "each write goes to every replica, and 16 are the most", "16");

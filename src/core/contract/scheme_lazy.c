@@ -46,9 +46,9 @@ const struct scheme scheme_lazy = {
             [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote): the "
                               "replica nearby has it"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
-            [KEY_REPLACE] = {0, "a replica that is away goes on, and may have changes that nobody "
-                                "else has; pactfs volume set VOLUME --on NODES gives its copy to "
-                                "another node"},
+            [KEY_REPLACE] =
+                {0, "a replica that is away goes on, and may have changes that nobody else has; "
+                    "pactfs volume set VOLUME --on NODES moves its replica to another node"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
                               "a change may get its place before others that were there, so there "
                               "is no moment to go back to"},
@@ -67,10 +67,9 @@ const struct scheme scheme_lazy = {
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
                              "a change is on the disk of one replica when it is answered, and on "
                              "the others a moment later"},
-            [KEY_CONFLICT] = {0,
-                              "of two machines that changed a file at once, the later version has "
-                              "the name and the other lies beside it; pactfs conflicts merges "
-                              "them"},
+            [KEY_CONFLICT] =
+                {0, "of two machines that changed a file at once, the later version keeps the name "
+                    "and the other becomes a conflict copy; pactfs conflicts merges them"},
             [KEY_VOTES] = {0, "nobody is asked; with replicate = quorum the replicas vote"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},

@@ -5,18 +5,19 @@
 #include "core/contract/explain_private.h"
 #include "core/contract/rules.h"
 
-#define ONE "with one copy "
+#define ONE "with one replica "
 
 const struct scheme scheme_one = {
     .column =
         {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
-            [KEY_REPLICATE] = {LEGAL(REPLICATE_ONE), "there is one copy, and it is the primary"},
-            [KEY_REPLICAS] = {LEGAL_ALL, "preset local keeps one copy on one node (preset strong "
-                                         "keeps several)"},
+            [KEY_REPLICATE] = {LEGAL(REPLICATE_ONE), "there is one replica, and it is the primary"},
+            [KEY_REPLICAS] =
+                {LEGAL_ALL,
+                 "preset local keeps one replica on one node (preset strong keeps several)"},
             [KEY_LEAST] = {0, ONE "there is no other to wait for"},
-            [KEY_READ] = {LEGAL(READ_PRIMARY), "there is one copy to read"},
-            [KEY_WRITE] = {LEGAL(WRITE_PRIMARY), "there is one copy to write"},
+            [KEY_READ] = {LEGAL(READ_PRIMARY), "there is one replica to read"},
+            [KEY_WRITE] = {LEGAL(WRITE_PRIMARY), "there is one replica to write"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX),
                            "it has one mount, where a read returns the latest write; others need "
                            "preset strong"},
@@ -37,14 +38,14 @@ const struct scheme scheme_one = {
             [KEY_ISOLATE] = {0, "each operation is a transaction of its own, one after another"},
             [KEY_COMMIT] = {0, "a transaction has one participant"},
             [KEY_DURABLE] = {0, "a change is durable when it has been synced"},
-            [KEY_CONFLICT] = {0, "one copy cannot disagree with itself"},
+            [KEY_CONFLICT] = {0, "one replica cannot disagree with itself"},
             [KEY_VOTES] = {0, ONE "there is nobody to outvote"},
             [KEY_WITNESS] = {0, "a witness needs a group of replicas"},
             [KEY_APART] = {0, ONE "it is always there"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, ONE "there is one order"},
-            [KEY_GUARANTEE] = {0, "one copy gives every session guarantee already"},
-            [KEY_PROPAGATE] = {0, "there is no other copy to send changes to"},
+            [KEY_GUARANTEE] = {0, "one replica gives every session guarantee already"},
+            [KEY_PROPAGATE] = {0, "there is no other replica to send changes to"},
             [KEY_LOCATE] = {0, "there is one node, and it has the volume"},
         },
     .explain = explain_one,

@@ -6,7 +6,7 @@
 #include "core/contract/explain_private.h"
 #include "core/contract/rules.h"
 
-#define MEET "both sides of a cut go on, and their changes are put in one order when they meet, so "
+#define MEET "both sides of a partition continue, and their changes are ordered afterwards, so "
 
 /* What leaves no choice; the preset may be one of another scheme. */
 static enum err check_together(struct reading *r)
@@ -27,7 +27,7 @@ const struct scheme scheme_optimist = {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
             [KEY_REPLICATE] = {LEGAL(REPLICATE_OPTIMIST),
                                "replicas that reach each other are as one copy, and both sides of "
-                               "a cut go on"},
+                               "a network partition go on"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {0, "a replica that is alone goes on, too"},
             [KEY_READ] = {LEGAL(READ_PRIMARY),
@@ -41,9 +41,9 @@ const struct scheme scheme_optimist = {
                             "forgotten something"},
             [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote)"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
-            [KEY_REPLACE] = {0, "a replica that is away goes on, and may have changes that nobody "
-                                "else has; pactfs volume set VOLUME --on NODES gives its copy to "
-                                "another node"},
+            [KEY_REPLACE] =
+                {0, "a replica that is away goes on, and may have changes that nobody else has; "
+                    "pactfs volume set VOLUME --on NODES moves its replica to another node"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), MEET "there is no moment to go back to"},
             [KEY_SNAPSHOTS] = {0, MEET "there is no moment to keep"},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
@@ -62,7 +62,7 @@ const struct scheme scheme_optimist = {
                              "a change is on the disks of all replicas that are there when it is "
                              "answered"},
             [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session); "
-                                 "pactfs conflicts lists what met after a cut"},
+                                 "pactfs conflicts lists the conflicts after a network partition"},
             [KEY_VOTES] = {0, "nobody is asked; with replicate = quorum the replicas vote"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},

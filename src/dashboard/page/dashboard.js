@@ -5,16 +5,16 @@
 const EVERY_MS = 1000, UNSEEN_MS = 15000, HOUR_MS = 10000, FEW = 6, MANY = 12, SVG = 'http://www.w3.org/2000/svg';
 const SIGNS = ['well', 'with less to spare', 'programs wait'];
 const PICTURES = [
-  {row: 'calls', name: 'Calls of programs', rate: true, print: n => `${count(n)}/s`},
-  {row: 'took_us', name: 'A call takes, at most', print: short},
-  {row: 'bytes', name: 'Read and written', rate: true, print: n => `${bytes(n)}/s`},
-  {row: 'behind', name: 'What copies lack', print: bytes, least: 1 << 20}, // there is always something on its way
+  {row: 'calls', name: 'Operations', rate: true, print: n => `${count(n)}/s`},
+  {row: 'took_us', name: 'Latency, at most', print: short},
+  {row: 'bytes', name: 'Throughput', rate: true, print: n => `${bytes(n)}/s`},
+  {row: 'behind', name: 'Replication lag', print: bytes, least: 1 << 20}, // there is always something on its way
 ];
 const HAPPENED = {
   'lost': event => `${event.node} was lost`,
   'back': event => `${event.node} is back`,
   'primary': event => `${event.node} took over ${event.volume} from ${event.was}`,
-  'registry-lost': () => 'The registry was out of reach',
+  'registry-lost': () => 'The registry was unreachable',
   'registry-back': () => 'The registry is back',
 };
 
@@ -159,9 +159,9 @@ function isSilent(number) {
 function copyWords(copy) {
   if (copy.part !== 'away' && isSilent(copy.node)) return `${copy.part === 'primary' ? 'primary, ' : ''}does not answer`;
   const left = copy.repair ? copy.repair.left_ms : -1;
-  if (copy.part === 'joining') return `gets up to date${left >= 0 ? `, ${lasting(left)} left` : ''}`;
+  if (copy.part === 'joining') return `catching up${left >= 0 ? `, ${lasting(left)} left` : ''}`;
   if (copy.part === 'away') return copy.away_ms >= 1000 ? `away for ${lasting(copy.away_ms)}` : 'away';
-  if (copy.part === 'backup') return copy.lag_ms >= 1000 ? `${lasting(copy.lag_ms)} behind` : 'copy';
+  if (copy.part === 'backup') return copy.lag_ms >= 1000 ? `${lasting(copy.lag_ms)} behind` : 'backup';
   return copy.part;
 }
 
@@ -179,8 +179,9 @@ async function showPromise(place, uuid) {
   } catch {
     promise = {error: 'It could not be asked for now. Close and open this to try again.'};
   }
-  const topics = promise.ok ? promise.topics : [{heading: 'What it promises', sentences: [promise.error]}];
-  place.replaceChildren(...topics.map(topic => make('section', {}, make('h3', {}, topic.heading),
+  const topics = promise.ok ? promise.topics : [{heading: 'Guarantees', sentences: [promise.error]}];
+  const summary = promise.summary ? [{heading: 'Summary', sentences: promise.summary.map(line => `${line.label}: ${line.text}`)}] : [];
+  place.replaceChildren(...[...summary, ...topics].map(topic => make('section', {}, make('h3', {}, topic.heading),
     ...topic.sentences.map(sentence => make('p', {}, sentence)))));
 }
 
@@ -205,7 +206,7 @@ function showVolumes() {
   rows.sort((a, b) => b.level - a.level || byName(a.name, b.name));
   find('search').hidden = volumes.length <= MANY;
   keep(find('volumes'), rows, volume => volume.uuid, makeVolume, showVolume);
-  write(find('more'), !volumes.length ? 'There is none yet. This makes one: pactfs volume create NAME' : !rows.length ? 'None is called so.'
+  write(find('more'), !volumes.length ? 'There are no volumes yet. To create one: pactfs volume create NAME' : !rows.length ? 'No volume has that name.'
     : more ? `${count(more)} more are not shown${more_well ? ', which are all healthy' : ''}. This lists them: pactfs volume list` : '');
 }
 
@@ -224,7 +225,7 @@ function showNode(element, node) {
     : `does not answer${node.gone_ms ? ` since ${clock(node.gone_ms)}` : ''}`);
   write(element.querySelector('.disk'), node.disk_total ? `${bytes(node.disk_available)} of ${bytes(node.disk_total)} free` : 'Its disk is not known');
   element.querySelector('.bar i').style.width = `${Math.round(used * 100)}%`;
-  const facts = [`${node.replicas} ${node.replicas === 1 ? 'copy' : 'copies'}`];
+  const facts = [`${node.replicas} ${node.replicas === 1 ? 'replica' : 'replicas'}`];
   if (node.registry) facts.push('keeps the registry');
   if (load) facts.push(`${count(load.calls)} calls/s`);
   if (load && load.took_us) facts.push(`${short(load.took_us)} each${load.waits_for ? `, waiting for ${load.waits_for}` : ''}`);
@@ -265,7 +266,7 @@ function showPicture(element, about) {
   write(element.querySelector('strong'), now);
   const [from, peak] = element.querySelectorAll('p span');
   write(from, clock(start * seconds * 1000));
-  write(peak, most ? `most ${print(most)} at ${clock((hour.first + at) * seconds * 1000)}` : '');
+  write(peak, most ? `peak ${print(most)} at ${clock((hour.first + at) * seconds * 1000)}` : '');
   svg.setAttribute('aria-label', `${about.name}, in the last hour: now ${now}, at most ${print(most)}`);
   svg.querySelector('.area').setAttribute('d', path(points, true));
   svg.querySelector('.line').setAttribute('d', path(points, false));
@@ -337,7 +338,7 @@ async function go() {
   try {
     again = await look();
   } catch {
-    doubt('This page is not up to date', `It has heard nothing since ${clock(heardAt, true)}: pactfs web does not run any more, or is out of reach.`);
+    doubt('This page is not up to date', `It has heard nothing since ${clock(heardAt, true)}: pactfs web does not run any more, or is unreachable.`);
   }
   clearTimeout(timer);
   if (again) timer = setTimeout(go, document.hidden ? UNSEEN_MS : EVERY_MS);

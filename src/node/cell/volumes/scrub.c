@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/requests.h"
@@ -74,8 +75,8 @@ static void scrubbed(struct rm_scrub *s)
     if (local->host->state == HOST_OPEN)
         rm_status(local->host->manager, &status);
     local->running = false;
-    local->compares = contract->replicate == REPLICATE_BYZANTINE ||
-                      (!contract_is_lazy(contract) && !status.leads);
+    local->compares =
+        contract_traits(contract)->byzantine || (!contract_is_lazy(contract) && !status.leads);
     if (s->damaged)
         journal_error("volume %s: of %u damaged objects %llu were fetched anew",
                       local->host->volume->record.name, s->damaged, (unsigned long long)s->mended);
