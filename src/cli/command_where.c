@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "admin/cell_client.h"
+#include "admin/hint.h"
 #include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/base/text.h"
@@ -277,7 +278,7 @@ static int only_hints(struct looking *looking, const struct store_error *why)
         return complain("%s", why->text);
     return complain("%s. It may be at %s: others say so, and only a machine that has joined can "
                     "verify it",
-                    why->text, text_string(&looking->hints));
+                    hint_sentence(why->text), text_string(&looking->hints));
 }
 
 /* --- */

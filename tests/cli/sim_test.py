@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """pactfs sim and scenario files: bad input of every kind, with place and reason; where scenarios are found."""
+import json
 import os
 import shutil
 import subprocess
@@ -30,7 +31,10 @@ class Sim(unittest.TestCase):
     def refused(self, *words, says, code=2):
         done = self.run_sim(*words)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        self.assertEqual(done.stdout, '')
+        if '--json' in words:
+            self.assertFalse(json.loads(done.stdout)['ok'])
+        else:
+            self.assertEqual(done.stdout, '')
         self.assertTrue(done.stderr.startswith('pactfs: '), done.stderr)
         for piece in [says] if isinstance(says, str) else says:
             self.assertIn(piece, done.stderr)
