@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: MIT
+"""Steady work: large files, lines appended to a shared log, and a user who looks at everything."""
+import os
+
+import content
+import oracle
+import shell
+from activity import Activity
+
+
+class LargeFiles(Activity):
+    def prepare(self):
+        self.steps_max = self.round.fault.large_files + 1
+        self.expected, self.in_doubt = {}, set()
+
+    def step(self):
+        source, version = self.new_version(self.rng.randrange(20 << 20, 28 << 20))
+        name = f'large-{self.steps}'
+        self.in_doubt = {name}
+        self.sh(f'dd if={source} of={name} bs=1M conv=fsync status=none')
+        self.expected[name], self.in_doubt = version, set()
+        os.unlink(source)
+
+    def verify(self, copy, strays):
+        found = content.tree(copy)
+        yield from oracle.differences(self.expected, found, self.in_doubt)
+        for name in self.in_doubt if self.round.fault.harmless else ():
+            yield 'lost (nothing had failed)', f'{name} holds {found.get(name, "nothing")} of at least {20 << 20} bytes'
+
+
+class Appender(Activity):
+    """Its steps also show whether the volume takes changes."""
+    survives_errors = True
+
+    def prepare(self):
+        self.attempted, self.acknowledged = [], []
+        self.sh(': >> ../log; sync ../log')
+
+    def step(self):
+        line = f'{self.name}-{len(self.attempted)}'
+        self.attempted.append(line)
+        self.sh(f'echo {line} | dd of=../log oflag=append conv=notrunc,fsync status=none')
+        self.acknowledged.append(line)
+
+    def verify(self, copy, strays):
+        lines = shell.sh(copy, 'cat ../log || :').decode(errors='replace').splitlines()
+        return oracle.appended(self.acknowledged, self.attempted, lines)
+
+
+class Browser(Activity):
+    """Takes the leases of other users away, as a file manager does."""
+    pause_s = 1
+    survives_errors = True
+
+    def step(self):
+        try:
+            self.sh('ls -l ../*/ > /dev/null')
+        except shell.Failed as failure:
+            if failure.said.count('ls: ') != failure.said.count('No such file or directory') or not failure.code:
+                raise
