@@ -1,0 +1,168 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""What each release stored opens, whole: local volumes, a cell with a volume of each scheme, a laptop with unsent changes, and backups.
+
+make_fixtures.py wrote fixtures/RELEASE with that release's program. The machines get the addresses that they had, in namespaces of their own.
+"""
+import glob
+import json
+import os
+import pathlib
+import re
+import ssl
+import subprocess
+import sys
+import time
+import unittest
+
+import releases
+import trees
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, '..', 'cluster'))
+import machines as mm  # noqa: E402
+
+AWAY_MAX_S = 364 * 86400
+VALIDITY = re.compile(rb'(\x17\x0d\d{12}Z\x17\x0d)\d{12}')  # notBefore, and notAfter
+
+
+def renew(top):
+    """A machine's certificates last a year. Each gets a new end, and the authority's signature again; no other byte changes."""
+    end = time.strftime('%y%m%d%H%M%S', time.gmtime(time.time() + 360 * 86400)).encode()
+    for path in map(pathlib.Path, glob.glob(f'{top}/*/home/tls/*.crt')):
+        if path.name == 'ca.crt':
+            continue
+        # DER: 4 bytes of header, the signed part with a header of 4 bytes, the algorithm, 64 bytes of Ed25519 signature.
+        der, count = VALIDITY.subn(lambda found: found[1] + end, ssl.PEM_cert_to_DER_cert(path.read_text()))
+        assert count == 1 and der[4:6] == b'\x30\x82', path
+        path.write_bytes(der[4:8 + int.from_bytes(der[6:8], 'big')])
+        signature = subprocess.run(['openssl', 'pkeyutl', '-sign', '-rawin', '-inkey', f'{top}/a/home/tls/ca.key', '-in', path],
+                                   stdout=subprocess.PIPE, check=True).stdout
+        path.write_text(ssl.DER_cert_to_PEM_cert(der[:-64] + signature))
+
+
+class Stored:
+    maxDiff = None
+
+    def setUp(self):
+        self.machines = mm.Machines()
+        self.addCleanup(self.machines.close)
+        self.machines.__enter__()
+        self.top = self.machines.top
+        with open(f'{HERE}/fixtures/{self.release}/expected.json', encoding='utf-8') as file:
+            self.expected = json.load(file)
+
+    def unpack(self, name):
+        mm.run('tar', '-x', '-f', f'{HERE}/fixtures/{self.release}/{name}.tar.xz', '-C', self.top)
+
+    def formats(self):
+        """The format versions of all stores that were unpacked: the first field of the file `format`."""
+        found = set()
+        for path in glob.glob(f'{self.top}/**/format', recursive=True):
+            with open(path, 'rb') as file:
+                found.add(file.read(2)[1])
+        return found
+
+    def holds(self, folder, tree):
+        self.assertEqual(trees.describe(folder), self.expected['trees'][tree], folder)
+
+    def works(self, name, mount, tree):
+        self.holds(mount, tree)
+        if name in self.expected['snapshots']:
+            self.holds(f'{mount}/.snapshots/before', 'filled')
+        trees.write(f'{mount}/one more', b'it can be changed')
+        with open(f'{mount}/one more', 'rb') as file:
+            self.assertEqual(file.read(), b'it can be changed')
+        os.unlink(f'{mount}/one more')
+
+    def test_local_volumes(self):
+        machine = self.machines.add('a')
+        self.unpack('local')
+        self.assertEqual(self.formats(), self.local_formats)
+        for name, tree in self.expected['local'].items():
+            for more in ((), ('--rebuild-index',)):  # by the stored index, and from the log alone
+                with self.subTest(name=name, more=more):
+                    machine.home = f'{self.top}/{name}'
+                    machine.run('up', machine.home, '--mount', f'{self.top}/mount', *more)
+                    machine.adopt()
+                    self.works(name, f'{self.top}/mount', tree)
+                    machine.run('down', machine.home)
+                    machine.pid = 0
+                    machine.run('scrub', machine.home)
+
+    def test_cell(self):
+        nodes = [self.machines.add(name) for name in self.expected['nodes']]
+        laptop = self.machines.add('x')
+        self.unpack('cell')
+        self.assertEqual(self.formats(), self.cell_formats)
+        renew(self.top)
+        self.laptop_alone(laptop)
+        for node in nodes:
+            node.up()
+        laptop.heal_network()
+        for name, tree in self.expected['volumes'].items():
+            with self.subTest(volume=name):
+                self.volume(nodes, name, 'changed' if name in self.expected['laptop'] else tree)
+
+    def laptop_alone(self, laptop):
+        """Without the cell it mounts its replicas, with its changes."""
+        laptop.cut()
+        for name in self.expected['laptop']:
+            mount = laptop.mount(name, f'laptop-{name}')
+            if name == 'taken':
+                self.holds(mount, 'changed')
+            with open(f'{mount}/later/new', 'rb') as file:
+                self.assertEqual(file.read(), trees.pages('later', 3))
+
+    def volume(self, nodes, name, tree):
+        # Node a has the owner's key, and was the only one with the unsent changes.
+        node = nodes[1] if name in self.expected['unsent'] else nodes[0]
+        mm.until(f'{name} is healthy', lambda: 'healthy' in node.run('volume', 'show', name, '--watch', '--home', node.home, code=None))
+        mount = node.mount(name, name)
+        if name in self.expected['laptop'] and time.time() - self.expected['made'] > AWAY_MAX_S:
+            self.written_files_arrive(mount)
+        else:
+            if name in self.expected['unsent'] + self.expected['laptop']:
+                mm.until(f'the last unsent change of {name} arrives', lambda: os.stat(f'{mount}/folder/file 6').st_mode & 0o777 == 0o600)
+                self.assertEqual(node.json('conflicts', name)['conflicts'], [])
+            self.works(name, mount, tree)
+        node.run('scrub', name, '--home', node.home)
+        node.umount(mount)
+
+    def written_files_arrive(self, mount):
+        """Once the fixture is older than any contract lets a laptop stay away, its files may arrive in a directory found.*."""
+        def arrived(path, data):
+            return any(pathlib.Path(found).read_bytes() == data for found in glob.glob(f'{mount}/{path}') + glob.glob(f'{mount}/found.*/{path}'))
+
+        mm.until("the laptop's files arrive", lambda: arrived('later/new', trees.pages('later', 3)) and
+                 arrived('changed', trees.pages('changed again', 35)))
+
+
+class Release01(Stored, unittest.TestCase):
+    release, local_formats, cell_formats = '0.1', {1}, {2}
+
+
+class Release02(Stored, unittest.TestCase):
+    release, local_formats, cell_formats = '0.2', {1, 3}, {2, 3, 4}
+
+    def test_backups(self):
+        machine = self.machines.add('a')
+        self.unpack('backups')
+        for name, key in (('backup', ()), ('encrypted', ('--key', f'{self.top}/key'))):
+            with self.subTest(name):
+                machine.run('backup', '--check', f'{self.top}/{name}', *key)
+                machine.run('backup', '--restore', f'{self.top}/{name}', f'{self.top}/restored-{name}', *key)
+                self.holds(f'{self.top}/restored-{name}', 'changed')
+
+
+class Complete(unittest.TestCase):
+    def test_each_release_is_tested(self):
+        self.assertEqual({case.release for case in Stored.__subclasses__()}, set(releases.COMMITS))
+
+
+if __name__ == '__main__':
+    if mm.why_not():
+        print(f'skipped: {mm.why_not()}')
+        sys.exit(77)
+    os.environ['PACTFS_WAYS'] = 'kept'
+    unittest.main(warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice

@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A cell of the latest release is upgraded node by node, and then its mounts, under the work and the verdicts of tests/chaos.
+
+Runs with PACTFS_SOAK=1 only. The release is built from git, unless PACTFS_RELEASED names its program. Arguments: presets (default: all).
+"""
+import argparse
+import os
+import sys
+import tempfile
+
+import releases
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'chaos'))
+import deployment as deployments  # noqa: E402
+import faults  # noqa: E402
+import features  # noqa: E402
+import presets  # noqa: E402
+from deployment import mm  # noqa: E402
+from rounds import Round  # noqa: E402
+
+NEW = mm.BINARY
+OPTIONS = argparse.Namespace(hold=2, patience=60)
+RECOVERY_S = 120
+
+
+class Upgrade(faults.Fault):
+    """As the manual says: restart one node, wait until the volume is healthy, go to the next."""
+    harmless = False  # an administrator's command may meet a node that is down
+
+    def strike(self):
+        mm.BINARY = NEW
+        for node in self.deployment.nodes:
+            code = node.down()
+            if code:
+                raise RuntimeError(f'node {node.name} ended with {code}')
+            node.up()
+            self.deployment.wait_healthy()
+            self.deployment.barrier()
+
+
+def upgrade(old, preset):
+    """Yields (kind, sentence)."""
+    mm.BINARY = old
+    with deployments.running(preset, RECOVERY_S) as deployment:
+        chores, known = features.usable(deployment), {'barriers'}
+        during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
+        during.run([name for name in chores if name != 'move'], known)
+        yield from during.findings
+        if during.findings:
+            return
+        for user in deployment.users:
+            user.machine.umount(user.mount)
+            user.machine.mount(deployment.volume, os.path.basename(user.mount))
+        after = Round(deployment, faults.Fault(deployment, 'none', 'all', OPTIONS), preset)
+        after.run(chores, known)
+        yield from after.findings
+        yield from during.recheck()
+
+
+def main():
+    given = os.environ.get('PACTFS_RELEASED')
+    obstacle = mm.why_not() or (None if os.environ.get('PACTFS_SOAK') else 'only with PACTFS_SOAK=1') or (
+        None if given or releases.in_git(releases.LATEST) else 'this checkout lacks the history; set PACTFS_RELEASED')
+    if obstacle:
+        print(f'skipped: {obstacle}')
+        return 77
+    os.environ['PACTFS_WAYS'] = 'kept'
+    failed = False
+    with tempfile.TemporaryDirectory() as folder:
+        old = os.path.abspath(given) if given else releases.build(releases.LATEST, folder)
+        for preset in sys.argv[1:] or [name for name in presets.names(old) if name != presets.LOCAL]:
+            findings = list(upgrade(old, preset))
+            print(f'{preset}: {"FAILED" if findings else "upgraded"}', *(f'    {kind}: {sentence}' for kind, sentence in findings), sep='\n', flush=True)
+            failed |= bool(findings)
+    return int(failed)
+
+
+if __name__ == '__main__':
+    sys.exit(main())
