@@ -33,6 +33,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_] [*--yes*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
+*pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
 *pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--home* _HOME_]++
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
@@ -47,10 +48,10 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *demo* *kill* _N_|*stop* _N_|*cont* _N_|*cut* _N_ [*--deaf*|*--mute*]|*slow* _N_ _MS_|*corrupt* _N_|*heal*|*status*|*down* [*--dir* _DIR_] [*--keep*] [*--json*]++
 *pactfs* *check* _HISTORY_|*-* [*--promise* _WORD_[,_WORD_]] [*--all*] [*--svg* _FILE_] [*--steps* _N_] [*--json*]++
 *pactfs* *record* *--workload* _KIND_ _DIR_... [*--clients* _N_] [*--keys* _N_] [*--operations* _N_] [*--seconds* _S_] [*--seed* _N_] [*--fsync*] [*--sessions*] [*--transactions*] [*--keep*] [*--output* _FILE_]++
-*pactfs* *sim* [_SCENARIO_|_FILE_]... [*--seeds* _A-B_|*--seed* _N_] [*--minutes* _M_|*--hours* _H_] [*--jobs* _N_] [*--set* _KEY=VALUE_]... [*--transcript*] [*--history* _FILE_] [*--svg* _FILE_] [*--keep-going*] [*--no-shrink*] [*--patience* _SECONDS_] [*--trace*] [*--list*] [*--json*]++
-*pactfs* *backup* _VOLUME_ _TARGET_|*-* [*--keep* _N_] [*--full*] [*--at* _NAME_|_TIME_] [*--key* _FILE_|*--seal*] [*--state* _FILE_] [*--home* _HOME_] [*--json*]++
-*pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--key* _FILE_|*--seal*] [*--json*]++
-*pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--seal*] [*--json*]++
+*pactfs* *sim* [_SCENARIO_|_FILE_]... [*--contract* _PRESET_|_KEY=VALUE_|_FILE_]... [*--seeds* _A-B_|*--seed* _N_] [*--minutes* _M_|*--hours* _H_] [*--jobs* _N_] [*--set* _KEY=VALUE_]... [*--transcript*] [*--history* _FILE_] [*--svg* _FILE_] [*--keep-going*] [*--no-shrink*] [*--patience* _SECONDS_] [*--trace*] [*--list*] [*--json*]++
+*pactfs* *backup* _VOLUME_ _TARGET_|*-* [*--keep* _N_] [*--full*] [*--at* _NAME_|_TIME_] [*--key* _FILE_|*--encrypt*] [*--state* _FILE_] [*--home* _HOME_] [*--json*]++
+*pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--key* _FILE_|*--encrypt*] [*--json*]++
+*pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *txn* [*--retry* _N_] [*--timeout* _S_] [*--home* _HOME_] _MOUNT_... *--* _COMMAND_...++
 *pactfs* *apply* _RULE_ _DIR_ [_WORD_]... [*--home* _HOME_] [*--json*]++
 *pactfs* *help* [_COMMAND_]++
@@ -206,11 +207,12 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 # SNAPSHOTS AND BACKUPS
 
 *snapshot*
-	Take, list or delete a snapshot. Every directory shows it in the hidden _.snapshots/NAME_. See _docs/guides/snapshots.md_.
+	Take, list or delete a snapshot. Every directory shows it in the hidden _.snapshots/NAME_. *--mkdir* selects the
+	directories in whose _.snapshots_ *mkdir*(1) and *rmdir*(1) take and delete snapshots. See _docs/guides/snapshots.md_.
 
 *restore*
 	Restore _PATH_ in a mounted volume from a snapshot or a time. If _PATH_ exists, the old state is restored as _PATH.SNAPSHOT_
-	or _PATH.TIME_; *--over* replaces it instead.
+	or _PATH.TIME_; *--over* rolls it back in place instead.
 
 *trash*
 	List removed files with the *--at* that restores them. The contract must keep versions.
@@ -221,7 +223,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *backup*
 	Write a full or incremental backup to the directory _TARGET_. With *-* it writes a full backup to standard output, or an
 	incremental one with *--state*. *--keep* retains the _N_ newest backups, *--full* forces a full one, and *--at* backs up a
-	snapshot or a time. *--key* encrypts with a key file, and *--seal* with a passphrase.
+	snapshot or a time. *--key* encrypts with a key file, and *--encrypt* (or *--seal*) with a passphrase.
 
 	*--restore* restores the newest backup into _DIR_, or with *--at* the last one before _TIME_. *--only* selects a path, and
 	*--volume* one of several volumes. Existing files stay unless *--replace* is given. *--list* lists the backups, and *--check*
@@ -278,7 +280,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	and prints the command that replays it; *--keep-going* and *--no-shrink* change that. *--minutes* and *--hours* run fresh
 	seeds. *--set* changes a key, as in *--set fault.rot=off*. *--transcript*, *--history* and *--svg* record one run, and *--trace*
 	prints its hash. *--jobs* sets the processes, and *--patience* the processor seconds for a seed (60). *--list* lists the
-	scenarios. See _docs/internals/simulator.md_.
+	scenarios. *--contract* simulates a volume with that contract, and checks its guarantees. See _docs/internals/simulator.md_.
 
 # EXIT STATUS
 

@@ -95,6 +95,6 @@ void explain_lazy_brief(struct speaker *s, const struct contract *contract,
         "What was answered is on the disk of one replica, and a moment later on those of all %u.",
         contract->replicas);
     s->topic = EXPLAIN_LOSS;
-    say(s, "Partitioned machines continue, and nothing is lost when they reconnect; a lost disk "
+    say(s, "Partitioned machines continue, and conflicting changes can lose data; a lost disk "
            "takes with it the changes that only its replica had.");
 }
