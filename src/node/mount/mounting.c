@@ -365,7 +365,10 @@ static void forgot(void *ctx)
 static void failed(void *ctx, enum err err)
 {
     (void)ctx;
-    journal_error("a change that programs took for made could not be made: %s", err_text(err));
+    /* IO is what programs get for any change that was lost: it does not mean a disk here. */
+    journal_error("a change that programs took for made could not be made: %s",
+                  err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
+                                : err_text(err));
 }
 
 static void heard(void *ctx, uint32_t from, const struct message *message)
