@@ -95,7 +95,23 @@ bool volume_whole(const json_t *volume)
 {
     struct contract contract;
     return volume_contract(volume, &contract) && volume_members(volume) >= contract.replicas &&
-           json_get_true(volume, "serves") && json_get_true(volume, "writes");
+           json_get_true(volume, "serves") && json_get_true(volume, "writes") &&
+           !json_object_get(volume, "no_space");
+}
+
+/* False: no replica is out for lack of space. */
+static bool disks_are_full(const json_t *volume, char *buf, size_t size)
+{
+    const json_t *full = json_object_get(volume, "no_space");
+    const char *first = answer_text(json_array_get(full, 0), "name");
+    size_t count = json_array_size(full);
+    if (count == 1)
+        snprintf(buf, size, "DISK FULL on %.40s: its replica catches up when space is freed",
+                 first);
+    else if (count > 1)
+        snprintf(buf, size, "DISK FULL on %.40s and %zu more: they catch up when space is freed",
+                 first, count - 1);
+    return count > 0;
 }
 
 const char *volume_health(const json_t *volume, char *buf, size_t size)
@@ -114,6 +130,8 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
     else if (there < c.least)
         snprintf(buf, size, "CHANGES WAIT: %u of %u copies, least = %u", there, c.replicas,
                  c.least);
+    else if (disks_are_full(volume, buf, size))
+        return buf;
     else if (there < c.replicas && missing)
         snprintf(buf, size, "works with %u of %u %s: %llu %s missing", there, c.replicas,
                  copies(&c), missing, missing == 1 ? "node is" : "nodes are");

@@ -1,4 +1,5 @@
 core_sources += files(
+  'delays.c',
   'placement.c',
   'view.c',
 )

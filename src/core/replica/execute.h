@@ -96,6 +96,9 @@ bool replica_has_room(const struct replica *replica);
 /* How it is with the disks of the volume's other replicas: changes that take space wait, or are
  * refused, for theirs as for the own. */
 void replica_space_elsewhere(struct replica *replica, enum store_space space);
+/* Another replica can take over if the disk here is full: a change for which there is no space is
+ * then answered MOVED instead of NOSPC. */
+void replica_move_when_full(struct replica *replica, bool moves);
 #define REPLICA_STARVED_NS UINT64_C(30000000000) /* a change waits for space no longer */
 /* The end is near: a change waits for space no longer than `most_ns`, and is answered `late`
  * then. */

@@ -57,6 +57,9 @@ struct group_ops {
      * may be undone yet? / How often has one been? Or NULL, both. */
     bool (*parted)(const struct group *group);
     uint64_t (*undone)(const struct group *group);
+    /* Nanoseconds to add to a timeout before a client is taken for dead: this process has stalled,
+     * or processes often do. NULL: none. */
+    uint64_t (*grace)(const struct group *group);
     void (*broke)(struct group *group, enum err err); /* the store failed */
     void (*resign)(struct group *group);              /* another replica shall lead */
 };

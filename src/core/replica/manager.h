@@ -105,7 +105,8 @@ struct rm_status {
     uint32_t mended_from; /* the node that the last of them came from */
     struct rm_peer peers[GROUP_MAX];
     uint32_t peer_count;
-    struct rm_liar liars[GROUP_MAX]; /* that the volume has proofs of */
+    uint32_t full[GROUP_MAX], full_count; /* nodes whose disk other data has filled */
+    struct rm_liar liars[GROUP_MAX];      /* that the volume has proofs of */
     uint32_t liar_count;
 };
 

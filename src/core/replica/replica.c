@@ -212,6 +212,11 @@ void replica_space_elsewhere(struct replica *replica, enum store_space space)
     replica->starved.elsewhere = space;
 }
 
+void replica_move_when_full(struct replica *replica, bool moves)
+{
+    replica->starved.moves = moves;
+}
+
 void replica_stop_waiting(struct replica *replica, uint64_t most_ns, enum err late)
 {
     replica->starved.most_ns = most_ns;

@@ -8,6 +8,7 @@
  *       is `late`: NOSPC, or that another replica be asked.
  *   X2  After somebody has waited in vain, nobody waits until there was room again.
  *   X3  Those that give space back go before the others.
+ *   X4  While another replica can take over, a full disk here sends the client there.
  */
 #include "core/replica/starved.h"
 
@@ -56,7 +57,7 @@ enum err starved_ask(struct starved *starved, struct request *request,
         return OK;
     }
     if (space == SPACE_NONE)
-        return ERR_NOSPC;
+        return starved->moves && starved->elsewhere != SPACE_NONE ? ERR_MOVED : ERR_NOSPC;
     if (!request->starving.since)
         request->starving.since = now;
     starved->given_up |= now - request->starving.since >= starved->most_ns;

@@ -26,6 +26,7 @@ struct starved {
     enum store_space elsewhere;              /* with the other replicas of the volume */
     uint64_t most_ns;                        /* that a request waits */
     enum err late;                           /* its answer then */
+    bool moves;                              /* X4 */
     bool given_up;                           /* somebody waited in vain: nobody else waits */
 };
 
@@ -33,7 +34,7 @@ void starved_init(struct starved *starved, struct env *env, struct store *store,
                   void (*resume)(struct request *request));
 /* Is there room for what the request is about to commit? OK: yes, or the commit itself says what is
  * wrong; AGAIN: the attempt is to be undone, and the request handed to starved_wait; NOSPC,
- * or `late`. */
+ * MOVED, or `late`. */
 enum err starved_ask(struct starved *starved, struct request *request,
                      const struct write_set *writes, bool frees);
 void starved_wait(struct starved *starved, struct request *request);

@@ -204,6 +204,8 @@ static void answer(struct manager *m, uint32_t index)
     }
     back.life = m->life[node];
     back.space.state = m->space[node];
+    back.space.total = m->disks[node].total;
+    back.space.left = m->disks[node].available;
     back.last = m->has[node];
     back.stamp = m->stuck[node] ? m->durable[node] : back.last;
     manager_give(m, node, &back);

@@ -47,6 +47,7 @@ struct manager {
     bool stuck[NODES];    /* its disk stands still: only this much is durable */
     struct stamp durable[NODES];
     enum store_space space[NODES]; /* on its disk */
+    struct env_space disks[NODES];
 
     /* the registry: one key */
     struct registry registry;
@@ -143,5 +144,7 @@ int hosted_run(void);
 int closed_run(void);
 int turns_run(void);
 int told_run(void);
+int sick_member_run(void);
+int starvation_run(void);
 
 #endif

@@ -681,7 +681,7 @@ static void cut_off_primary_lets_others_go_first(void **state)
     m->alive[2] = false;
     manager_pass(m, FAILOVER / 2);
     assert_int_equal(m->view.count, 3);
-    manager_pass(m, FAILOVER / 2); /* they have not */
+    manager_pass(m, 5 * FAILOVER); /* they have not */
     assert_int_equal(m->view.count, 1);
 }
 
@@ -727,5 +727,5 @@ int main(int argc, char **argv)
     return cmocka_run_group_tests(tests, NULL, NULL) + transactions_run() + copying_run() +
            memory_run() + pasts_run() + stateless_run() + removing_run() + stopping_run() +
            voting_run() + reader_run() + guests_run() + mixed_run() + keeping_run() + hosted_run() +
-           closed_run() + turns_run() + told_run();
+           closed_run() + turns_run() + told_run() + sick_member_run() + starvation_run();
 }

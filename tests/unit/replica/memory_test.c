@@ -198,8 +198,9 @@ static void primary_that_hears_nobody(void **state)
     m->away = true;
     manager_pass(m, FAILOVER * 2);
     assert_int_equal(m->proposed.number, 0);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
     m->away = false;
-    manager_pass(m, FAILOVER);
+    manager_pass(m, 5 * FAILOVER); /* it steps down, and nobody takes over */
     assert_false(view_has(&m->view, 2));
 }
 

@@ -161,7 +161,8 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
     uint64_t now = now_ns(c), asked = now - grant->since;
     if (now < session->promised_until)
         return true;
-    bool alive = now - session->heard < c->timing.suspect || asked < c->timing.heartbeat;
+    bool alive = now - session->heard < c->timing.suspect + grace(c) ||
+                 asked < c->timing.heartbeat + grace(c);
     return session->write_back.ahead && grant->number && alive &&
            !write_back_is_stuck(c, session, grant->since);
 }

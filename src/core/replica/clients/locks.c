@@ -51,7 +51,7 @@ bool locks_silent_since(const struct clients *c, uint64_t since)
     if (since < c->locks.serves_since)
         since = c->locks.serves_since;
     return c->locks.serves_since && now - c->locks.looked <= standstill(c) &&
-           now - since > c->server->silence(&c->timing);
+           now - since > c->server->silence(&c->timing) + grace(c);
 }
 
 bool session_is_silent(const struct clients *c, const struct session *session)

@@ -109,6 +109,12 @@ static inline bool serves(const struct clients *c)
     return c->group->ops->serves(c->group);
 }
 
+/* What is added to a timeout before a client is taken for dead. */
+static inline uint64_t grace(const struct clients *c)
+{
+    return c->group->ops->grace ? c->group->ops->grace(c->group) : 0;
+}
+
 /* Enough replicas are there for changes. */
 static inline bool has_least(const struct clients *c)
 {

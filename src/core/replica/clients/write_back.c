@@ -200,7 +200,8 @@ static void note_progress(struct clients *c)
 bool write_back_is_stuck(const struct clients *c, const struct session *session, uint64_t since)
 {
     uint64_t progressed = session->write_back.progressed;
-    return now_ns(c) >= (progressed > since ? progressed : since) + 2 * c->timing.failover;
+    return now_ns(c) >=
+           (progressed > since ? progressed : since) + 2 * c->timing.failover + grace(c);
 }
 
 /* --- who does not come back --- */
@@ -208,7 +209,7 @@ bool write_back_is_stuck(const struct clients *c, const struct session *session,
 /* It is heard of: what it says may get lost, or have to wait for a view. */
 static bool is_at_it(const struct clients *c, const struct session *session, uint64_t now)
 {
-    return session->from && now - session->heard < c->timing.suspect &&
+    return session->from && now - session->heard < c->timing.suspect + grace(c) &&
            !write_back_is_stuck(c, session, c->away_until);
 }
 
@@ -221,7 +222,7 @@ void write_back_tick(struct clients *c)
         return;
     if (!c->away_until)
         c->away_until = now + c->timing.failover / 4;
-    if (now < c->away_until || now < c->leases.inherited_until)
+    if (now < c->away_until + grace(c) || now < c->leases.inherited_until)
         return;
     RB_FOREACH(session, sessions, &c->sessions)
     if (session->write_back.away && !is_at_it(c, session, now)) {

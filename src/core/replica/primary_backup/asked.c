@@ -98,6 +98,11 @@ static enum err keeps_snapshots(const struct group *group)
     return err;
 }
 
+static uint64_t grace(const struct group *group)
+{
+    return detector_grace(seen(group));
+}
+
 static void store_broke(struct group *group, enum err err)
 {
     broke(of(group), err);
@@ -121,6 +126,7 @@ const struct group_ops primary_group = {
     .awaits = awaits,
     .confirms = confirms,
     .keeps_snapshots = keeps_snapshots,
+    .grace = grace,
     .broke = store_broke,
     .resign = give_up,
 };

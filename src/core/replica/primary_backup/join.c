@@ -62,6 +62,10 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
     }
     if (peer->member && !p->agreement->stays)
         return; /* a view with it is being proposed */
+    if (peer->full && !peer->member)
+        return; /* room.c, E4 */
+    if (!peer->joining && !p->agreement->stays)
+        p->next_heartbeat = 0; /* it becomes a member only when it has answered one */
     begin_joining(p, peer);
     if (peer->witness) {
         stream_pump(p, peer);
@@ -90,7 +94,7 @@ void join_tick(struct primary *p, struct peer *peer)
             peer->stream->mode = STREAM_NONE;
         peer->joining = false;
     }
-    if (peer->joining && !peer->member && now - peer->heard > patience) {
+    if (peer->joining && !peer->member && (peer->full || now - peer->heard > patience)) {
         stream_stop(peer);
         peer->joining = false;
     }

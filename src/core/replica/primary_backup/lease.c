@@ -32,6 +32,7 @@ static struct message heartbeat(struct primary *p)
     m.last = store_last_stamp(p->store);
     m.count = p->answer_us;
     m.end = p->quiet;
+    room_tell(p, &m);
     return m;
 }
 
@@ -100,7 +101,9 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
 {
     if (peer->resigned)
         return "it stops";
-    if (silence_of(p, peer) > p->timing.suspect)
+    if (room_evicts(p, peer))
+        return "its disk is full";
+    if (silence_of(p, peer) > p->timing.suspect + detector_margin_for(p, peer))
         return "it says nothing";
     if (peer->lost && silence_since(p, peer->lost) > 2 * p->timing.heartbeat) {
         MARK(suspect_lost);
@@ -108,7 +111,7 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
     }
     /* A slow disk is a dead one, unless all are slow: then it is the load. Or it is full, and the
      * cleaner there makes room: for as long as changes would wait for it. */
-    uint64_t most = p->timing.suspect;
+    uint64_t most = p->timing.suspect + detector_margin(p);
     if (peer->space.state == SPACE_AWAITED && most < REPLICA_STARVED_NS)
         most = REPLICA_STARVED_NS;
     if (!slow_here && stream_stalled(peer, judged_to(p)) > most) {
@@ -123,7 +126,7 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
 /* The primary whose own disk stands still, while others have what it has not, gives up. */
 static bool stands_still(const struct primary *p)
 {
-    if (lag(p->own_unacked, judged_to(p)) <= p->timing.suspect)
+    if (lag(p->own_unacked, judged_to(p)) <= p->timing.suspect + detector_margin(p))
         return false;
     for (uint32_t i = 0; i < p->peer_count; i++)
         if (p->peers[i].member && stamp_less(p->durable, p->peers[i].durable) &&
@@ -167,7 +170,7 @@ static void take_out(struct primary *p)
         if (view_has(&next, p->peers[i].node) && !is_assigned(p, p->peers[i].node) &&
             next.count > p->contract.least && !reader_lasts(p, &p->peers[i]))
             view_remove(&next, p->peers[i].node);
-    if (next.count == p->group.view.count)
+    if (next.count == p->group.view.count || detector_steps_down(p))
         return;
     /* With too few left, those that are cut off from here may do better among themselves: they go
      * first. A view in between would have them begin to wait anew. */
@@ -181,7 +184,8 @@ static void take_out(struct primary *p)
     view_propose(p, &next);
 }
 
-/* One that joins and holds all that is committed becomes a member. */
+/* One that joins and holds all that is committed becomes a member, once it answers heartbeats: a
+ * member that does not hear the primary would stop the volume. */
 static void take_in(struct primary *p, uint64_t now)
 {
     for (uint32_t i = 0; i < p->peer_count; i++) {
@@ -189,6 +193,7 @@ static void take_in(struct primary *p, uint64_t now)
         if (peer->member || !peer->joining || peer->stream->mode != STREAM_WINDOW ||
             p->group.view.count == GROUP_MAX || !is_assigned(p, peer->node) ||
             follows_along(p, peer->node) || now - peer->heard > p->timing.heartbeat * 2 ||
+            !peer->lease || now - peer->lease > p->timing.lease ||
             (!durability_has_all(p, peer) && !MUTANT(join_before_durable)) ||
             (stream_stalled(peer, now) > p->timing.heartbeat && !MUTANT(join_too_early)))
             continue;
@@ -234,6 +239,8 @@ void lease_tick(struct primary *p)
     }
     if (!p->proposal.active)
         take_out(p); /* who hands over waits for what is to be committed, as others do */
+    if (p->part != PART_PRIMARY)
+        return;
     if (!p->proposal.active && !p->group.yields && p->settled)
         take_in(p, now);
     for (uint32_t i = 0; i < p->peer_count; i++)

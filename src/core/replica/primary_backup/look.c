@@ -88,6 +88,7 @@ void primary_status(const struct replica_manager *rm, struct rm_status *out)
     }
     if (!has_copy(p, p->self))
         out->part = "witness";
+    out->full_count = room_full_nodes(p, out->full);
     clients_status(p->clients, out);
     repair_status(p->repair, out);
     for (uint32_t i = 0; i < p->peer_count; i++)

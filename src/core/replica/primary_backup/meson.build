@@ -1,5 +1,6 @@
 core_sources += files(
   'asked.c',
+  'detector.c',
   'durability.c',
   'follow.c',
   'join.c',

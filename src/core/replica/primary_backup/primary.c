@@ -32,7 +32,7 @@
  *       torn, or diverged and not a member.
  *   L8  Others are judged by their silence up to the last tick but one: what had come by then has
  *       been read. Who has stood still, or was busy for long, gives them two heartbeats more: they
- *       may have stood still with it.
+ *       may have stood still with it. Where that recurs, timeouts grow (detector.c).
  *
  * Transitions
  *   looking --registry--> backup | joining | candidate (it was the primary: L6)
@@ -134,6 +134,8 @@ static void synced(struct store_sync *sync, enum err err)
         broke(p, err);
         return;
     }
+    if (!p->votes) /* where replicas vote, a slow disk is never taken for a failed one */
+        delays_note(&p->detector.delays, p->sync_began + p->timing.heartbeat, now_ns(p));
     p->durable = p->sync_stamp;
     while (p->own_unacked && !stamp_less(p->durable, p->own_unacked->stamp))
         p->own_unacked = p->own_unacked->next;
@@ -155,6 +157,7 @@ void sync_kick(struct primary *p)
         return;
     p->syncing = true;
     p->sync_stamp = last;
+    p->sync_began = now_ns(p);
     p->durability.unsynced = 0;
     p->sync.done = synced;
     store_sync(p->store, &p->sync);
@@ -238,6 +241,8 @@ static void note_pause(struct primary *p)
 {
     uint64_t now = now_ns(p);
     bool stood_still = p->ticked && now - p->ticked > p->timing.heartbeat;
+    if (p->ticked)
+        delays_note(&p->detector.delays, p->ticked + p->timing.heartbeat / 4, now);
     if (stood_still && now - p->woke > p->timing.failover)
         p->woke = now;
     if (!p->woke || now - p->woke >= 2 * p->timing.heartbeat)
@@ -253,6 +258,7 @@ static void tick(struct env_timer *timer)
     p->agreement->tick(p);
     if (p->part == PART_PRIMARY) {
         stream_pump_all(p);
+        room_tick(p);
         clients_tick(p->clients);
     } else if (p->part == PART_BACKUP || p->part == PART_JOINING) {
         follow_tick(p);
@@ -337,6 +343,8 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     struct peer *peer = peer_find(p, from);
     if (peer)
         peer->version = m->version;
+    detector_received(p, peer, m);
+    room_received(p, peer, m);
     if (p->agreement->hears)
         p->agreement->hears(p, from, m);
     if (clients_pass_answer(p->clients, m))
@@ -354,6 +362,7 @@ static void lost(struct replica_manager *rm, uint32_t node)
         return;
     if (!peer->lost)
         peer->lost = now_ns(p);
+    detector_lost(peer);
     if (follows_along(p, node)) { /* it comes back with another number */
         stream_stop(peer);
         repair_withdraw(p->repair, node);
@@ -383,6 +392,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->contract = *options->contract;
     p->group.identity = *options->identity;
     p->timing = contract_timing(options->contract);
+    p->detector.delays.timeout = p->timing.suspect;
     p->self = options->net->self;
     p->uid = options->uid;
     p->gid = options->gid;
@@ -530,11 +540,7 @@ static void stop(struct replica_manager *rm, void (*done)(void *ctx), void *ctx)
 
 static void free_rest(struct primary *p)
 {
-    while (p->window.first) {
-        struct record *record = p->window.first;
-        p->window.first = record->next;
-        free(record);
-    }
+    window_free(&p->window);
     arena_free(&p->group.arena);
     free(p);
 }

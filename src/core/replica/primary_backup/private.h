@@ -9,6 +9,7 @@
 #include "core/base/mark.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/clients.h"
+#include "core/replica/primary_backup/detector.h"
 #include "core/replica/primary_backup/durability.h"
 #include "core/replica/primary_backup/primary.h"
 #include "core/replica/primary_backup/room.h"
@@ -33,6 +34,8 @@ struct agreement {
     void (*heartbeat)(struct primary *p);                /* to everybody, now */
     bool (*has_room)(const struct primary *p);           /* likewise */
     enum store_space (*space)(const struct primary *p);  /* of all the disks that count */
+    /* Could changes be committed without this replica and all that are short of space? */
+    bool (*others_suffice)(const struct primary *p);
     /* Somebody says something, whatever it is; or NULL. */
     void (*hears)(struct primary *p, uint32_t from, const struct message *m);
     void (*lost)(struct primary *p, struct peer *peer); /* the connection broke; or NULL */
@@ -79,7 +82,8 @@ struct primary {
     struct timing timing;
     uint32_t self, uid, gid;
     void (*failed)(void *ctx, enum err err);
-    bool short_said; /* that there is no room on the disk here */
+    bool short_said;    /* that there is no room on the disk here */
+    uint64_t full_told; /* the replicas with a full disk, as the primary said last: room.c, E6 */
 
     enum primary_part part;
     uint64_t revision; /* of the view's key; 0: not known */
@@ -95,6 +99,7 @@ struct primary {
     uint64_t ticked, woke; /* the last tick; and the end of the last pause, or 0 */
     uint64_t read_to;      /* what came before has been read */
     uint64_t next_heartbeat;
+    struct detector detector;
 
     /* the log */
     struct window window;
@@ -103,6 +108,7 @@ struct primary {
     struct durability durability;
     struct store_sync sync;
     struct stamp sync_stamp;
+    uint64_t sync_began;
     bool syncing;
     enum err broken; /* the store failed */
     bool broken_told;

@@ -60,6 +60,8 @@ struct peer {
     uint64_t answer_at; /* when that was heard; 0: never */
     uint64_t heard;     /* when, on the monotonic clock; 0: never */
     uint64_t lost;      /* when the connection broke; 0: it did not */
+    uint64_t received;  /* detector.c: its last message while heartbeats were due; 0: none */
+    bool disconnected;  /* likewise: no message since the connection broke */
     uint64_t lease;     /* when the last heartbeat was sent that it answered; see L3 */
     /* reader.c: its clock, as it said last, and when that was heard; until when, on the clock here,
      * its reader's lease may last; whether it is to leave the view. */
@@ -71,6 +73,8 @@ struct peer {
     bool forgot; /* as it said to a candidate */
     bool keeps;  /* it has what it has written until that is answered: window.c, W3 */
     struct message_space space; /* as it said last; total 0: it did not */
+    uint64_t short_since;       /* room.c: since when it says that it has no room; 0: it has */
+    bool full;                  /* likewise: E4 */
     struct stamp joined_at;     /* what was committed when it asked to join */
     struct stamp no_log;        /* the log turned out not to reach back to this */
     struct stream *stream;      /* never NULL */

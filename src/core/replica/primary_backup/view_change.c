@@ -48,6 +48,7 @@ static void leave_part(struct primary *p)
     p->group.yielded = false;
     p->primary_resigned = p->resigned = false;
     p->frozen_until = p->reads_until = 0;
+    detector_reset(p);
     p->heard = now_ns(p);
 }
 
@@ -376,14 +377,15 @@ static void stand_back(struct primary *p)
 
 void candidate_tick(struct primary *p)
 {
-    uint64_t now = now_ns(p), waited = now - p->candidate_since;
+    uint64_t now = now_ns(p), waited = now - p->candidate_since, margin = detector_margin(p);
     if (p->proposal.active)
         return;
     if (!p->group.whole || p->broken || p->group.stopping) {
         p->part = p->group.whole ? PART_BACKUP : PART_JOINING;
         return;
     }
-    if (!p->registry_fresh && waited > 2 * p->timing.suspect && !MUTANT(candidate_blocks_others)) {
+    if (!p->registry_fresh && waited > 2 * p->timing.suspect + margin &&
+        !MUTANT(candidate_blocks_others)) {
         stand_back(p);
         return;
     }
@@ -394,11 +396,11 @@ void candidate_tick(struct primary *p)
     struct view next = next_view(p);
     uint32_t expected = p->group.view.count - (p->group.view.primary == p->self ? 0 : 1);
     bool all = next.count >= expected;
-    if (!all && (waited < p->timing.flush || !reader_may_leave_out(p)))
+    if (!all && (waited < p->timing.flush + margin || !reader_may_leave_out(p)))
         return;
     /* With too few, the primary may yet be well and take this node out: it goes first. */
     if (next.count < p->contract.least && next.count < p->group.view.count &&
-        waited < p->timing.flush + p->timing.suspect / 2)
+        waited < p->timing.flush + p->timing.suspect / 2 + margin)
         return;
     /* Whoever proposes and hears no more of it has to stand still until it does. So it looks first
      * whether the registry is in reach. */
@@ -585,7 +587,8 @@ static bool confirms(struct primary *p, uint64_t since)
 
 static uint64_t patience(const struct primary *p)
 {
-    return p->timing.suspect;
+    const struct peer *primary = peer_find((struct primary *)(uintptr_t)p, p->group.view.primary);
+    return p->timing.suspect + detector_margin_for(p, primary);
 }
 
 static void diverged(struct primary *p, struct peer *peer)
@@ -619,6 +622,7 @@ const struct agreement by_views = {
     .heartbeat = lease_heartbeat,
     .has_room = stream_has_room,
     .space = room_worst,
+    .others_suffice = room_others_suffice,
     .count = count,
     .counts = counts,
     .takes = follow_takes,

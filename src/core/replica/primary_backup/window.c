@@ -15,6 +15,35 @@
 
 #include "core/replica/primary_backup/private.h"
 
+static struct record **place_of(const struct window *window, uint32_t index)
+{
+    return &window->ring[(window->head + index) % window->capacity];
+}
+
+static void ring_add(struct window *window, struct record *record)
+{
+    if (window->count == window->capacity) {
+        uint32_t capacity = window->capacity ? 2 * window->capacity : 64;
+        struct record **ring = calloc(capacity, sizeof(struct record *));
+        INVARIANT(ring != NULL);
+        for (uint32_t i = 0; i < window->count; i++)
+            ring[i] = *place_of(window, i);
+        free(window->ring);
+        window->ring = ring;
+        window->head = 0;
+        window->capacity = capacity;
+    }
+    *place_of(window, window->count++) = record;
+}
+
+void window_free(struct window *window)
+{
+    for (uint32_t i = 0; i < window->count; i++)
+        free(*place_of(window, i));
+    free(window->ring);
+    *window = (struct window){0};
+}
+
 static void drop_first(struct primary *p)
 {
     struct record *record = p->window.first;
@@ -22,6 +51,8 @@ static void drop_first(struct primary *p)
     if (p->own_unacked == record)
         p->own_unacked = record->next;
     p->window.first = record->next;
+    p->window.head = (p->window.head + 1) % p->window.capacity;
+    p->window.count--;
     if (!record->next)
         p->window.last = NULL;
     p->window.bytes -= sizeof *record + record->head_len + record->payload_len;
@@ -78,6 +109,7 @@ void window_add(struct primary *p, const struct store_record *from)
     else
         p->window.first = record;
     p->window.last = record;
+    ring_add(&p->window, record);
     p->window.bytes += size;
     if (!p->own_unacked)
         p->own_unacked = record;
@@ -91,11 +123,18 @@ bool window_find(const struct primary *p, struct stamp stamp, struct record **ou
     *out = NULL;
     if (stamp_equal(stamp, store_last_stamp(p->store)))
         return true;
-    for (struct record *record = p->window.first; record; record = record->next)
+    for (uint32_t low = 0, high = p->window.count; low < high;) { /* W1: they are in order */
+        uint32_t middle = low + (high - low) / 2;
+        struct record *record = *place_of(&p->window, middle);
         if (stamp_equal(record->before, stamp)) {
             *out = record;
             return true;
         }
+        if (stamp_less(record->before, stamp))
+            low = middle + 1;
+        else
+            high = middle;
+    }
     return false;
 }
 

@@ -29,12 +29,15 @@ struct record {
 struct window {
     struct record *first, *last;
     uint64_t bytes;
+    struct record **ring; /* the same records, for binary search: `count` from `head` on */
+    uint32_t head, count, capacity;
 };
 
 void window_add(struct primary *p, const struct store_record *record);
 void window_clear(struct primary *p);
+void window_free(struct window *window); /* at the end: no stream is told */
 /* The record behind `stamp`: true, and NULL when there is none yet; false: the window does not
- * reach back to it, or there is no record with that stamp. */
+ * reach back to it, or there is no record with that stamp. Takes logarithmic time. */
 bool window_find(const struct primary *p, struct stamp stamp, struct record **out);
 void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view);
 

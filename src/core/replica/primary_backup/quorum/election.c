@@ -11,12 +11,18 @@
  *   VE2  A vote counts when the candidate has all that the voter had. Whoever has more sends it.
  *   VE3  A candidate that is elected writes the first record of its view; what is on other disks
  *       counts in that view when this record is there, too.
+ *   VE4  A vote request costs bounded work: it is answered with one batch of records at most, and
+ *       with none while the batch before it may be on its way.
+ *   VE5  The election timeout doubles with each view in which a replica votes in vain, and begins
+ *       anew whenever the candidate gets a record.
  *
  * tests/model tries VE1 to VE3 in every order of events.
  */
 #include <string.h>
 
 #include "core/replica/primary_backup/quorum/voting.h"
+
+#define GIVE_BYTES (256u << 10) /* of records, for one vote request */
 
 static struct tip tip_here(const struct primary *p)
 {
@@ -32,7 +38,8 @@ static void give_up(struct primary *p)
     uint64_t again = votes_patience(p) - p->timing.heartbeat;
     MARK(election_given_up);
     p->part = p->group.whole ? PART_BACKUP : PART_JOINING;
-    p->heard = now_ns(p) - again; /* who comes first next time depends on the rank (follow.c) */
+    p->heard = now_ns(p) > again ? now_ns(p) - again
+                                 : 0; /* who comes first next time depends on the rank (follow.c) */
 }
 
 static void forget_votes(struct primary *p)
@@ -129,7 +136,8 @@ void election_tick(struct primary *p)
 {
     uint64_t now = now_ns(p);
     if (!p->group.whole || p->broken || p->group.stopping ||
-        now - p->candidate_since > p->timing.suspect)
+        silence_since(p, p->candidate_since) >
+            p->timing.suspect + votes_backoff(p) + detector_margin(p))
         give_up(p);
     else if (now >= p->next_heartbeat)
         ask(p);
@@ -162,15 +170,27 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
 
 /* --- the voter --- */
 
-/* The records behind `last`, if they are at hand. False: they are not, or they are others. */
+/* VE4: the next records behind `last`. False: they are not at hand, are others, or are more
+ * than one batch. */
 static bool send_behind(struct primary *p, uint32_t to, struct stamp last, uint64_t view)
 {
+    struct votes *v = p->votes;
     struct record *record;
+    uint64_t now = now_ns(p), bytes = 0;
     if (!window_find(p, last, &record))
         return false;
-    for (; record; record = record->next)
+    if (v->given.to == to && v->given.view == view && stamp_less(last, v->given.last) &&
+        now - v->given.at < p->timing.suspect / 2 + detector_margin(p))
+        return true;
+    v->given.to = to;
+    v->given.view = view;
+    v->given.at = now;
+    for (; record && bytes < GIVE_BYTES; record = record->next) {
         record_send(p, to, record, view);
-    return true;
+        bytes += sizeof *record + record->head_len + record->payload_len;
+        v->given.last = record->stamp;
+    }
+    return record == NULL;
 }
 
 static bool may_stand(const struct primary *p)
@@ -208,7 +228,8 @@ static void refuse(struct primary *p, uint32_t to, const struct message *asked)
 /* The primary is well, as far as is known here. */
 static bool has_primary(struct primary *p, uint32_t from)
 {
-    uint64_t now = now_ns(p), most = p->timing.suspect / 2;
+    const struct peer *primary = peer_find(p, p->group.view.primary);
+    uint64_t now = now_ns(p), most = (p->timing.suspect + detector_margin_for(p, primary)) / 2;
     if (p->part == PART_PRIMARY)
         return !p->group.yielded && now > most && votes_confirmed(p, now - most);
     return p->part != PART_CANDIDATE && !p->primary_resigned && from != p->group.view.primary &&
@@ -277,6 +298,8 @@ void election_promise(struct primary *p, uint32_t to)
     if (votes_note(p) != OK)
         return; /* no promise, no vote: it is asked for again */
     v->syncing = true;
+    v->ballots += v->ballot != v->promise.view;
+    v->ballot = v->promise.view;
     if (MUTANT(promise_not_kept)) {
         promised(&v->sync, OK);
         return;

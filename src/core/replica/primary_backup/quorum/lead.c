@@ -132,7 +132,7 @@ static uint32_t faster(const struct primary *p, uint64_t now)
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         bool known = peer->answer_at && now - peer->answer_at < KNOWN_FOR * p->timing.failover;
-        if (peer->member && !peer->witness && !peer->joining && !peer->resigned &&
+        if (peer->member && !peer->witness && !peer->joining && !peer->resigned && !peer->full &&
             now - peer->heard < p->timing.suspect &&
             !stamp_less(peer->durable, p->group.committed) &&
             (!known || peer->answer_us < p->answer_us / 2))
@@ -153,6 +153,8 @@ static bool gives_way(struct primary *p)
         resign(p);
         return true;
     }
+    if (detector_margin(p)) /* stalls say nothing of the links, and an election adds to the load */
+        v->rounds = 0;
     uint32_t to = v->rounds >= SLOW_ROUNDS && p->answer_us > SLOW_US ? faster(p, now) : 0;
     if (!to || p->group.yields)
         return false;
@@ -194,6 +196,18 @@ enum store_space lead_space(const struct primary *p)
     return (enum store_space)(1 + SPACE_NONE - poll_reach(p, room, seats_write).time);
 }
 
+static struct stamp spares_room(const struct primary *p, const struct seat *seat)
+{
+    const struct peer *peer = seat_peer(p, seat);
+    return peer && room_to_spare(p, peer) ? STAMP_MAX : STAMP_ZERO;
+}
+
+bool lead_others_suffice(const struct primary *p)
+{
+    return room_others_suffice(p) &&
+           stamp_less(STAMP_ZERO, poll_reach(p, spares_room, seats_write));
+}
+
 /* --- the registry is told, for those who look for the volume --- */
 
 static void published(struct registry_change *change)
@@ -233,6 +247,8 @@ void lead_tick(struct primary *p)
     }
     if (gives_way(p))
         return;
+    if (p->settled)
+        p->votes->ballots = 0;
     room_judge(p);
     if (now_ns(p) >= p->next_heartbeat || (p->quiet && !is_quiet(p, now_ns(p))))
         lead_heartbeat(p);

@@ -162,6 +162,7 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
     }
     if (!follow_knows(p, from, m))
         return;
+    v->ballots = 0;
     p->primary_resigned = false; /* if it hands over, it says so again */
     if (!view_equal(&m->view, &p->group.view)) {
         p->group.view = m->view; /* the same, with others who vote */
@@ -266,6 +267,8 @@ static bool takes(const struct primary *p, uint32_t from, const struct message *
 
 static void took(struct primary *p)
 {
+    if (p->part == PART_CANDIDATE)
+        p->candidate_since = now_ns(p); /* election.c, VE5 */
     if (p->votes->witness)
         witness_load(p);
     if (p->votes->poll.view != p->group.view.number || p->part == PART_CANDIDATE)
@@ -296,9 +299,18 @@ static void joins(struct primary *p, uint32_t from, const struct message *m)
 
 /* --- a backup, and the silence of its primary --- */
 
+uint64_t votes_backoff(const struct primary *p)
+{
+    uint32_t failed = p->votes->ballots ? p->votes->ballots - 1 : 0;
+    return (p->timing.suspect << (failed < BACKOFF_MOST ? failed : BACKOFF_MOST)) -
+           p->timing.suspect;
+}
+
 uint64_t votes_patience(const struct primary *p)
 {
-    return p->timing.suspect * (1 + p->votes->hasty);
+    const struct peer *primary = peer_find((struct primary *)(uintptr_t)p, p->group.view.primary);
+    return p->timing.suspect * (1 + p->votes->hasty) + votes_backoff(p) +
+           detector_margin_for(p, primary);
 }
 
 /* When nobody asks, its word comes rarely. When somebody does, an answer is expected soon. */
@@ -343,7 +355,8 @@ static void lost(struct primary *p, struct peer *peer)
 static void joins_nobody(struct primary *p)
 {
     if (p->part == PART_JOINING && p->group.whole && !repair_copies(p->repair) && poll_has_us(p) &&
-        now_ns(p) - p->heard > p->timing.suspect + (p->quiet ? p->timing.failover : 0))
+        silence_since(p, p->heard) >
+            p->timing.suspect + detector_margin(p) + (p->quiet ? p->timing.failover : 0))
         p->part = PART_BACKUP;
 }
 
@@ -394,6 +407,7 @@ const struct agreement by_votes = {
     .heartbeat = lead_heartbeat,
     .has_room = lead_has_room,
     .space = lead_space,
+    .others_suffice = lead_others_suffice,
     .hears = hears,
     .lost = lost,
     .patience = patience,

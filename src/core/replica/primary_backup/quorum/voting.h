@@ -10,8 +10,9 @@
 #include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/votes.h"
 
-#define HASTY_MOST 2u   /* so that a primary is replaced within timing.failover */
-#define HASTY_FOR  120u /* times timing.failover */
+#define HASTY_MOST   2u   /* so that a primary is replaced within timing.failover */
+#define HASTY_FOR    120u /* times timing.failover */
+#define BACKOFF_MOST 5u   /* doublings of the election timeout */
 
 /* What the log says of those who vote: an object of the volume, written anew in each view. */
 struct poll {
@@ -39,6 +40,9 @@ struct votes {
     uint64_t stands_for; /* this view */
     bool promised;       /* it has the others' word that they would vote, and votes for itself */
 
+    uint64_t ballot;  /* the view in which it voted last */
+    uint32_t ballots; /* views in which it has voted since it last had a working primary: VE5 */
+
     /* Suspicions that were wrong, as far as they are not forgotten: see votes_patience. */
     uint32_t hasty;
     uint64_t hasty_until; /* one is forgotten then */
@@ -50,6 +54,11 @@ struct votes {
     bool syncing;
     uint32_t answer_to;      /* 0: to nobody: it is its own */
     struct message asked_by; /* without what it points to */
+    struct {                 /* the records that a candidate was sent last: VE4 */
+        uint32_t to;
+        uint64_t view, at;
+        struct stamp last;
+    } given;
 
     /* as primary */
     uint64_t asked;         /* when all were last asked whether it still is */
@@ -125,6 +134,8 @@ bool votes_held(const struct primary *p, uint32_t candidate);
  * place waits longer from then on (Chandra and Toueg, 1996): where machines are short of
  * processors, one would take over from the other without end. */
 uint64_t votes_patience(const struct primary *p);
+/* What an election may take beyond timing.suspect (election.c, VE5). */
+uint64_t votes_backoff(const struct primary *p);
 
 /* Puts promise and life on the disk, with the next sync. NOSPC, AGAIN: not now. */
 enum err votes_note(struct primary *p);
@@ -139,6 +150,7 @@ void lead_heard(struct primary *p, uint32_t from, const struct message *message)
 void lead_pass(struct primary *p, uint32_t to);
 bool lead_has_room(const struct primary *p);
 enum store_space lead_space(const struct primary *p);
+bool lead_others_suffice(const struct primary *p);
 void lead_tick(struct primary *p);
 
 /* --- election.c: who is the primary --- */

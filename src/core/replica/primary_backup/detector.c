@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * detector.c: tells a slow peer from a dead one, and dead peers from a fault of this node.
+ *
+ * Invariants
+ *   FD1  Timeouts for silence and for disks have the margin of core/membership/delays.h. It grows
+ *        with late ticks and slow syncs of this process, and with gaps in the heartbeats between
+ *        the primary and the other replicas.
+ *   FD2  A peer whose connection broke gets no margin: a crash is detected as fast under load.
+ *   FD3  Time during which this process did not read its messages counts against no client.
+ *   FD4  A primary steps down instead of removing silent members when it hears nobody at all, or
+ *        when the silent ones are `least` and the rest is not. It does so only while the registry
+ *        answers: without one, nobody could succeed it.
+ *   FD5  After that it is a candidate only when the others have had time to form a view: after
+ *        one timeout at most if it hears somebody, else after ALONE times `failover`.
+ */
+#include "core/replica/primary_backup/private.h"
+
+#define ALONE 4u
+
+/* --- the margin --- */
+
+uint64_t detector_margin(const struct primary *p)
+{
+    return delays_margin(&p->detector.delays, now_ns(p));
+}
+
+uint64_t detector_margin_for(const struct primary *p, const struct peer *peer)
+{
+    return peer && peer->disconnected ? 0 : detector_margin(p); /* FD2 */
+}
+
+/* FD3. Between two ticks, less than a heartbeat's time is unread. */
+uint64_t detector_grace(const struct primary *p)
+{
+    uint64_t unread = now_ns(p) - judged_to(p);
+    return detector_margin(p) + (unread > p->timing.heartbeat ? unread : 0);
+}
+
+/* FD1. Only the primary and the others exchange heartbeats, and rarely while it is idle. */
+static void note_gap(struct primary *p, struct peer *peer, uint64_t now)
+{
+    bool regular = (p->part == PART_PRIMARY || peer->node == p->group.view.primary) && !p->quiet &&
+                   !follows_along(p, peer->node);
+    if (regular && peer->received)
+        delays_note(&p->detector.delays, peer->received + p->timing.heartbeat * 5 / 4, now);
+    peer->received = regular ? now : 0;
+}
+
+void detector_received(struct primary *p, struct peer *peer, const struct message *m)
+{
+    struct detector *d = &p->detector;
+    d->received = now_ns(p);
+    if (d->may_stand) /* FD5 */
+        p->stands_back_until = d->may_stand;
+    if (!peer)
+        return;
+    peer->disconnected = false;
+    if (m->kind == MESSAGE_HEARTBEAT || m->kind == MESSAGE_HEARD || peer->received)
+        note_gap(p, peer, d->received);
+}
+
+void detector_lost(struct peer *peer)
+{
+    peer->disconnected = true;
+    peer->received = 0;
+}
+
+void detector_reset(struct primary *p)
+{
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        p->peers[i].received = 0;
+    if (p->detector.may_stand)
+        p->stands_back_until = 0;
+    p->detector.may_stand = 0;
+}
+
+/* --- a primary that may be the faulty one --- */
+
+/* For longer than a client that waits for an answer stays silent. */
+static bool hears_nobody(const struct primary *p)
+{
+    return silence_since(p, p->detector.received) > p->timing.suspect * 7 / 10;
+}
+
+/* FD4. A member that resigned, or whose connection broke, will not take over. */
+static bool others_may_do_better(const struct primary *p)
+{
+    uint64_t lately = p->timing.suspect / 2;
+    uint32_t silent = 0, heard = 1;
+    for (uint32_t i = 0; i < p->peer_count; i++) {
+        const struct peer *peer = &p->peers[i];
+        if (!view_has(&p->group.view, peer->node) || peer->resigned || peer->lost)
+            continue;
+        if (silence_since(p, peer->heard) > lately)
+            silent++;
+        else
+            heard++;
+    }
+    return silent > 0 &&
+           (hears_nobody(p) || (silent >= p->contract.least && heard < p->contract.least));
+}
+
+bool detector_steps_down(struct primary *p)
+{
+    if (!others_may_do_better(p))
+        return false;
+    if (!view_registry_answers(p))
+        return true;
+    tell(&p->group, "too few replicas are heard here: this primary steps down");
+    uint64_t wait = hears_nobody(p) ? p->timing.suspect / 2 : p->timing.suspect;
+    resign(p);
+    INVARIANT(p->part == PART_BACKUP);
+    p->resigned = false;
+    p->primary_resigned = true;
+    p->detector.may_stand = now_ns(p) + wait + detector_margin(p);
+    p->stands_back_until = now_ns(p) + ALONE * p->timing.failover + detector_margin(p); /* FD5 */
+    return true;
+}
