@@ -109,7 +109,7 @@ static void print_alone(const json_t *volumes)
             printf("safe to unplug\n");
         unsigned long long undone = answer_number(one, "undone");
         if (undone)
-            say_hint("undone    %s: %llu %s, after a cut: pactfs conflicts %s\n",
+            say_hint("undone    %s: %llu %s, after a network partition: pactfs conflicts %s\n",
                      answer_text(one, "name"), undone, undone == 1 ? "transaction" : "transactions",
                      answer_text(one, "name"));
     }

@@ -51,7 +51,7 @@ int cell_start(const char *home, bool quiet)
     else if (!answer_ok(answer))
         code = complain_answer(answer);
     if (code != EXIT_DONE && !quiet)
-        printf("The home is whole. Start its node, when that is mended, with: pactfs up %s\n",
+        printf("The home is whole. Start its node, when that is fixed, with: pactfs up %s\n",
                shell_word(home));
     else if (!quiet)
         printf("The node runs: process %llu, listening on %s.\n", answer_number(answer, "pid"),

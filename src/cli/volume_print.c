@@ -87,7 +87,7 @@ static void print_alone(const json_t *volume)
         printf("          %llu %s tentative: others may get their place before them\n", tentative,
                tentative == 1 ? "is" : "are");
     if (undone)
-        say_hint("undone    %llu %s, after a cut: pactfs conflicts %s\n", undone,
+        say_hint("undone    %llu %s, after a network partition: pactfs conflicts %s\n", undone,
                  undone == 1 ? "transaction" : "transactions", answer_text(volume, "name"));
 }
 
@@ -140,7 +140,7 @@ static bool votes_differ(const json_t *volume)
 
 static void print_replicas(const json_t *volume)
 {
-    static const char *const heads[] = {"COPY ON", "PART", "BEHIND", "REPAIRED", "VOTES"};
+    static const char *const heads[] = {"REPLICA ON", "PART", "BEHIND", "REPAIRED", "VOTES"};
     bool differ = votes_differ(volume);
     struct table table = {.columns = differ ? 5 : 4, .indent = "  "};
     size_t i;
@@ -186,7 +186,7 @@ static void print_places(const json_t *volume)
             answer_text(volume, "name"));
     }
     if (missing && !json_array_size(on))
-        say_hint("missing   %llu %s to join for all its copies: pactfs invite\n", missing,
+        say_hint("missing   %llu %s to join for all its replicas: pactfs invite\n", missing,
                  missing == 1 ? "more machine has" : "more machines have");
 }
 
@@ -283,7 +283,7 @@ void volume_print(const json_t *volume)
                print_bytes(answer_number(volume, "live_bytes"), a, sizeof a),
                print_bytes(answer_number(volume, "log_bytes"), b, sizeof b));
     if (json_get_true(volume, "limits"))
-        say_hint("limits    for users, groups or directories: pactfs quota %s\n",
+        say_hint("quotas    for users, groups or directories: pactfs quota %s\n",
                  answer_text(volume, "name"));
     print_places(volume);
     print_clients(volume);
@@ -294,7 +294,7 @@ void volume_print(const json_t *volume)
         printf("registry  OUT OF REACH: the view stands, but cannot change\n");
     print_liars(volume);
     if (answer_number(volume, "problems"))
-        say_hint("damage    %llu places; pactfs scrub has them mended\n",
+        say_hint("damage    %llu places; pactfs scrub repairs them\n",
                  answer_number(volume, "problems"));
     print_replicas(volume);
     if (answer_text(volume, "exports")[0])
@@ -351,7 +351,7 @@ static void add_size(struct table *table, const json_t *volume, const struct con
 
 void volume_print_list(const json_t *volumes)
 {
-    static const char *const heads[] = {"NAME", "COPIES", "SIZE", "PRIMARY", "CONTRACT", "STATE"};
+    static const char *const heads[] = {"NAME", "REPLICAS", "SIZE", "PRIMARY", "CONTRACT", "STATE"};
     struct table table = {.columns = 6};
     char health[128];
     size_t i;

@@ -13,7 +13,7 @@ import unittest.mock
 
 import volume
 
-ADVICE = {'strong': 'the machine of the primary loses', 'config': 'the machine that puts changes in order loses',
+ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
           'bft': 'it lies, and what you read is right'}
 WRITE_S = 60  # far beyond what failover promises: here it is about whether, not how soon
 
@@ -260,7 +260,7 @@ class Contracts(Shown):
                 said = self.demo('kill', str(len(states)))
                 self.assertEqual(self.states()[-1], 'killed')
                 if len(states) == 1:
-                    self.assertIn('no other copy', said)
+                    self.assertIn('no other replica', said)
                     self.demo('heal')
                 with open(os.path.join(self.mount, 'before'), encoding='utf-8') as file:
                     self.assertEqual(file.read(), preset)
@@ -276,7 +276,7 @@ class Contracts(Shown):
     def test_words_nodes_and_mounts(self):
         text = self.demo('--contract', 'replicas=5', '--contract', 'strong', '--contract', 'durable=synced', '--mounts', '2',
                          '--mount', self.mount)
-        self.assertIn('5 of 5 copies', text)
+        self.assertIn('5 of 5 replicas', text)
         self.write('file', 'by one machine')
         with open(os.path.join(self.mount + '2', 'file'), encoding='utf-8') as file:
             self.assertEqual(file.read(), 'by one machine')

@@ -30,7 +30,7 @@ class Liars(demo_test.Shown):
 
     def test_liars(self):
         text = self.demo('--contract', 'bft', '--mount', self.mount)
-        self.assertIn('4 of 4 copies', text)
+        self.assertIn('4 of 4 replicas', text)
         self.write('before', 'by all of them')
         self.programs()
         self.one_lies()

@@ -5,6 +5,7 @@
 Functions at most 70 lines and 5 parameters, .c files 800 lines, .h files 250, lines 100 columns, an SPDX line on top, no
 banned calls, no tabs or trailing blanks, no sleeping in tests, nothing left to do, each law of src/core/replica with a label of its own,
 no file above 256 KiB (a dump of memory, say, which every clone would then carry for ever), clang-format clean where that is installed.
+Outside src/core/contract, code asks for a trait of a replication scheme (traits.h), and names no scheme.
 A line of a test that must sleep says why: `lint: sleep-ok REASON`. A function whose parameters another library
 dictates says so in the last line of its head: `lint: parameters-ok REASON`.
 """
@@ -23,6 +24,11 @@ BANNED = re.compile(r'(?<![\w.>])(strcpy|strcat|sprintf|vsprintf|gets|rand|srand
 SLEEP = {'.c': re.compile(r'(?<!\w)(sleep|usleep|nanosleep|clock_nanosleep)\s*\('),
          '.py': re.compile(r'\btime\.sleep\s*\('), '.sh': re.compile(r'^\s*sleep\s')}
 LAW = re.compile(r' \*   ([A-Z]+[0-9]+)  ')
+SCHEME = re.compile(r'\bREPLICATE_[A-Z_]+\b')
+# Where the schemes are defined; the dispatch to their engines; and what makes a contract of a scenario's options.
+NAME_SCHEMES = ('src/core/contract/', 'src/core/replica/manager.c', 'src/sim/cluster/cluster_contract.c',
+                'src/node/cell/volumes/hosts.c', 'src/core/replica/primary_backup/primary.c', 'src/cli/command_volume.c',
+                'src/cli/volume_replace.c')
 LEFT = re.compile(r'\b(TODO|FIXME|XXX)\b')
 CODE = ('.c', '.h', '.py', '.sh', '.build', '.proto')
 SKIPPED = {'tests/lint/lint.py', 'tests/lint/lint_test.py'}  # they name what they look for
@@ -98,6 +104,9 @@ def check_lines(path, lines, code):
         found = BANNED.search(bare) if extension in ('.c', '.h') else None
         if found:
             yield number, f'{found.group(1)} is banned'
+        found = SCHEME.search(bare) if extension in ('.c', '.h') and path.startswith('src/') else None
+        if found and not path.startswith(NAME_SCHEMES):
+            yield number, f'{found.group()} names a scheme; ask contract_traits or contract_offers (core/contract/traits.h)'
         sleep = SLEEP.get(extension)
         if sleep and sleep.search(bare) and path.startswith('tests/') and 'lint: sleep-ok' not in line:
             yield number, 'a test sleeps; wait for what it waits for'

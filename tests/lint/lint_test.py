@@ -19,6 +19,7 @@ SAMPLES = [
     ('src/a.c', HEAD + '/* ' + 'x' * 100 + ' */\n', '106 columns'),
     ('src/a.c', HEAD + 'void f(char *a)\n{\n    strcpy(a, "x");\n}\n', 'strcpy is banned'),
     ('src/a.c', HEAD + 'int f(void)\n{\n    return rand();\n}\n', 'rand is banned'),
+    ('src/node/a.c', HEAD + 'int a = REPLICATE_QUORUM;\n', 'names a scheme'),
     ('src/a.c', HEAD + 'int a; \n', 'blanks'),
     ('src/a.c', HEAD + '\tint a;\n', 'a tab'),
     ('src/a.c', HEAD + '/* TODO */\n', 'left to do'),
@@ -26,7 +27,7 @@ SAMPLES = [
     ('tests/a.py', '# SPDX-License-Identifier: MIT\ntime.sleep(1)\n', 'sleeps'),
     ('tests/a.sh', '# SPDX-License-Identifier: MIT\nsleep 1\n', 'sleeps'),
 ]
-FINE = [('src/a.c', CLEAN), ('src/a.c', LONG.replace('    a++;\n', '', 1)),
+FINE = [('src/core/contract/a.c', HEAD + 'int a = REPLICATE_QUORUM;\n'), ('src/a.c', CLEAN), ('src/a.c', LONG.replace('    a++;\n', '', 1)),
         ('tests/a.py', '# SPDX-License-Identifier: MIT\ntime.sleep(1)  # lint: sleep-ok a moment of choice\n')]
 
 

@@ -14,6 +14,7 @@
 #include "cli/demo/demo.h"
 #include "cli/demo/sight.h"
 #include "cli/volume.h"
+#include "core/contract/traits.h"
 #include "dashboard/web.h"
 #include "io/json.h"
 
@@ -47,11 +48,11 @@ static int find_place(const struct arguments *arguments, struct demo *demo)
 static int check_size(const struct demo *demo, const struct contract *contract)
 {
     if (demo->alone && (demo->node_count > 1 || demo->mount_count > 1))
-        return complain("this contract has one copy, on one machine that mounts it once; leave "
+        return complain("this contract has one replica, on one machine that mounts it once; leave "
                         "--nodes and --mounts out");
     if (demo->node_count < contract->least)
-        return complain("changes would wait for ever: the contract wants them on %u copies (least "
-                        "= %u), and --nodes %u has no place for so many",
+        return complain("changes would wait for ever: the contract wants them on %u replicas "
+                        "(least = %u), and --nodes %u has no place for so many",
                         contract->least, contract->least, demo->node_count);
     return EXIT_DONE;
 }
@@ -66,7 +67,7 @@ static int take_wish(const struct arguments *arguments, struct demo *demo,
     int code = contract_option(arguments, contract);
     if (code != EXIT_DONE)
         return code;
-    demo->alone = contract->replicate == REPLICATE_ONE;
+    demo->alone = !contract_traits(contract)->replicated;
     if (demo->alone)
         nodes = 1;
     else if (contract->replicas > nodes)
@@ -110,21 +111,8 @@ struct advice {
     char file[HOME_PATH_MAX + 24];
     const struct demo *demo;
     const struct sight *sight;
-    enum contract_replicate replicate;
+    struct contract contract;
 };
-
-/* What the others lose with it. */
-static const char *leader_name(enum contract_replicate replicate)
-{
-    switch (replicate) {
-    case REPLICATE_ACTIVE:
-        return "the machine that puts changes in order";
-    case REPLICATE_QUORUM:
-        return "the machine that the others elected";
-    default:
-        return "the machine of the primary";
-    }
-}
 
 /* What to hurt, so that something is to be seen, and what is seen then. */
 static void advise_on_nodes(const struct advice *advice)
@@ -138,7 +126,8 @@ static void advise_on_nodes(const struct advice *advice)
     if (count < DEMO_NODES)
         node = count - 1; /* the first one has the registry */
     bool primary = strcmp(sight_part(advice->sight, node), "primary") == 0;
-    const char *which = primary ? leader_name(advice->replicate) : "a machine";
+    const struct traits *traits = contract_traits(&advice->contract);
+    const char *which = primary ? traits->leader : "a machine";
     if (sight_goes_on(demo, advice->sight, node, true, &why))
         printf("         %s kill %u     # %s loses power, and then:\n"
                "         echo still here > %s; cat %s\n"
@@ -149,7 +138,7 @@ static void advise_on_nodes(const struct advice *advice)
         printf("         %s kill %u     # %s loses power, and changes wait\n"
                "         %s heal       # it comes back, and they go on\n",
                at, node + 1, which, at);
-    if (advice->replicate == REPLICATE_BYZANTINE)
+    if (traits->byzantine)
         printf("         %s corrupt %u  # it lies, and what you read is right\n", at, node + 1);
     if (count >= DEMO_NODES)
         printf("         %s cut %u; %s stop %u; %s heal\n", at, (node + 1) % count + 1, at,
@@ -198,7 +187,7 @@ static void print_next(const struct arguments *arguments, const struct demo *dem
                              : volume_contract(sight.volume, &contract);
     if (known) {
         explain_brief(&contract, &state, print_promise, NULL);
-        advice.replicate = contract.replicate;
+        advice.contract = contract;
     }
     printf("\n  try:   cp -a SOMETHING %s/\n", shell_word(demo->mounts[0].dir));
     for (unsigned i = 1; i < demo->mount_count; i++)
@@ -394,7 +383,7 @@ static int status(const struct arguments *arguments, struct demo *demo)
     else if (sight.volume)
         printf("volume    not known: %s\n", answer_text(sight.volume, "error"));
     else if (demo->alone)
-        say_hint("volume    one copy, on node 1; pactfs status %s\n",
+        say_hint("volume    one replica, on node 1; pactfs status %s\n",
                  shell_word(demo->nodes[0].home));
     else
         say_hint("volume    no node can be asked; pactfs demo heal\n");
@@ -420,8 +409,8 @@ static void foretell(const struct demo *demo, const char *verb, unsigned node)
     struct text why = {0};
     bool killed = strcmp(verb, "kill") == 0;
     if (demo->alone && killed)
-        say_hint("there is no other copy: programs get errors until pactfs demo heal, and what was "
-                 "not synced is lost\n");
+        say_hint("there is no other replica: programs get errors until pactfs demo heal, and what "
+                 "was not synced is lost\n");
     else if (strcmp(verb, "cont") != 0) {
         struct sight sight = sight_look(demo);
         if (!sight_goes_on(demo, &sight, node, killed, &why))

@@ -376,7 +376,7 @@ static int make_alone(struct demo *demo, const struct contract *contract, uint64
     if (code == EXIT_DONE)
         code = demo_start_node(demo, 0);
     if (code == EXIT_DONE)
-        step(began, "node 1 has the one copy, mounted at %s", demo->mounts[0].dir);
+        step(began, "node 1 has the only replica, mounted at %s", demo->mounts[0].dir);
     return code;
 }
 
@@ -397,7 +397,7 @@ static int make_nodes(struct demo *demo, uint64_t began)
 /* Until the loss of a node is no more than the contract speaks of. */
 static int wait_for_strength(const struct demo *demo, unsigned wanted, uint64_t began)
 {
-    int code = wait_until(demo, copies, wanted, "copies are there");
+    int code = wait_until(demo, copies, wanted, "replicas are there");
     if (code != EXIT_DONE || demo->node_count < REGISTRY_MEMBERS)
         return code;
     code = wait_until(demo, in_registry, REGISTRY_MEMBERS, "nodes have a member of the registry");
@@ -415,7 +415,7 @@ static int make_cell(struct demo *demo, const struct contract *contract, uint64_
     if (code == EXIT_DONE && !interrupted)
         code = make_volume(demo, contract);
     if (code == EXIT_DONE && !interrupted) {
-        step(began, "volume '%s' is made: contract %s, %u of %u copies", DEMO_VOLUME,
+        step(began, "volume '%s' is made: contract %s, %u of %u replicas", DEMO_VOLUME,
              contract_name(contract), wanted, contract->replicas);
         code = demo_mount(demo);
     }

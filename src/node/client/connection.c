@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/routing/jury.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"
@@ -275,7 +276,7 @@ enum err connection_begin(struct connection *connection)
                         connection->file->nodes[i].address);
     connection->begun_ns = connection->env->ops->mono_ns(connection->env);
     connection->awaited = !connection->known || !location_remember(connection, connection->known) ||
-                          connection->contract.replicate == REPLICATE_BYZANTINE;
+                          contract_traits(&connection->contract)->byzantine;
     if (connection->awaited) {
         find(connection);
     } else {

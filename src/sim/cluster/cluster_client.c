@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
 
@@ -66,7 +67,7 @@ bool client_expects(const struct cluster_client *client, enum err err)
         return has_timed_out(client);
     case ERR_UNSURE: /* few answers are kept; or it was asked for on both sides of a cut */
         return scenario_option_number(cluster_run(client->cluster)->scenario, "answers", 0) > 0 ||
-               client->cluster->contract.replicate == REPLICATE_OPTIMIST;
+               contract_traits(&client->cluster->contract)->optimistic;
     default:
         return false;
     }

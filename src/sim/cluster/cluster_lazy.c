@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/contract/traits.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -79,7 +80,7 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
     for (uint32_t i = 1; i < cluster->node_count; i++)
         if (journal_numbered(lazy_journal(cluster->nodes[i].manager)) != numbered)
             return "a replica does not know the committed order";
-    if (cluster->contract.replicate == REPLICATE_BAYOU && !numbered)
+    if (contract_traits(&cluster->contract)->commit_order && !numbered)
         return "nothing is committed";
     return NULL;
 }

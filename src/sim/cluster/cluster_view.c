@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/registry/records.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -46,7 +47,7 @@ void cluster_note_proposal(struct cluster_node *node)
 static bool has_whole(const struct cluster *cluster, const struct view *view,
                       const struct cluster_node *but)
 {
-    bool votes = cluster->contract.replicate == REPLICATE_QUORUM;
+    bool votes = contract_traits(&cluster->contract)->quorum;
     const struct contract *c = &cluster->contract;
     uint32_t quorum = c->write_votes > c->read_votes ? c->write_votes : c->read_votes;
     uint32_t whole = 0, enough = votes ? quorum : 1;
@@ -159,7 +160,7 @@ static const char *node_unrest(struct cluster_node *node, const struct view *vie
     if (stamp_compare(status.last, last) || stamp_compare(status.committed, last))
         return "a replica lacks records";
     bool later = node->cluster->contract.durable == DURABLE_SYNCED ||
-                 node->cluster->contract.replicate == REPLICATE_QUORUM;
+                 contract_traits(&node->cluster->contract)->quorum;
     if (later && stamp_compare(status.durable, last))
         return "a replica has records in memory alone";
     if (status.waiting)

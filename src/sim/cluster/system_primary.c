@@ -60,6 +60,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/chance.h"
+#include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -142,8 +143,8 @@ static bool option_known(const struct scenario *s, const char *key)
 
 static bool has_rules(const struct scenario *s)
 {
-    enum contract_replicate copies = cluster_contract(s, s->nodes).replicate;
-    return copies == REPLICATE_GOSSIP || copies == REPLICATE_BAYOU;
+    struct contract contract = cluster_contract(s, s->nodes);
+    return contract_offers(&contract, FEATURE_RULES, "", NULL) == OK;
 }
 
 static const char *refuses(const struct scenario *s)
