@@ -34,7 +34,8 @@ _pactfs() {
     invite) options='--client --administrator --guest --minutes --days --name --uid --home --json --help' ;;
     nodes) options='--zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
-    leave | snapshot | trash | agree | apply) options='--home --json --help' ;;
+    snapshot) options='--mkdir --home --json --help' ;;
+    leave | trash | agree | apply) options='--home --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
     conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
     restore) options='--at --over --home --help' ;;

@@ -65,6 +65,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from conflicts" -x -l keep -a "bes
 complete -c pactfs -n "__fish_seen_subcommand_from take conflicts" -l dry-run -d "only say what would be lost"
 complete -c pactfs -n "__fish_seen_subcommand_from conflicts" -x -l merge -a "text union" -d "one file of two versions"
 complete -c pactfs -n "__fish_seen_subcommand_from snapshot" -f -a "list delete"
+complete -c pactfs -n "__fish_seen_subcommand_from snapshot" -x -l mkdir -a "root anywhere" -d "in which .snapshots mkdir and rmdir work"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l allow-other -d "open it to other users"
 complete -c pactfs -n "__fish_seen_subcommand_from init join" -x -l listen -d "where others reach this machine"
 complete -c pactfs -n "__fish_seen_subcommand_from init join" -x -l name -d "of this machine"

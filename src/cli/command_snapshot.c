@@ -2,9 +2,11 @@
  *
  * command_snapshot.c: pactfs snapshot: moments of a volume that are kept by name.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <time.h>
 
 #include "admin/cell_client.h"
@@ -13,6 +15,7 @@
 #include "cli/cli.h"
 #include "core/registry/records.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/client/errand.h"
 #include "node/mount/time_text.h"
 
@@ -218,6 +221,67 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
     return err == OK ? EXIT_DONE : refused(errand, words[0], "", err);
 }
 
+/* --- where mkdir takes a snapshot --- */
+
+static enum err set_in_cell(const struct cell_home *home, const char *volume, const char *value)
+{
+    struct errand *errand = snapshot_errand(home, volume);
+    if (!errand)
+        return ERR_FAILED;
+    struct fs_op *op = &errand_request(errand)->op;
+    op->code = FS_SETXATTR;
+    op->ino = FS_ROOT_INO;
+    op->name = bytes_from(FS_SNAPSHOTS_SETTING);
+    op->value = bytes_from(value);
+    enum err err = errand_do(errand), closed = errand_close(errand);
+    return err != OK ? err : closed;
+}
+
+static int say_setting(const struct arguments *arguments, const char *value, enum err err)
+{
+    const char *volume = arguments->words[0];
+    if (err == ERR_FAILED)
+        return EXIT_FAILED;
+    if (err == ERR_NOTSUP)
+        return complain("'%s' does not have this setting: its contract has no snapshots, or an "
+                        "earlier version of PactFS serves it; upgrade that first",
+                        volume);
+    if (err == ERR_PERM)
+        return complain("only root and the owner of the root directory of '%s' may change this",
+                        volume);
+    if (err != OK)
+        return complain("the setting of '%s' was not changed: %s", volume, err_text(err));
+    if (option_given(arguments, "--json"))
+        return say_json(
+            json_pack("{s:b, s:o, s:s}", "ok", 1, "volume", json_name(volume), "mkdir", value));
+    if (strcmp(value, "root") == 0)
+        printf("mkdir and rmdir take and delete snapshots only in the root's .snapshots\n");
+    else
+        printf("mkdir and rmdir take and delete snapshots in every directory's .snapshots\n");
+    return EXIT_DONE;
+}
+
+static int change_setting(const struct arguments *arguments, const char *value)
+{
+    const char *volume = arguments->words[0];
+    char dir[HOME_PATH_MAX];
+    if (arguments->word_count != 1 ||
+        (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
+        complain("write it like this: pactfs snapshot VOLUME --mkdir root|anywhere");
+        return EXIT_USAGE;
+    }
+    if (mounts_local_volume(volume, dir)) {
+        if (!dir[0])
+            return complain("%s is not mounted; mount it first", volume);
+        bool set = setxattr(dir, FS_SNAPSHOTS_SETTING, value, strlen(value), 0) == 0;
+        return say_setting(arguments, value, set ? OK : err_from_errno(errno));
+    }
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    int code = home ? say_setting(arguments, value, set_in_cell(home, volume, value)) : EXIT_FAILED;
+    free(home);
+    return code;
+}
+
 /* --- pactfs snapshot WORD --- */
 
 static const struct verb {
@@ -250,6 +314,8 @@ int command_snapshot(const struct arguments *arguments)
     const char *const *words = arguments->words;
     struct verb verb = {NULL, 2, take};
     unsigned count = arguments->word_count;
+    if (option_given(arguments, "--mkdir"))
+        return change_setting(arguments, option_value(arguments, "--mkdir"));
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
         if (strcmp(verbs[i].name, words[0]) == 0)
             verb = verbs[i];

@@ -87,6 +87,7 @@ class Stored(volume.Case):
         for more in ((), ('--rebuild-index',)):  # by the index as it was stored, and from the log alone
             self.good('up', home, '--mount', self.mount, *more)
             self.look()
+            self.assertEqual(os.getxattr(self.mount, 'system.pactfs.snapshots.mkdir'), b'anywhere')  # as they were made
             with open(f'{self.mount}/new', 'w', encoding='ascii') as file:
                 file.write('and it can be changed')
             self.assertEqual(read(f'{self.mount}/new'), b'and it can be changed')

@@ -43,6 +43,7 @@ static const struct option for_backup[] = {{"--restore", NULL},
                                            JSON,
                                            HELP,
                                            END};
+static const struct option for_snapshot[] = {{"--mkdir", "root"}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_restore[] = {
     {"--at", "'10m ago'"}, {"--over", NULL}, HOME_OPTION, HELP, END};
 static const struct option for_versions[] = {
@@ -71,16 +72,19 @@ const struct command data_commands[] = {
     {"snapshot",
      "snapshot VOLUME NAME [--home HOME] [--json]\n"
      "       snapshot list VOLUME\n"
-     "       snapshot delete VOLUME NAME",
+     "       snapshot delete VOLUME NAME\n"
+     "       snapshot VOLUME --mkdir root|anywhere",
      "take, list and delete named snapshots of a volume",
      "A snapshot is instant, whatever the size of the volume. Data that is overwritten or\n"
      "deleted afterwards takes space until you delete the snapshot. (snapshot create VOLUME NAME\n"
-     "is the same, for a volume that is called 'list'.)\n" CELL_HOME "\n"
+     "is the same, for a volume that is called 'list'.)\n"
+     "--mkdir: in which .snapshots directories of a mount mkdir takes a snapshot and rmdir\n"
+     "deletes one. New volumes have root; those made by 0.1 or 0.2 have anywhere.\n" CELL_HOME "\n"
      "\n"
      "  pactfs snapshot work before-upgrade\n"
      "  pactfs mount --at before-upgrade work ~/then\n"
      "  pactfs snapshot delete work before-upgrade",
-     for_cell, 2, 3, command_snapshot},
+     for_snapshot, 1, 3, command_snapshot},
     {"restore", "restore PATH --at TIME|SNAPSHOT [--over] [--home HOME]",
      "restore a file or a tree from a snapshot or an earlier time",
      "PATH is, or was, in a mounted volume. If it no longer exists, it is restored in place.\n"

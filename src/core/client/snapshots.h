@@ -4,7 +4,8 @@
  * directory, a directory `.snapshots`, and in it the directory as it was in each snapshot.
  *
  * Listings leave `.snapshots` out, so that nobody walks into it by accident; who names it finds it.
- * To make a directory in it takes a snapshot of the volume, to remove one deletes it.
+ * To make a directory in it takes a snapshot of the volume, to remove one deletes it; below the
+ * root only if FS_SNAPSHOTS_SETTING allows that.
  *
  * What is found there has an inode number of its own: that in the volume, and above it a number for
  * the snapshot.

@@ -7,6 +7,7 @@
 #include "core/fs/acl.h"
 #include "core/fs/dir.h"
 #include "core/fs/perm.h"
+#include "core/fs/snapshots.h"
 
 static void new_times(const struct fs_call *call, struct inode *inode)
 {
@@ -27,6 +28,7 @@ enum err fs_format(struct fs_call *call)
         .gid = op->cred.gid,
         .nlink = 2,
         .parent = FS_ROOT_INO,
+        .flags = op->flags & FS_FORMAT_SNAPSHOTS_AT_ROOT ? INODE_SNAPSHOTS_AT_ROOT : 0,
     };
     new_times(call, &root);
     inode_put(call, &root);

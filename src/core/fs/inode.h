@@ -37,6 +37,7 @@ enum inode_flag {
     INODE_CAPABILITY = 2, /* has security.capability, which any change of the data removes */
     INODE_SEALED = 4,     /* its contents never change again: S1 of setattr.c */
     INODE_STRAY = 8,      /* it had names below several limits: it counts for one: Q1 of quota.h */
+    INODE_SNAPSHOTS_AT_ROOT = 16, /* of the root: FS_SNAPSHOTS_SETTING is "root" */
 };
 
 /* The last version that somebody has made of a file by closing it: closed.h. */

@@ -97,6 +97,9 @@ static enum err may_change(struct fs_call *call)
     enum err err = inode_get(call, FS_ROOT_INO, ERR_NOENT, &root);
     if (err != OK)
         return err;
+    uint64_t dir = call->op->offset2;
+    if (dir && dir != FS_ROOT_INO && (root.flags & INODE_SNAPSHOTS_AT_ROOT))
+        return ERR_PERM;
     return cred->uid == 0 || cred->uid == root.uid ? OK : ERR_PERM;
 }
 
@@ -203,4 +206,48 @@ enum err fs_snapshots(struct fs_call *call)
     default:
         return ERR_PERM;
     }
+}
+
+/* --- where mkdir and rmdir work --- */
+
+static bool is_text(struct bytes bytes, const char *text)
+{
+    return bytes.len == strlen(text) && memcmp(bytes.data, text, bytes.len) == 0;
+}
+
+bool fs_snapshots_is_setting(struct bytes name)
+{
+    return is_text(name, FS_SNAPSHOTS_SETTING);
+}
+
+enum err fs_snapshots_get_setting(struct fs_call *call)
+{
+    struct inode root;
+    if (call->op->ino != FS_ROOT_INO)
+        return ERR_NODATA;
+    enum err err = inode_get(call, FS_ROOT_INO, ERR_STALE, &root);
+    if (err == OK)
+        call->result->value =
+            bytes_from(root.flags & INODE_SNAPSHOTS_AT_ROOT ? "root" : "anywhere");
+    return err;
+}
+
+enum err fs_snapshots_set_setting(struct fs_call *call)
+{
+    const struct fs_op *op = call->op;
+    struct inode root;
+    bool at_root = is_text(op->value, "root");
+    if (op->ino != FS_ROOT_INO)
+        return ERR_NOTSUP;
+    if (!at_root && !is_text(op->value, "anywhere"))
+        return ERR_INVAL;
+    enum err err = may_change(call);
+    err = err ? err : inode_get(call, FS_ROOT_INO, ERR_STALE, &root);
+    if (err != OK)
+        return err;
+    root.flags &= ~(uint32_t)INODE_SNAPSHOTS_AT_ROOT;
+    root.flags |= at_root ? INODE_SNAPSHOTS_AT_ROOT : 0;
+    root.ctime = op->now;
+    inode_put(call, &root);
+    return OK;
 }

@@ -8,7 +8,8 @@
 
 #include "core/fs/fs.h"
 
-/* The list: LOOKUP, READDIR; MKDIR takes a snapshot, RMDIR deletes one. The inode number of an
+/* The list: LOOKUP, READDIR; MKDIR takes a snapshot, RMDIR deletes one; `offset2` of these two is
+ * the directory in whose `.snapshots` a program has asked, or 0. The inode number of an
  * entry is its time, that of a stamp; btime is the same for people. GETATTR of the list, asked of a
  * replica: `size` is about how many bytes only snapshots hold there. */
 #define FS_SNAPSHOTS_INO UINT64_C(0x3fffffffffffffff)
@@ -21,8 +22,15 @@
 /* What a file held before: READDIR, replica/clients/closed_list.c. */
 #define FS_VERSIONS_INO UINT64_C(0x3ffffffffffffffc)
 
+/* An unlisted attribute of the root directory: in which directories' `.snapshots` mkdir and rmdir
+ * work. New volumes have "root", so that copying a tree with an ordinary `.snapshots` takes and
+ * deletes no snapshots; volumes made by 0.1 and 0.2 have "anywhere". It is a flag of the inode and
+ * no contract key, because those releases preserve unknown flags and refuse unknown keys. */
+#define FS_SNAPSHOTS_SETTING "system.pactfs.snapshots.mkdir"
+
 enum {
-    FS_SNAPSHOT_SCHEDULED = 1, /* flags of MKDIR: the contract has asked for it */
+    FS_SNAPSHOT_SCHEDULED = 1,       /* flags of MKDIR: the contract has asked for it */
+    FS_FORMAT_SNAPSHOTS_AT_ROOT = 1, /* flags of FORMAT: FS_SNAPSHOTS_SETTING is "root" */
 };
 
 /* In the place of a transaction's number: the operation reads in the snapshot of which the time is
@@ -35,5 +43,12 @@ enum {
 /* One of the list's objects. Its name points into the arena. CORRUPT: it is none. */
 enum err fs_snapshot_decode(struct arena *arena, const struct object_key *key,
                             const struct object_version *version, struct fs_entry *out);
+
+struct fs_call;
+/* GETXATTR and SETXATTR of FS_SNAPSHOTS_SETTING. INVAL: no such value; PERM: the caller may not
+ * take snapshots; NODATA, NOTSUP: the inode is not the root. */
+bool fs_snapshots_is_setting(struct bytes name);
+enum err fs_snapshots_get_setting(struct fs_call *call);
+enum err fs_snapshots_set_setting(struct fs_call *call);
 
 #endif

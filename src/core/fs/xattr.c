@@ -7,6 +7,7 @@
 #include "core/fs/acl.h"
 #include "core/fs/perm.h"
 #include "core/fs/quota.h"
+#include "core/fs/snapshots.h"
 #include "core/fs/xattr_bucket.h"
 
 #define SET_CREATE  1u
@@ -192,6 +193,8 @@ enum err fs_setxattr(struct fs_call *call)
     enum space space;
     if (op->value.len > FS_XATTR_MAX)
         return ERR_XATTR_TOO_BIG;
+    if (fs_snapshots_is_setting(op->name))
+        return fs_snapshots_set_setting(call);
     if (quota_is_attribute(op->name))
         return quota_set(call);
     enum err err = begin(call, true, &inode, &space);
@@ -220,6 +223,8 @@ enum err fs_getxattr(struct fs_call *call)
     struct xattr_bucket bucket;
     struct xattr *x;
     enum space space;
+    if (fs_snapshots_is_setting(call->op->name))
+        return fs_snapshots_get_setting(call);
     if (quota_is_attribute(call->op->name))
         return quota_get(call);
     enum err err = begin(call, false, &inode, &space);

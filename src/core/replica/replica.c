@@ -27,6 +27,7 @@ enum err replica_make_root(struct replica *replica, uint32_t uid, uint32_t gid)
     request.op.code = FS_FORMAT;
     request.op.ino = request.op.new_ino = FS_ROOT_INO;
     request.op.mode = 0755;
+    request.op.flags = FS_FORMAT_SNAPSHOTS_AT_ROOT;
     request.op.cred = (struct fs_cred){.uid = uid, .gid = gid, .checked = true};
     uint64_t most_ns = replica->starved.most_ns;
     replica->starved.most_ns = 0; /* on a full disk there is nothing yet that could be cleaned */

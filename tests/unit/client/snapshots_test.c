@@ -109,6 +109,37 @@ static bool listed(const char *name)
     return found;
 }
 
+static enum err allow_mkdir(struct fixture *f, const char *where)
+{
+    struct request request = {0};
+    request_for(&request, FS_SETXATTR, FS_ROOT_INO);
+    request.op.name = text_bytes(FS_SNAPSHOTS_SETTING);
+    request.op.value = text_bytes(where);
+    enum err err = run(f, &request);
+    request_free(&request);
+    return err;
+}
+
+static void only_the_root_takes_and_deletes_them(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct fs_attr attr;
+    begin(&f);
+    assert_int_equal(name_op(&f, FS_MKDIR, FS_ROOT_INO, "dir", &attr), OK);
+    uint64_t below = find(&f, attr.ino, SNAPSHOTS_NAME);
+    assert_int_equal(name_op(&f, FS_MKDIR, find(&f, FS_ROOT_INO, SNAPSHOTS_NAME), "one", NULL), OK);
+    assert_int_equal(name_op(&f, FS_MKDIR, below, "two", NULL), ERR_PERM);
+    assert_int_equal(name_op(&f, FS_RMDIR, below, "one", NULL), ERR_PERM);
+    assert_int_equal(allow_mkdir(&f, "somewhere"), ERR_INVAL);
+    assert_int_equal(allow_mkdir(&f, "anywhere"), OK);
+    assert_int_equal(name_op(&f, FS_MKDIR, below, "two", NULL), OK);
+    assert_int_equal(name_op(&f, FS_RMDIR, below, "one", NULL), OK);
+    assert_int_equal(allow_mkdir(&f, "root"), OK);
+    assert_int_equal(name_op(&f, FS_RMDIR, below, "two", NULL), ERR_PERM);
+    fixture_free(&f);
+}
+
 static void a_directory_is_there_as_it_was(void **state)
 {
     (void)state;
@@ -119,6 +150,7 @@ static void a_directory_is_there_as_it_was(void **state)
     uint64_t dir = attr.ino, file = fixture_make(&f, dir, "file");
     assert_int_equal(fixture_write(&f, file, 0, "before"), OK);
     uint64_t all = find(&f, dir, SNAPSHOTS_NAME);
+    assert_int_equal(allow_mkdir(&f, "anywhere"), OK);
     assert_int_equal(name_op(&f, FS_MKDIR, all, "one", &attr), OK);
     assert_true(S_ISDIR(attr.mode));
     assert_int_equal(name_op(&f, FS_MKDIR, all, "one", NULL), ERR_EXIST);
@@ -245,6 +277,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_is_there_as_it_was),
+        cmocka_unit_test(only_the_root_takes_and_deletes_them),
         cmocka_unit_test(nothing_there_is_changed),
         cmocka_unit_test(a_deleted_one_is_gone),
         cmocka_unit_test(names_are_text),
