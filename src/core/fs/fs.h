@@ -51,10 +51,11 @@ struct fs_cred {
     bool checked;
     bool cap_fsetid; /* may keep set-id bits; a mount gives it to uid 0 */
     bool walks; /* uses only what it finds by names, and says under which: ino2, name2. reach.c */
+    bool bound; /* of a client that is bound to this user: replica/clients/paths.c */
 };
 
 enum fs_code {
-    FS_FORMAT = 1, /* makes the root directory: mode, cred */
+    FS_FORMAT = 1, /* makes the root directory: mode, cred, flags (snapshots.h) */
     FS_LOOKUP,     /* ino, name -> attr; "." and ".." too */
     FS_GETATTR,    /* ino -> attr */
     FS_SETATTR,    /* ino, set, attr -> attr */
@@ -109,9 +110,8 @@ enum fs_set { /* bits of fs_op.set */
               FS_SET_SIZE = 8,
               FS_SET_ATIME = 16,
               FS_SET_MTIME = 32,
-              FS_SET_CTIME = 64, /* given by a kernel with a write-back cache */
-              FS_SET_ATIME_NOW =
-                  128, /* the operation's time; a user may do that with write permission alone */
+              FS_SET_CTIME = 64,      /* given by a kernel with a write-back cache */
+              FS_SET_ATIME_NOW = 128, /* the operation's time; needs only write permission */
               FS_SET_MTIME_NOW = 256,
               FS_SET_BTIME = 512,   /* for restoring */
               FS_SET_SEALED = 1024, /* of a file: its contents never change again */

@@ -64,6 +64,7 @@ static void pack_cred(const struct fs_cred *cred, Pactfs__Wire__Op *out)
     out->gid = cred->gid;
     out->checked = cred->checked;
     out->cap_fsetid = cred->cap_fsetid;
+    out->bound = cred->bound;
     out->n_groups = cred->group_count;
     out->groups = (uint32_t *)(uintptr_t)cred->groups;
 }
@@ -157,6 +158,7 @@ bool wire_unpack_op(const Pactfs__Wire__Op *op, struct bytes payload, struct fs_
         .group_count = (uint32_t)op->n_groups,
         .checked = op->checked != 0,
         .cap_fsetid = op->cap_fsetid != 0,
+        .bound = op->bound != 0,
     };
     out->now = op->now;
     out->ino = op->ino;

@@ -78,6 +78,7 @@ static enum gate_verdict gate_request_op(const struct gate_peer *peer, struct fs
     if (!own_powers(op))
         return GATE_USER;
     as_the_user(peer, &op->cred);
+    op->cred.bound = true;
     op->now = 0;
     return GATE_PASS;
 }

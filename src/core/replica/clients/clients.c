@@ -49,6 +49,7 @@ static void forget_all(struct clients *c)
     answers_free(c);
     orphans_reset(c);
     counting_end(c);
+    paths_end(c);
     trim_end(&c->trim);
     c->trim = (struct trim){0};
     locks_end(c);

@@ -6,6 +6,7 @@
  *   who asks           session.c; server.h: what is remembered, by stateful.c or by stateless.c
  *                      with answers.c and relay.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
+ *   bound clients      paths.c: the directories above an inode; name_hints.c
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c
  *   locks, open files  locks.c, orphans.c
@@ -28,6 +29,7 @@
 #include "core/replica/clients/elsewhere.h"
 #include "core/replica/clients/guests.h"
 #include "core/replica/clients/locks.h"
+#include "core/replica/clients/paths.h"
 #include "core/replica/clients/prepared.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/server.h"
@@ -77,6 +79,7 @@ struct clients {
     struct schedule schedule;
     struct preparations preparations;
     struct guests guests;
+    struct paths paths;
     struct letter *letters;
     uint32_t away_count; /* write_back.c, J4 */
     uint64_t away_until;

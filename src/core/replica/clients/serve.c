@@ -507,6 +507,7 @@ void call_executed(struct call *call)
     if (call->change && !call->finished)
         keep_in_memory(call);
     add_size(&call->request, c->store);
+    paths_executed(call);
     struct stamp need = call->request.seen;
     if (call->pinned && stamp_less(call->state, need)) /* what is not there left no trace */
         need = call->state;
@@ -563,6 +564,8 @@ void call_execute(struct call *call)
         call_answer_now(call, refused);
         return;
     }
+    if (paths_takes(call))
+        return;
     if (call->near)
         make_room(call); /* it may have waited: guests.c */
     request->record = record;

@@ -67,6 +67,14 @@ struct call_list {
     struct call *first, *last;
 };
 
+/* paths.c: how far the search for a name of an inode has come. */
+struct path_search {
+    uint64_t ino; /* 0: there is none */
+    struct stamp at;
+    struct object_key next;
+    enum err refusal; /* the answer if it finds no other name */
+};
+
 struct call {
     /* What a call that has ended leaves to the next: memory, and what it holds. */
     struct request request; /* comes first; request_begin clears it */
@@ -117,6 +125,7 @@ struct call {
     struct fs_attr directory;        /* and where it has made or removed a name */
     uint64_t undone;                 /* group_ops.undone, before its change was made */
     struct shared *payload;
+    struct path_search search;
 };
 
 enum orphan_step { ORPHANS_REST, ORPHANS_SEEN, ORPHANS_ASKED, ORPHANS_RECLAIM };

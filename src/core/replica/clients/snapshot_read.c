@@ -177,6 +177,16 @@ static enum err find_snapshot(const struct clients *c, uint64_t txn, struct stam
     return there && store_readable(c->store, *at) ? OK : ERR_SNAPSHOT_GONE;
 }
 
+bool snapshot_read_state(const struct call *call, struct stamp *at, bool *whole)
+{
+    uint64_t txn = call->request.op.txn;
+    const struct snapshot_read *read = *find(call->clients, call->session, txn);
+    *whole = !read || !read->only;
+    if (read)
+        *at = read->at;
+    return read || ((txn & FS_TXN_SNAPSHOT) && find_snapshot(call->clients, txn, at) == OK);
+}
+
 bool snapshot_read_takes(struct call *call)
 {
     struct clients *c = call->clients;

@@ -30,6 +30,9 @@ struct snapshot_reads {
 
 /* Begins one, ends one, or reads in one. False: the operation is about none that is known here. */
 bool snapshot_read_takes(struct call *call);
+/* The state in which the call reads; *whole: false if only one file can be read there (A6). False:
+ * it reads in none that is known here. */
+bool snapshot_read_state(const struct call *call, struct stamp *at, bool *whole);
 /* Where nothing is known of clients: those end that nobody has used for a while. */
 void snapshot_reads_tick(struct clients *c);
 /* Those of a session (0: all) are forgotten. */

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * paths.h: the permissions of the directories above an inode, for clients that are bound to a user.
+ * The invariants are in paths.c.
+ */
+#ifndef PACTFS_REPLICA_CLIENTS_PATHS_H
+#define PACTFS_REPLICA_CLIENTS_PATHS_H
+
+#include "core/replica/clients/name_hints.h"
+#include "core/replica/clients/serve.h"
+
+#define PATHS_STEP 2048u /* directory buckets that a search reads in one turn of the loop */
+
+struct paths {
+    struct name_hints hints;
+    struct call_list searching; /* calls that wait for their next step */
+    struct env_timer timer;
+};
+
+/* Before a call is executed. True: it was refused, or waits and is passed to call_execute again. */
+bool paths_takes(struct call *call);
+/* After it was executed: notes the names in its result, and hides what its user may not see. */
+void paths_executed(struct call *call);
+/* No call waits any more. */
+void paths_end(struct clients *c);
+
+#endif
