@@ -142,6 +142,19 @@ static bool each_name(struct rollback *r, int dir, const struct level *level, vi
     return good;
 }
 
+/* With a write-back cache, errors of writes appear only here. */
+static bool sync_mount(int dir)
+{
+    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return errno == EACCES; /* a directory that can be written and not listed */
+    bool good = syncfs(fd) == 0 && fsync(fd) == 0;
+    int number = errno;
+    close(fd);
+    errno = number;
+    return good;
+}
+
 static void begin(struct rollback *r, struct entry_at destination)
 {
     struct rlimit files;
@@ -227,6 +240,7 @@ bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at 
 {
     uint64_t then = 0, now = 0;
     begin(r, destination);
+    sync_mount(destination.dir); /* sizes and holes are known when cached writes have arrived */
     return (check_destination(r, &(struct level){.destination = destination.dir, .bytes = &now},
                               destination.name) &&
             check_source(r, &(struct level){.source = source.dir, .bytes = &then}, source.name) &&
@@ -239,7 +253,7 @@ bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at 
 /* The owner of a directory may have taken its own permissions away. */
 static void make_writable(const struct held_inode *dir)
 {
-    if ((dir->st.st_mode & S_IRWXU) != S_IRWXU && geteuid() != 0)
+    if ((dir->st.st_mode & S_IRWXU) != S_IRWXU)
         chmod(dir->path, (dir->st.st_mode & 07777) | S_IRWXU);
 }
 
@@ -540,19 +554,6 @@ static bool restore_tree(struct rollback *r, const struct held_inode *then, stru
         return false;
     bool done = prune_directory(r, then, now) && fill_directory(r, then, now);
     return close_hold(r, now, done) && finish_directory(r, then, now);
-}
-
-/* With a write-back cache, errors appear only now. */
-static bool sync_mount(int dir)
-{
-    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return errno == EACCES; /* a directory that can be written and not listed */
-    bool good = syncfs(fd) == 0 && fsync(fd) == 0;
-    int number = errno;
-    close(fd);
-    errno = number;
-    return good;
 }
 
 bool rollback_run(struct rollback *r, struct entry_at source, struct entry_at destination)
