@@ -198,7 +198,7 @@ static void open_log(const struct space *space)
     snprintf(path, sizeof path, "%s/mounts", space->cells[0].home);
     mkdir(path, 0700);
     snprintf(path, sizeof path, "%s/mounts/names.log", space->cells[0].home);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return;
     dup2(fd, STDERR_FILENO);

@@ -12,6 +12,7 @@
 #include "cli/check.h"
 #include "cli/cli.h"
 #include "core/base/assert.h"
+#include "io/nofollow.h"
 
 #define STEPS_DEFAULT 20000000 /* of a search: some seconds */
 
@@ -124,13 +125,13 @@ static int draw(struct check *check, struct finding *finding, const char *file)
 {
     struct text svg = {0};
     verdict_draw(check->file.history, &finding->verdict, &svg);
-    FILE *out = fopen(file, "we");
+    FILE *out = create_named(file);
     bool good = out && fwrite(svg.data, 1, svg.len, out) == svg.len;
     if (out && fclose(out) != 0)
         good = false;
     text_free(&svg);
     return good ? EXIT_DONE
-                : complain("the picture %s cannot be written: %s", file, strerror(errno));
+                : complain("the picture %s cannot be written: %s", file, open_error(errno));
 }
 
 static int draw_all(struct check *check, const char *file)

@@ -11,6 +11,7 @@
 #include "cli/cli.h"
 #include "core/contract/nearest.h"
 #include "io/history/history_file.h"
+#include "io/nofollow.h"
 #include "record/record.h"
 
 #define OPERATIONS_DEFAULT   10000
@@ -87,9 +88,9 @@ static int write_history(struct history *history, const char *output, const char
     char by[128];
     snprintf(by, sizeof by, "%s", made_by);
     struct history_file file = {.history = history, .made_by = by};
-    FILE *out = output ? fopen(output, "we") : stdout;
+    FILE *out = output ? create_named(output) : stdout;
     if (!out)
-        return complain("%s cannot be written: %s", output, strerror(errno));
+        return complain("%s cannot be written: %s", output, open_error(errno));
     enum err err = history_file_write(&file, out);
     int number = errno;
     if (output && fclose(out) != 0 && err == OK) {

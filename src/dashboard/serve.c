@@ -329,7 +329,8 @@ static enum err listen_for_commands(struct web *web, struct store_error *error)
 {
     struct control_events events = {.request = on_control, .ctx = web, .name = WEB_CONTROL};
     int home = open(web->options.home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int lock = home < 0 ? -1 : openat(home, WEB_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int lock =
+        home < 0 ? -1 : openat(home, WEB_LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (lock < 0)
         return err_say(error, ERR_IO, "Cannot write in %.300s: %s.", web->options.home,
                        strerror(errno));

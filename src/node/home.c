@@ -22,6 +22,7 @@
 #include "core/base/text.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "io/nofollow.h"
 #include "io/whole_file.h"
 
 #define COMMAND_MAX 200
@@ -161,7 +162,7 @@ static enum err take_lock(struct home *home, bool read_only, struct store_error 
     if (home->lock_fd < 0 && errno == ENOENT && read_only)
         return OK; /* nobody ever ran here */
     if (home->lock_fd < 0 && errno == ENOENT)
-        home->lock_fd = openat(home->fd, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        home->lock_fd = openat(home->fd, "lock", O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (home->lock_fd < 0)
         return refuse_errno(error, "cannot open the lock file in", home->path);
     if (flock(home->lock_fd, LOCK_EX | LOCK_NB) == 0)
@@ -177,6 +178,27 @@ static enum err take_lock(struct home *home, bool read_only, struct store_error 
                        state.pid, command_on("down", home->path, command));
     return err_say(error, ERR_LOCKED,
                    "%.300s is in use by another process. Wait for it to end, or stop it.",
+                   home->path);
+}
+
+static int find_foreign_link(const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+    (void)path;
+    (void)walk;
+    return type == FTW_SL && link_is_foreign(st->st_uid);
+}
+
+/* Root may work in a home that another user controls, as for a backup. A link there would direct
+ * root's writes to a place of that user's choice. */
+static enum err check_links(const struct home *home, struct store_error *error)
+{
+    struct stat st;
+    if (geteuid() != 0 || fstat(home->fd, &st) != 0 || (st.st_uid == 0 && !(st.st_mode & 022)) ||
+        nftw(home->path, find_foreign_link, 16, FTW_PHYS | FTW_MOUNT) != 1)
+        return OK;
+    return err_say(error, ERR_PERM,
+                   "%.300s holds a symbolic link of another user, and root follows none. Run the "
+                   "command as that user (sudo -u), or remove the link.",
                    home->path);
 }
 
@@ -208,8 +230,9 @@ enum err home_open(const struct home_open_options *options, struct home *home,
     if (err != OK)
         return err;
     home->fd = open(home->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    err = home->fd < 0 ? refuse_errno(error, "cannot open", home->path)
-                       : take_lock(home, options->read_only, error);
+    err = home->fd < 0 ? refuse_errno(error, "cannot open", home->path) : check_links(home, error);
+    if (err == OK)
+        err = take_lock(home, options->read_only, error);
     if (err != OK) {
         home_close(home);
         if (home->made)
@@ -304,7 +327,8 @@ enum err home_save_state(const struct home *home, const struct home_state *state
     if (!json)
         return ERR_INVAL; /* a mount's name that is not UTF-8 */
     enum err err = OK;
-    int fd = openat(home->fd, "state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd =
+        openat(home->fd, "state.new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || json_dumpfd(json, fd, JSON_INDENT(2)) != 0 ||
         renameat(home->fd, "state.new", home->fd, "state.json") != 0)
         err = err_from_errno(errno);

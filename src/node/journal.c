@@ -119,7 +119,7 @@ void journal_debug(const char *format, ...)
 /* Standard output and error, also of libraries, go to the file. */
 static int redirect(int home_fd)
 {
-    int fd = openat(home_fd, "log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int fd = openat(home_fd, "log", O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return -1;
     int failed = dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0;

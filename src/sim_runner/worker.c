@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "io/history/history_file.h"
+#include "io/nofollow.h"
 #include "sim_runner/sim.h"
 
 static uint64_t cpu_ns(void)
@@ -85,7 +86,7 @@ static void take_failure(struct failure *failure, uint64_t seed, const struct ru
 static void say_trouble(struct shared_slot *shared, const char *path)
 {
     snprintf(shared->trouble, sizeof shared->trouble, "%s cannot be written: %s", path,
-             strerror(errno));
+             open_error(errno));
 }
 
 static void write_history(const struct worker *worker, const struct scenario *scenario,
@@ -98,7 +99,7 @@ static void write_history(const struct worker *worker, const struct scenario *sc
                                 .promises = scenario->promises != 0};
     for (unsigned i = 0; i < PROMISE_COUNT; i++)
         file.promised[i] = scenario->promises >> i & 1;
-    FILE *out = fopen(worker->options->history, "we");
+    FILE *out = create_named(worker->options->history);
     bool good = out && history_file_write(&file, out) == OK;
     if (out && fclose(out) != 0)
         good = false;
@@ -113,7 +114,7 @@ static void write_picture(const struct worker *worker, const struct run_result *
     if (result->verdict.result != CHECK_BROKEN)
         return;
     verdict_draw(result->history, &result->verdict, &svg);
-    FILE *out = fopen(worker->options->svg, "we");
+    FILE *out = create_named(worker->options->svg);
     bool good = out && fwrite(text_string(&svg), 1, svg.len, out) == svg.len;
     if (out && fclose(out) != 0)
         good = false;

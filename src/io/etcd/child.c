@@ -172,7 +172,7 @@ static int log_open(struct etcd_child *child)
     char path[PATH_MOST];
     struct stat st;
     log_path(child, "etcd.log", path);
-    child->log_fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    child->log_fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     child->log_bytes =
         child->log_fd >= 0 && fstat(child->log_fd, &st) == 0 ? (uint64_t)st.st_size : 0;
     return child->log_fd;

@@ -380,7 +380,7 @@ static enum err take_lock(struct registry_db *db, const char *dir, struct store_
     if (mkdir(dir, 0700) < 0 && errno != EEXIST)
         return err_say(error, err_from_errno(errno), "%s cannot be made: %s.", dir,
                        strerror(errno));
-    db->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    db->lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (db->lock < 0)
         return err_say(error, err_from_errno(errno), "%s cannot be opened: %s.", path,
                        strerror(errno));

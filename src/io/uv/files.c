@@ -59,7 +59,7 @@ enum err posix_file_open(struct env *env, const char *path, enum env_open how,
         [ENV_READ] = O_RDONLY,
         [ENV_WRITE] = O_RDWR,
         [ENV_CREATE] = O_RDWR | O_CREAT | O_EXCL,
-        [ENV_CREATE_OR_OPEN] = O_RDWR | O_CREAT,
+        [ENV_CREATE_OR_OPEN] = O_RDWR | O_CREAT | O_NOFOLLOW,
     };
     (void)env;
     INVARIANT((unsigned)how < sizeof flags / sizeof flags[0]);

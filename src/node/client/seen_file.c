@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/base/hex.h"
 #include "core/client/routing/seen.h"
+#include "io/nofollow.h"
 #include "io/whole_file.h"
 #include "node/client/connection.h"
 
@@ -44,7 +45,7 @@ static void put_in_place(const char *path, struct bytes bytes)
 {
     char draft[PATH_ROOM + 16];
     snprintf(draft, sizeof draft, "%s.%ld", path, (long)getpid());
-    FILE *file = fopen(draft, "we");
+    FILE *file = create_named(draft);
     bool good = file && fwrite(bytes.data, 1, bytes.len, file) == bytes.len;
     if (!file || fclose(file) != 0 || !good || rename(draft, path) != 0)
         unlink(draft);

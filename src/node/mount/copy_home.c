@@ -109,7 +109,7 @@ bool copy_home_find(const char *home, const char *volume, struct copy_home *out)
 enum err copy_home_lock(struct copy_home *copy, const char *mount, struct store_error *error)
 {
     char path[PLACE_MAX], holder[HOME_PATH_MAX] = "";
-    int fd = open(place(copy, "lock", path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(place(copy, "lock", path), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return refuse(error, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) == 0) {

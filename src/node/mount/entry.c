@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/nofollow.h"
 #include "node/mount/mounting_private.h"
 #include "node/mount/time_text.h"
 
@@ -29,7 +30,8 @@ static int redirect(const struct entry *entry, int flags)
 {
     char name[80];
     snprintf(name, sizeof name, "%s.log", entry->id);
-    int fd = openat(entry->folder, name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | flags, 0600);
+    int fd = openat(entry->folder, name,
+                    O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
     if (fd < 0)
         return -1;
     int failed = dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0;
@@ -56,7 +58,7 @@ enum err entry_open(struct mounting *mounting)
     snprintf(path, sizeof path, "%s/mounts", mounting->options->home);
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return refuse(mounting, "make");
-    entry->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    entry->folder = open_named(path, O_RDONLY | O_DIRECTORY, 0);
     if (entry->folder < 0)
         return refuse(mounting, "open");
     snprintf(entry->id, sizeof entry->id, "%08x-%ld",
@@ -81,7 +83,8 @@ enum err entry_write(const struct mounting *mounting)
     if (mounting->options->committed)
         json_object_set_new(json, "committed", json_true());
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    int fd = openat(entry->folder, entry->id, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd = openat(entry->folder, entry->id, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
+                    0600);
     bool written = text && fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text);
     enum err err = written ? OK : err_from_errno(errno);
     if (fd >= 0)

@@ -1,0 +1,52 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Root writes through no symbolic link that another user has placed."""
+import os
+import sys
+
+import volume
+from backup_test import read, write
+
+USER = 4321
+
+
+class Links(volume.Case):
+    def setUp(self):
+        super().setUp()
+        self.outside = f'{self.top}/outside'
+        write(self.outside, b'precious')
+
+    def plant(self, path, owner=USER):
+        if os.path.lexists(path):
+            os.unlink(path)
+        os.symlink(self.outside, path)
+        os.lchown(path, owner, owner)
+
+    def test_home_of_another_user(self):
+        """A backup starts a volume that does not run."""
+        self.up()
+        self.down()
+        os.chown(self.home, USER, USER)
+        for name in ('log', 'state.new', 'volume/format.new'):
+            self.plant(f'{self.home}/{name}')
+            self.bad('backup', self.home, f'{self.top}/backups', says=['symbolic link'])
+            self.assertEqual(read(self.outside), b'precious')
+            os.unlink(f'{self.home}/{name}')
+        self.good('backup', self.home, f'{self.top}/backups')
+
+    def test_output_file(self):
+        record = ['record', self.top, '--workload', 'register', '--operations', '5', '--output']
+        self.plant(f'{self.top}/history')
+        self.assertIn('symbolic link', self.run_pactfs(*record, f'{self.top}/history').stderr)
+        self.assertEqual(read(self.outside), b'precious')
+        self.assertIn('{', self.good(*record, '/dev/stdout'))
+        self.plant(f'{self.top}/history', owner=0)
+        self.good(*record, f'{self.top}/history')
+        self.assertIn(b'{', read(self.outside))
+
+
+if __name__ == '__main__':
+    if os.geteuid() != 0:
+        print('links of other users need root')
+        sys.exit(77)
+    volume.main()
