@@ -7,6 +7,7 @@ The seed decides commands and contents, not timing: a finding may take several t
 """
 import argparse
 import collections
+import itertools
 import os
 import random
 import shutil
@@ -18,7 +19,7 @@ import faults
 import features
 import presets
 from chores import CHORES
-from deployment import mm
+from deployment import TROUBLE, mm
 from rounds import Round
 from shell import Failed
 
@@ -60,7 +61,7 @@ def parse():
 
 class Campaign:
     def __init__(self, options):
-        self.options, self.rounds = options, 0
+        self.options, self.rounds, self.chores = options, 0, {}
         self.tally = collections.defaultdict(collections.Counter)  # (preset, kind) -> fault -> findings
 
     def report(self, preset, fault, findings):
@@ -86,11 +87,11 @@ class Campaign:
                     return
             seed += 1
 
-    def play(self, deployment, preset, turn, chores, known):
+    def play(self, deployment, preset, turn, known):
         name, target, seed = turn
         began, label = time.monotonic(), f'{name}:{target}'
         round_ = Round(deployment, faults.FAULTS[name](deployment, name, target, self.options), f'{seed} {preset} {label}')
-        round_.run(chores, known)
+        round_.run(self.chores[preset], known)
         self.rounds += 1
         print(f'{preset:10} {label:18} {time.monotonic() - began:4.0f} s {sum(one.steps for one in round_.activities):5} steps  '
               f'{f"{len(round_.findings)} FINDINGS" if round_.findings else "clean"}', flush=True)
@@ -102,21 +103,26 @@ class Campaign:
         return round_
 
     def run(self, preset):
+        turns = self.schedule(preset)
+        for first in turns:
+            try:
+                self.run_cell(preset, itertools.chain([first], turns))
+            except TROUBLE as error:
+                print(f'{preset:10} between rounds', flush=True)
+                self.report(preset, 'no fault', [('error', str(error))])
+
+    def run_cell(self, preset, turns):
         """Rounds share a cell until one has findings, so that damage is blamed on the fault that did it."""
-        turns, chores = self.schedule(preset), None
-        turn = next(turns, None)
-        while turn:
-            with deployments.running(preset, self.options.recovery, disks=any(name == 'full-disk' for name, _ in self.options.plan)) as deployment:
-                chores = chores or features.usable(deployment)
-                known, clean = {'barriers'}, []
-                while turn:
-                    round_ = self.play(deployment, preset, turn, chores, known)
-                    turn = next(turns, None)
-                    if round_.findings:
-                        break
-                    clean.append(round_)
-                else:
-                    self.recheck(preset, clean[:-1])
+        with deployments.running(preset, self.options.recovery, disks=any(name == 'full-disk' for name, _ in self.options.plan)) as deployment:
+            if preset not in self.chores:
+                self.chores[preset] = features.usable(deployment)
+            known, clean = {'barriers'}, []
+            for turn in turns:
+                round_ = self.play(deployment, preset, turn, known)
+                if round_.findings:
+                    return
+                clean.append(round_)
+            self.recheck(preset, clean[:-1])
 
     def recheck(self, preset, rounds):
         for round_ in rounds:
@@ -132,8 +138,8 @@ class Campaign:
             with deployments.running(preset, self.options.recovery) as deployment:
                 rows[preset] = features.row(deployment)
             for name in CHORES:
-                if rows[preset][name][0] == features.FAILS:
-                    self.tally[preset, 'feature fails'][name] += 1
+                if rows[preset][name][0] in features.BAD:
+                    self.tally[preset, f'feature table: {rows[preset][name][0]}'][name] += 1
         print(features.markdown(rows), flush=True)
 
     def summarise(self):

@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import shutil
+import subprocess
 import sys
 
 import presets
@@ -20,6 +21,9 @@ NODES = 4  # what bft needs; for the other presets, one is a spare
 
 class Unsettled(Exception):
     """The volume did not get back to normal by itself."""
+
+
+TROUBLE = (Unsettled, shell.Failed, RuntimeError, TimeoutError, subprocess.TimeoutExpired)  # the last three come from machines.py
 
 
 @dataclasses.dataclass(eq=False)

@@ -10,7 +10,8 @@ from deployment import Local, Unsettled
 from faults import Fault
 from rounds import Round
 
-WORKS, REFUSED, FAILS, NO_CELL = 'works', 'refused', 'FAILS', 'needs a cell'
+WORKS, REFUSED, NO_CELL, FAILS, MISLEADS = 'works', 'refused', 'needs a cell', 'FAILS', 'FALSE CAUSE'
+BAD = (FAILS, MISLEADS)
 COMMANDS = {'snapshot': '`pactfs snapshot` and `pactfs restore`; with `local`, `mkdir .snapshots/NAME`', 'backup': '`pactfs backup` and `--restore`',
             'quota': '`pactfs quota set`', 'scrub': '`pactfs scrub`', 'move': '`pactfs volume move`: another replica becomes the primary',
             'relocate': '`pactfs volume set --on`: a replica moves to another node', 'txn': '`pactfs txn`',
@@ -31,7 +32,7 @@ def outcome(chores, name):
         said = re.sub(r' --home \S+', '', said).replace(f'/{chores.round.folder}/{chores.name}/{chores.own}', '/DIR')
         if refusal.failure.code not in (1, 2):
             return FAILS, str(refusal)
-        return (FAILS, f'refused with a false cause: {said}') if FALSE_CAUSE.search(said) else (REFUSED, said)
+        return MISLEADS if FALSE_CAUSE.search(said) else REFUSED, said
     except (Wrong, shell.Failed, Unsettled) as failure:
         return FAILS, str(failure)
 
@@ -46,9 +47,9 @@ def row(deployment, names=CHORES):
 
 
 def usable(deployment):
-    """The chores for the rounds: those that work without a fault. The two slow ones are not tried first."""
+    """The chores for the rounds: those that the preset does not refuse. The two slow ones are not tried first."""
     found = row(deployment, ('snapshot', 'backup', 'quota', 'move', 'txn'))
-    names = [name for name, (result, _) in found.items() if result == WORKS] + ['scrub']
+    names = [name for name, (result, _) in found.items() if result in (WORKS, FAILS)] + ['scrub']
     return names + ['relocate'] * ('move' in names)
 
 

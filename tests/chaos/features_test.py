@@ -25,7 +25,7 @@ class Features(unittest.TestCase):
         for preset, shown in page.items():
             with self.subTest(preset), deployments.running(preset, RECOVERY_S) as deployment:
                 found = features.row(deployment)
-                self.assertEqual({name: said for name, (result, said) in found.items() if result == features.FAILS}, {})
+                self.assertEqual({name: said for name, (result, said) in found.items() if result in features.BAD}, {})
                 self.assertEqual({name: result for name, (result, _) in found.items()}, shown, f'{ADVICE}\n{found}')
 
 

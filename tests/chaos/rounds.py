@@ -11,7 +11,7 @@ import shell
 from activity import Wrong
 from chores import Chores, Refused
 from commands import Commands, Divergence
-from deployment import Unsettled
+from deployment import TROUBLE, Unsettled
 from programs import Git, SQLite
 from streams import Appender, Browser, LargeFiles
 
@@ -206,7 +206,7 @@ class Round:
             self.judge(known)
         except Unsettled as error:
             self.report('no recovery', str(error))
-        except (shell.Failed, RuntimeError, TimeoutError) as error:
+        except TROUBLE as error:
             self.report('error', f'outside the fault: {error}')
         finally:
             self.over.set()

@@ -56,5 +56,6 @@ class Browser(Activity):
         try:
             self.sh('ls -l ../*/ > /dev/null')
         except shell.Failed as failure:
-            if failure.said.count('ls: ') != failure.said.count('No such file or directory') or not failure.code:
+            removed = failure.said.count('No such file or directory') + failure.said.count('Stale file handle')
+            if not failure.code or not removed or failure.said.count('ls: ') != removed:
                 raise
