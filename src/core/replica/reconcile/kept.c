@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/mark.h"
+#include "core/env/transfer.h"
 #include "core/fs/dir.h"
 #include "core/replica/reconcile/ino_set.h"
 
@@ -25,6 +26,7 @@
 #define SPARE   (UINT64_C(192) << 20) /* of the disk: for what is changed while apart */
 
 struct fetch {
+    struct transfer transfer;
     struct object_key block;
     uint64_t serial, asked; /* serial 0: it is free */
 };
@@ -218,6 +220,7 @@ static void ask(struct kept *k, struct fetch *fetch)
     m.names = &name;
     m.name_count = 1;
     send_message(group, group->view.primary, &m);
+    fetch->transfer = transfer_begin(group->net, group->view.primary);
 }
 
 static struct fetch *free_fetch(struct kept *k)
@@ -402,9 +405,13 @@ void kept_tick(struct kept *k, bool may)
         return;
     store_left(k->options.store, &left);
     k->full = left.available < SPARE;
-    for (uint32_t i = 0; i < FETCHES && !k->full; i++)
-        if (k->fetches[i].serial && now_ns(k) - k->fetches[i].asked > k->options.retry_ns)
-            ask_again(k, &k->fetches[i]);
+    for (uint32_t i = 0; i < FETCHES && !k->full; i++) {
+        struct fetch *fetch = &k->fetches[i];
+        if (fetch->serial && transfer_progressed(&fetch->transfer, k->options.group->net))
+            fetch->asked = now_ns(k);
+        if (fetch->serial && now_ns(k) - fetch->asked > k->options.retry_ns)
+            ask_again(k, fetch);
+    }
     if (!has_all(k) || k->lets_go || k->loose.table.count || k->going.table.count)
         go_on(k, 0);
 }
