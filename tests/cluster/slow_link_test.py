@@ -4,7 +4,9 @@
 
 PACTFS_SOAK=1 writes more, and tries more presets. PACTFS_PRESETS=a,b names the presets.
 """
+import glob
 import os
+import shutil
 import sys
 import time
 import unittest
@@ -53,7 +55,7 @@ class SlowLinks(unittest.TestCase):
         cls.machines = mm.Machines()
         cls.addClassCleanup(cls.machines.close)
         cls.machines.__enter__()
-        cls.nodes, cls.clients = cls.machines.cell(3, clients=4)
+        cls.nodes, cls.clients = cls.machines.cell(4 if 'bft' in PRESETS else 3, clients=4)
         cls.volumes = 0
 
     def show(self):
@@ -70,6 +72,9 @@ class SlowLinks(unittest.TestCase):
         first = self.nodes[0]
         first.run('volume', 'create', self.volume, '--contract', preset, *extra, *contract, '--home', first.home)
         first.run('volume', 'show', self.volume, '--watch', '--home', first.home)
+        for key in glob.glob(f'{first.home}/tls/owner*'):  # of a `bft` volume
+            for client in self.clients:
+                shutil.copy(key, f'{client.home}/tls')
         self.dirs = [client.mount(self.volume, f'{self.volume}-{client.name}') for client in self.clients[:mounts]]
         self.view = self.show().get('view')
         return self.dirs
@@ -141,6 +146,27 @@ class SlowLinks(unittest.TestCase):
                 self.write_while_read(preset, self.clients[:1], 12 if SOAK else 4 if preset == 'strong' else 2)
                 self.end()
 
+    def test_slow_reader_keeps_its_session(self):
+        """A recall reaches a machine whose link is full of what it reads."""
+        here, there = self.begin('strong', 2)
+        blocks, slow = 8 if SOAK else 3, self.clients[0]
+        write(f'{there}/file', blocks)
+        os.mkdir(f'{here}/own')
+        with open(f'{here}/own/note', 'wb', buffering=0) as note, ThreadPoolExecutor(1) as pool:
+            shape(slow, '5mbit')
+            began = time.monotonic()
+            reader = pool.submit(self.check, here, 'file', blocks)
+
+            def exchange():
+                note.write(b'.')
+                self.assertEqual(os.stat(f'{there}/own/note').st_size, note.tell())
+                return reader.done()
+            mm.until('the file is read', exchange)
+            reader.result()
+            os.fsync(note.fileno())
+            print(f'\nread {blocks} MiB at 5 Mbit/s: {time.monotonic() - began:.1f} s; {note.tell()} writes meanwhile')
+        self.end()
+
     def test_one_stream_to_very_slow_nodes(self):
         for preset in PRESETS if SOAK else PRESETS[:1]:
             with self.subTest(preset):
@@ -160,7 +186,7 @@ class SlowLinks(unittest.TestCase):
         sent = sum(map(sent_bytes, self.nodes)) / blocks / MIB
         print(f'\na snapshot of {blocks} MiB at 5 Mbit/s: {time.monotonic() - began:.1f} s; sent for each byte: {sent:.2f}')
         self.assertLess(sent, 1.8)
-        self.view = dict(self.view, number=self.view['number'] + 1, members=[1, 2, 3])
+        self.view = dict(self.view, number=self.view['number'] + 1, members=self.show()['view']['members'])
         self.end()
 
     def test_failure_and_catch_up(self):

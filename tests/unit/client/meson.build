@@ -20,4 +20,3 @@ test('agent near', executable('agent_near_test', 'near_test.c', 'managers.c',
 test('agent snapshots', executable('agent_snapshots_test', 'snapshots_test.c', dependencies: replica_fixture_dep), suite: 'unit')
 test('agent slow link', executable('agent_slow_link_test', 'slow_link_test.c', 'managers.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
-test('replica slow link', executable('replica_slow_link_test', '../replica/slow_link_test.c', '../replica/manager.c', dependencies: [sim_dep, cmocka]), suite: 'unit')

@@ -28,16 +28,26 @@ static struct net_flow flow(struct net *net, uint32_t peer)
     return flows[peer];
 }
 
-static int set_up(void **state)
+static int set_up_with(void **state, void (*make_manager)(struct manager *m))
 {
     static struct manager m;
     memset(flows, 0, sizeof flows);
-    manager_new(&m);
+    make_manager(&m);
     ops = *m.net.ops;
     ops.flow = flow;
     m.net.ops = &ops;
     *state = &m;
     return 0;
+}
+
+static int set_up(void **state)
+{
+    return set_up_with(state, manager_new);
+}
+
+static int set_up_voting(void **state)
+{
+    return set_up_with(state, manager_new_voting);
 }
 
 static int tear_down(void **state)
@@ -115,15 +125,21 @@ static void busy_link_does_not_excuse_a_dead_disk(void **state)
     assert_false(view_has(&m->view, BACKUP));
 }
 
+/* A primary whose only backup is silent removes it, or steps down. */
+static bool counts_on_backup(const struct manager *m)
+{
+    return primary_part(m->manager) == PART_PRIMARY && view_has(&m->view, BACKUP);
+}
+
 static void delayed_heartbeats_are_excused_for_a_while(void **state)
 {
     struct manager *m = *state;
     add_backup(m);
     m->alive[BACKUP] = false;
     trickle(m, &flows[BACKUP].received, 4096, 2 * FAILOVER);
-    assert_true(view_has(&m->view, BACKUP));
+    assert_true(counts_on_backup(m));
     trickle(m, &flows[BACKUP].received, 4096, FAILOVER);
-    assert_false(view_has(&m->view, BACKUP));
+    assert_false(counts_on_backup(m));
 }
 
 static void fast_link_excuses_no_silence(void **state)
@@ -132,7 +148,7 @@ static void fast_link_excuses_no_silence(void **state)
     add_backup(m);
     m->alive[BACKUP] = false;
     trickle(m, &flows[BACKUP].received, 10u << 20, SUSPECT + HEARTBEAT);
-    assert_false(view_has(&m->view, BACKUP));
+    assert_false(counts_on_backup(m));
 }
 
 /* Records that are sent of twelve writes of 256 KiB, which the backup does not acknowledge. */
@@ -167,6 +183,43 @@ static void window_is_small_on_a_slow_link(void **state)
 static void window_is_large_on_a_fast_link(void **state)
 {
     assert_int_equal(window_at(*state, 125000000), 12);
+}
+
+/* Node 2 was the primary, and node 3 has records that the candidate lacks. */
+static void candidate_waits_for_records_in_transit(void **state)
+{
+    struct manager *m = *state;
+    flows[3].received = 1;
+    manager_view(m, m->view.number + 1, 2, 1u << SELF | 1u << 2 | 1u << 3);
+    m->proposed.number = 0;
+    for (int i = 0; i < 200 && primary_part(m->manager) != PART_CANDIDATE; i++)
+        manager_pass(m, 10 * MS);
+    trickle(m, &flows[3].received, 4096, FAILOVER / 2 + 2 * HEARTBEAT);
+    assert_int_equal(m->proposed.number, 0);
+    manager_pass(m, SUSPECT); /* the progress ends */
+    assert_int_equal(m->proposed.primary, SELF);
+    assert_int_not_equal(m->proposed.number, 0);
+}
+
+static void elected_primary_stays_while_its_link_is_loaded(void **state)
+{
+    struct manager *m = *state;
+    flows[SELF].arrived = 1;
+    for (uint32_t node = 2; node <= 3; node++) {
+        struct stamp last = store_last_stamp(m->store);
+        struct message join = {
+            .kind = MESSAGE_JOIN, .last = last, .stamp = last, .whole = true, .life = node};
+        m->alive[node] = m->takes[node] = true;
+        m->life[node] = node;
+        m->has[node] = last;
+        manager_give(m, node, &join);
+        manager_pass(m, FAILOVER / 2);
+    }
+    m->alive[2] = m->alive[3] = false;
+    trickle(m, &flows[SELF].arrived, 4096, FAILOVER);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    manager_pass(m, FAILOVER / 2); /* the progress ends */
+    assert_int_not_equal(primary_part(m->manager), PART_PRIMARY);
 }
 
 /* --- the primary and a client that writes back --- */
@@ -260,6 +313,9 @@ int main(void)
         TEST(fast_link_excuses_no_silence),
         TEST(window_is_small_on_a_slow_link),
         TEST(window_is_large_on_a_fast_link),
+        TEST(candidate_waits_for_records_in_transit),
+        cmocka_unit_test_setup_teardown(elected_primary_stays_while_its_link_is_loaded,
+                                        set_up_voting, tear_down),
         TEST(session_lasts_while_its_data_comes),
         TEST(other_traffic_does_not_keep_a_lease),
         TEST(session_lasts_while_the_replicas_are_slow),

@@ -75,6 +75,16 @@ void detector_reset(struct primary *p)
     p->detector.may_stand = 0;
 }
 
+bool detector_links_loaded(struct primary *p, uint64_t within_ns)
+{
+    struct detector *d = &p->detector;
+    struct net_flow flow = net_flow_of(p->group.net, p->self);
+    if (d->moved && d->moved != flow.arrived + flow.received)
+        d->moved_at = now_ns(p);
+    d->moved = flow.arrived + flow.received;
+    return d->moved_at && now_ns(p) - d->moved_at < within_ns;
+}
+
 /* --- a primary that may be the faulty one --- */
 
 /* For longer than a client that waits for an answer stays silent. */

@@ -14,7 +14,8 @@ struct peer;
 
 struct detector {
     struct delays delays;
-    uint64_t received;  /* when any message arrived last, from a replica or a client */
+    uint64_t received;        /* when any message arrived last, from a replica or a client */
+    uint64_t moved, moved_at; /* bytes of data on all links of this node; when they last grew */
     uint64_t may_stand; /* FD5: from then on, if it hears somebody; 0: it has not stepped down */
 };
 
@@ -29,6 +30,8 @@ uint64_t detector_margin(const struct primary *p);
 uint64_t detector_margin_for(const struct primary *p, const struct peer *peer);
 /* As group_ops.grace. */
 uint64_t detector_grace(const struct primary *p);
+/* Has data moved on any link of this node within so long? To be asked every tick. */
+bool detector_links_loaded(struct primary *p, uint64_t within_ns);
 /* The primary is about to propose a view without silent members. True: it has stepped down instead
  * (FD4), or waits for the registry to do so. */
 bool detector_steps_down(struct primary *p);

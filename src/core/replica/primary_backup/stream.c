@@ -401,7 +401,7 @@ static void watch_link(struct primary *p, struct peer *peer)
     struct net_flow flow = net_flow_of(p->group.net, peer->node);
     uint64_t moved = flow.arrived + flow.received;
     uint64_t heard = peer->node == p->group.view.primary ? p->heard : peer->heard;
-    if (heard >= link->looked || !link->moved)
+    if (heard >= link->looked || p->candidate_since >= link->looked || !link->moved)
         link->moved_when_heard = moved;
     if (moved < link->moved)
         link->alive = 0; /* the connection broke */
@@ -414,7 +414,8 @@ static void watch_link(struct primary *p, struct peer *peer)
 void peers_watch_links(struct primary *p)
 {
     for (uint32_t i = 0; i < p->peer_count; i++)
-        watch_link(p, &p->peers[i]);
+        if (p->part != PART_CANDIDATE || !p->peers[i].flushed) /* it has sent all that it has */
+            watch_link(p, &p->peers[i]);
 }
 
 uint64_t peer_alive_at(const struct primary *p, const struct peer *peer, uint64_t heard)

@@ -375,9 +375,24 @@ static void stand_back(struct primary *p)
     p->stands_back_until = now_ns(p) + 3 * p->timing.suspect;
 }
 
+/* The time since the candidacy began, or since records of a member were last on their way. */
+static uint64_t flush_stalled(struct primary *p)
+{
+    uint64_t since = p->candidate_since;
+    peers_watch_links(p);
+    for (uint32_t i = 0; i < p->peer_count; i++) {
+        const struct peer *peer = &p->peers[i];
+        uint64_t alive = peer_alive_at(p, peer, p->candidate_since);
+        if (view_has(&p->group.view, peer->node) && peer->node != p->group.view.primary &&
+            alive > since)
+            since = alive;
+    }
+    return now_ns(p) - since;
+}
+
 void candidate_tick(struct primary *p)
 {
-    uint64_t now = now_ns(p), waited = now - p->candidate_since, margin = detector_margin(p);
+    uint64_t now = now_ns(p), waited = flush_stalled(p), margin = detector_margin(p);
     if (p->proposal.active)
         return;
     if (!p->group.whole || p->broken || p->group.stopping) {

@@ -146,6 +146,9 @@ static bool gives_way(struct primary *p)
 {
     struct votes *v = p->votes;
     uint64_t now = now_ns(p), patience = votes_patience(p) + (p->quiet ? p->timing.failover : 0);
+    /* A node that moves data is not deaf. The answers may wait behind that data, in the network. */
+    if (detector_links_loaded(p, 2 * patience))
+        patience += 2 * p->timing.failover;
     if (p->group.view.count > 1 && now - p->reign_began > patience && judged_to(p) > patience &&
         !votes_confirmed(p, judged_to(p) - patience)) {
         MARK(primary_deaf);
@@ -154,6 +157,8 @@ static bool gives_way(struct primary *p)
         return true;
     }
     if (detector_margin(p)) /* stalls say nothing of the links, and an election adds to the load */
+        v->rounds = 0;
+    if (detector_links_loaded(p, p->timing.failover)) /* the queue would move with the primary */
         v->rounds = 0;
     uint32_t to = v->rounds >= SLOW_ROUNDS && p->answer_us > SLOW_US ? faster(p, now) : 0;
     if (!to || p->group.yields)
