@@ -78,17 +78,11 @@ static bool votes_lack(const json_t *volume, const struct contract *c, char *buf
         snprintf(buf, size, "CHANGES WAIT: %llu of %llu votes are in reach, and %llu are needed",
                  there, all, write);
     else if (answer_number(votes, "copies") < c->least)
-        snprintf(buf, size, "CHANGES WAIT: %llu copies of the data are in reach, least = %u",
+        snprintf(buf, size, "CHANGES WAIT: %llu replicas with data are reachable, least = %u",
                  answer_number(votes, "copies"), c->least);
     else
         return false;
     return true;
-}
-
-/* "2 of 3 copies"; with witnesses, which are none, "replicas". */
-static const char *copies(const struct contract *c)
-{
-    return c->witnesses ? "replicas" : "copies";
 }
 
 bool volume_whole(const json_t *volume)
@@ -128,15 +122,15 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
     else if (json_object_get(volume, "serves") && !json_get_true(volume, "serves"))
         snprintf(buf, size, "NO PRIMARY answers: calls wait");
     else if (there < c.least)
-        snprintf(buf, size, "CHANGES WAIT: %u of %u copies, least = %u", there, c.replicas,
+        snprintf(buf, size, "CHANGES WAIT: %u of %u replicas, least = %u", there, c.replicas,
                  c.least);
     else if (disks_are_full(volume, buf, size))
         return buf;
     else if (there < c.replicas && missing)
-        snprintf(buf, size, "works with %u of %u %s: %llu %s missing", there, c.replicas,
-                 copies(&c), missing, missing == 1 ? "node is" : "nodes are");
+        snprintf(buf, size, "works with %u of %u replicas: %llu %s missing", there, c.replicas,
+                 missing, missing == 1 ? "node is" : "nodes are");
     else if (there < c.replicas)
-        snprintf(buf, size, "works with %u of %u %s", there, c.replicas, copies(&c));
+        snprintf(buf, size, "works with %u of %u replicas", there, c.replicas);
     else if (json_array_size(json_object_get(volume, "liars")))
         snprintf(buf, size, "works, and a replica LIED: see pactfs volume show %s",
                  answer_text(volume, "name"));

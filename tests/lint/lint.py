@@ -27,7 +27,7 @@ LAW = re.compile(r' \*   ([A-Z]+[0-9]+)  ')
 SCHEME = re.compile(r'\bREPLICATE_[A-Z_]+\b')
 # Where the schemes are defined; the dispatch to their engines; and what makes a contract of a scenario's options.
 NAME_SCHEMES = ('src/core/contract/', 'src/core/replica/manager.c', 'src/sim/cluster/cluster_contract.c',
-                'src/node/cell/volumes/hosts.c', 'src/core/replica/primary_backup/primary.c', 'src/cli/command_volume.c',
+                'src/node/cell/volumes/hosts.c', 'src/cli/command_volume.c',
                 'src/cli/volume_replace.c')
 LEFT = re.compile(r'\b(TODO|FIXME|XXX)\b')
 CODE = ('.c', '.h', '.py', '.sh', '.build', '.proto')

@@ -50,6 +50,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/primary_backup/private.h"
 
 /* --- what all parts use --- */
@@ -383,7 +384,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     if (!p)
         return ERR_NOMEM;
     p->face.ops = &primary_scheme;
-    p->agreement = options->contract->replicate == REPLICATE_QUORUM ? &by_votes : &by_views;
+    p->agreement = contract_traits(options->contract)->quorum ? &by_votes : &by_views;
     p->group.ops = &primary_group;
     p->env = options->env;
     p->group.net = options->net;
