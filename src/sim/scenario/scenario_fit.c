@@ -41,6 +41,8 @@ static const char common[] = "system = primary\n"
                              "fault = silent every 4s..12s for 200ms..4s\n"
                              "fault = lossy every 4s..12s for 500ms..4s\n"
                              "fault = slow-links every 4s..12s for 500ms..4s\n"
+                             "fault = slow-cpu every 4s..12s for 500ms..4s\n"
+                             "fault = low-bandwidth every 4s..12s for 500ms..4s\n"
                              "fault = registry-outage every 5s..15s for 200ms..4s\n"
                              "fault = registry-cut every 5s..15s for 200ms..4s\n";
 
