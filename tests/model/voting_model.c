@@ -599,6 +599,9 @@ int main(int argc, char **argv)
         return 2;
     for (size_t i = 0; i < sizeof worlds / sizeof *worlds && !broken; i++) {
         size_t count;
+        if (argc == 4 && strcmp(argv[3], worlds[i].name) != 0)
+            continue;
+        printf("[ RUN      ] %s\n", worlds[i].name);
         broken = explore(&worlds[i], &count);
         printf("%s: %zu states\n", worlds[i].name, count);
         if (broken)

@@ -24,6 +24,7 @@ class Failure:
 class Catcher:
     """Subclasses fill in command() and judge(). The counts of marks seen so far are in self.marks."""
     name = ''
+    seedless = False  # it does the same with every seed
 
     def __init__(self, program, timeout):
         self.program, self.timeout, self.marks = program, timeout, {}
@@ -43,7 +44,7 @@ class Catcher:
 
     def table(self, option):
         """The rows of --list-mutants or --list-marks: {name: text}."""
-        code, out, err = execute(self.command(1, 1) + [option], self.timeout)
+        code, out, err = execute([word for word in self.command(1, 1) if word != '--json'] + [option], self.timeout)
         if code != 0:
             raise Trouble(f'{self.program} {option} ended with {code}: {last_line(err)}')
         return {row['name']: row['text'] for row in json.loads(out)}
@@ -142,28 +143,34 @@ class Replica(Cut):
 
 
 FAILED = re.compile(r'^\[  FAILED  \] (\w+)$', re.M)  # as cmocka says it after each test
+RUN = re.compile(r'^\[ RUN      \] (\w+)$', re.M)  # and before it
 
 
 class Manager(Catcher):
     """Schedules by hand, the same for every seed: exit code 0, or how many of them failed."""
     name = 'manager'
+    seedless = True
 
     def __init__(self, program, timeout=120):
         super().__init__(program, timeout)
+        self.case = []  # the only test case that is run
 
     def command(self, first, last):
         return [self.program]
 
     def at(self, where):
-        return self if where in ('', os.path.basename(self.program)) else None
+        program, _, case = where.partition(':')
+        one = copy.copy(self)
+        one.case = [case] if case else []
+        return one if program in ('', os.path.basename(self.program)) else None
 
     def run(self, first, last, mutant=None, marks=False):
         if not mutant or marks:
             return super().run(first, last, mutant, marks)
-        return self.judge(*execute_until(FAILED, self.command(first, last) + ['--mutant', mutant], self.timeout), first, last, mutant)
+        return self.judge(*execute_until(FAILED, self.command(first, last) + ['--mutant', mutant, *self.case], self.timeout), first, last, mutant)
 
     def judge(self, code, out, err, first, last, mutant):
-        where = os.path.basename(self.program)
+        where = ':'.join([os.path.basename(self.program), *self.last_case(out + err)])
         if code == 0:
             return None
         if code in (-6, 134):
@@ -172,6 +179,10 @@ class Manager(Catcher):
         if not found:
             raise Trouble(f'{os.path.basename(self.program)} ended with {code}: {last_line(err)}')
         return Failure(1, where, 'law', ', '.join(sorted(set(found))))
+
+    @staticmethod
+    def last_case(output):
+        return RUN.findall(output)[-1:]
 
 
 class Apart(Manager):
@@ -192,9 +203,19 @@ class Byzantine(Manager):
 class Journey(Manager):
     """The same with real replicas, agents and copies; here seeds differ."""
     name = 'journey'
+    seedless = False
 
     def command(self, first, last):
         return [self.program, str(first), str(last - first + 1)]
+
+    @staticmethod
+    def last_case(output):
+        return []  # its command line has no place for one
+
+
+def in_parts(scenarios):
+    """As many as one command line takes."""
+    return [scenarios[first:first + 60] for first in range(0, len(scenarios), 60)]
 
 
 def scenario_name(path):
@@ -256,7 +277,7 @@ def catchers_of(options):
     if options.sim:
         found.append(Sim(options.sim, options.scenarios))
     if getattr(options, 'primary', None):
-        found.append(Primary(options.primary, options.scenarios))
+        found += [Primary(options.primary, some) for some in in_parts(options.scenarios) or [[]]]
     found += [Manager(program) for program in getattr(options, 'manager', None) or []]
     if getattr(options, 'apart', None):
         found.append(Apart(options.apart))

@@ -144,8 +144,26 @@ UNREACHED = (
 )
 ONLY.update({name: 'primary' for name in PRIMARY})
 ONLY.update({name: 'nobody' for name in UNREACHED})
-# Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been.
-LIKELY = {}
+# Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been; for others, of all.
+LIKELY = {
+    'quota_reached': ('primary-limits',),
+    'quota_counted': ('primary-limits',),
+    'name_kept': ('primary-cut-off', 'primary-few-slots', 'primary-machines'),
+    'memory_is_back': ('synced-everything', 'synced-kills', 'synced-sequences'),
+    'lapse': ('synced-everything', 'synced-kills', 'synced-sequences'),
+    'transaction_gathers': ('primary-transactions',),
+    'lock_holder_silent': ('primary-locks',),
+    'answer_let_go': ('primary-stateless',),
+    'visitor_gone': ('active-reads', 'primary-stateless', 'quorum-locks'),
+    'past_gone': ('primary-versions',),
+    'transaction_in_steps': ('active-lists', 'copies-transactions', 'volumes-lists'),
+    'transaction_silent': ('volumes-mixed',),
+    'barred_by_prepared': ('active-lists', 'copies-transactions', 'volumes-lists'),
+    'joint_refused': ('copies-transactions', 'volumes-bank', 'volumes-lists'),
+    'probe_came_round': ('volumes-mixed',),
+    'token_amends': ('active-causal', 'active-entry', 'active-fifo'),
+    'answer_until_lock': ('active-entry', 'active-release', 'active-weak'),
+}
 
 
 def missing_of_volumes(counts, soak):

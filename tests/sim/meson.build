@@ -11,7 +11,7 @@ foreach name : ['power-cuts', 'lists', 'registers', 'clocks', 'disk-errors', 'di
 endforeach
 test('mutants_test', python, suite: 'sim', args: [files('mutants_test.py'), cut_instrumented], timeout: 120)
 caught = ['--known', files('caught.txt')]
-# The test marks runs the same catchers without a mutant.
+# --clean 0: without a mutant, the same catchers run in the tests marks and scenarios, and in the suites unit and model.
 test('mutants', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
   args: [files('mutants.py'), '--limit', '500', '--sim-limit', '12', '--clean', '0', caught, catchers])
 test('marks', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
@@ -35,22 +35,22 @@ if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]
 endif
 test('mutants_primary', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
-  args: [files('mutants.py'), '--limit', '30', '--clean', '1', '--sim-is-clean', caught, by_hand, primary])
+  args: [files('mutants.py'), '--limit', '30', '--clean', '0', caught, by_hand, primary])
 if is_variable('apart_instrumented')
   test('mutants_apart', python, suite: 'sim', timeout: 300,
-    args: [files('mutants.py'), '--clean', '1', '--apart', apart_instrumented])
+    args: [files('mutants.py'), '--clean', '0', caught, '--apart', apart_instrumented])
   test('mutants_journey', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
-    args: [files('mutants.py'), '--clean', '1', '--limit', '30', '--journey', journey_instrumented])
+    args: [files('mutants.py'), '--clean', '0', '--limit', '30', caught, '--journey', journey_instrumented])
 endif
 if is_variable('byzantine_instrumented')
   test('mutants_byzantine', python, suite: 'sim', timeout: 300,
-    args: [files('mutants.py'), '--clean', '1', '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
+    args: [files('mutants.py'), '--clean', '0', caught, '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
       '--byzantine', byzantine_carried_instrumented])
 endif
 
 if is_variable('lazy_instrumented')
   test('mutants_lazy', python, suite: 'sim', timeout: 300,
-    args: [files('mutants.py'), '--clean', '1', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented])
+    args: [files('mutants.py'), '--clean', '0', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented])
 endif
 
 # Every scenario. Its first seed; then those behind it, with the marks of replicated volumes and a check of determinism.

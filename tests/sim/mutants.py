@@ -23,7 +23,7 @@ from catcher import Sim, Trouble, catchers_of
 
 SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
-NEARBY = 600  # seeds of the scenario that caught it last: as many as ten of every scenario
+NEARBY, NEARBY_S = 1000, 15  # seeds of the scenario that caught it last; after so long no more batches of them
 # These need more seeds than a test can afford: tried under PACTFS_SOAK=1 only. Name: seeds, as measured.
 SOAK_ONLY = {}
 # Of the store of a replica: power cuts under it alone.
@@ -106,13 +106,13 @@ PRIMARY = (
     'any_waits_long',
     'any_prefers_late',
     'any_never_retries',
-    'queued_change_overtaken',
     'queued_change_unseen',
 )
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
     'memo_of_changed',
+    'queued_change_overtaken',
     'oral_late_counts',
     'oral_commander_believed',
     'oral_blames_first',
@@ -351,9 +351,12 @@ def batches(limit):
         first, count = last + 1, count * 2
 
 
-def first_failure(catcher, mutant, limit):
+def first_failure(catcher, mutant, limit, seconds=None):
     """None, or the first. A run that only took too long is no proof: the next seeds are tried."""
+    start = time.monotonic()
     for first, last in batches(limit):
+        if seconds and time.monotonic() - start > seconds:
+            break
         while first <= last:
             failure = catcher.run(first, last, mutant)
             if not failure:
@@ -388,7 +391,7 @@ def where_it_was(catchers, mutant, known):
     same = next((one for one in (c.at(scenario) for c in catchers if c.name == name) if one), None)
     failure = same.run(seed, seed, mutant) if same else None
     if (not failure or failure.promise == 'hang') and isinstance(same, Sim):
-        failure = first_failure(same, mutant, NEARBY)
+        failure = first_failure(same, mutant, NEARBY, NEARBY_S)
     return (same, failure) if failure and failure.promise != 'hang' else None
 
 
@@ -481,7 +484,6 @@ def parse(arguments):
     parser.add_argument('--limit', type=int, default=64)
     parser.add_argument('--sim-limit', type=int)
     parser.add_argument('--clean', type=int, default=20)
-    parser.add_argument('--sim-is-clean', action='store_true', help='scenarios_test.py runs the scenarios without a mutant')
     parser.add_argument('--jobs', type=int, default=os.cpu_count() or 2)
     parser.add_argument('--json')
     parser.add_argument('--known')
@@ -508,14 +510,13 @@ def main(arguments):
     catchers = catchers_of(options)
     for catcher in catchers:
         quick = options.sim_limit if catcher.name == 'sim' and options.sim_limit else options.limit
-        catcher.limit = SOAK_LIMIT if soak else quick
+        catcher.limit = 1 if catcher.seedless else SOAK_LIMIT if soak else quick
     if not catchers:
         print('mutants.py: nothing to catch them with: give --sim, --cut or --replica')
         return 2
     try:
         names = choose(catchers, options.mutants, soak)
-        good = clean_run([c for c in catchers if soak or not (options.sim_is_clean and isinstance(c, Sim))],
-                         SOAK_LIMIT if soak else options.clean)
+        good = clean_run(catchers, SOAK_LIMIT if soak else options.clean)
     except Trouble as trouble:
         print(f'mutants.py: {trouble}')
         return 1

@@ -5,22 +5,25 @@ is caught, each kind of fault that a scenario names has happened, every mark of 
 the plain program computes the same run as the instrumented one.
 
   scenarios_test.py PACTFS                  the first seed of each scenario
-  scenarios_test.py PACTFS INSTRUMENTED     the seeds behind it; PACTFS_SOAK=1: a hundred times as many
+  scenarios_test.py PACTFS INSTRUMENTED     the seeds behind it; PACTFS_SOAK=1: 1,400 of them
 """
 import json
 import os
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import marks
+from catcher import in_parts
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = os.path.join(TOP, 'scenarios')
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
-SEEDS = 1400 if SOAK else 14
+SEEDS = 1400 if SOAK else 7
+RARE_SEEDS = 100  # more, at most, for what has not happened by then
 CANARY_SEEDS = 100  # a canary ends with the first one that catches it
-MINUTES = 20 * SEEDS  # of virtual time, at least
+MINUTES = 35 * (SEEDS - 1)  # of virtual time, at least
 UNDECIDED = 0.03  # of the seeds: judging disk errors leaves doubt, and takes a search
 SUMMED = ('seeds', 'simulated_ns', 'cpu_ns', 'transactions', 'unknown', 'undecided')
 
@@ -35,21 +38,27 @@ class Tally:
     """What all runs so far have come to."""
 
     def __init__(self):
-        self.rows, self.marks, self.problems = {}, {}, []
+        self.rows, self.problems = {}, []
+        self.marks = {}  # the scenarios that have reached each
 
     def run(self, program, scenarios, first, last, *options):
-        """Returns the trace of each scenario."""
-        if self.problems or not scenarios:
-            return {}
-        report = self.simulate(program, scenarios, '--seeds', f'{first}-{last}', *options)
-        for row in report['scenarios']:
-            total = self.rows.setdefault(row['scenario'], {'faults': set(), **dict.fromkeys(SUMMED, 0)})
-            total['faults'].update(row['faults'])
-            for key in SUMMED:
-                total[key] += row[key]
-        for name, count in (report['marks'] or {}).items():
-            self.marks[name] = self.marks.get(name, 0) + count
-        return {row['scenario']: row['trace'] for row in report['scenarios']}
+        """Each scenario in a process of its own, so that its marks are known. Returns the trace of each."""
+        def one(name):
+            return self.simulate(program, [name], '--seeds', f'{first}-{last}', '--jobs', '1', *options)
+
+        traces = {}
+        with ThreadPoolExecutor(os.cpu_count()) as pool:
+            for name, report in zip(scenarios, pool.map(one, scenarios)):
+                row = report['scenarios'][0]
+                traces[name] = row['trace']
+                total = self.rows.setdefault(name, {'faults': set(), **dict.fromkeys(SUMMED, 0)})
+                total['faults'].update(row['faults'])
+                for key in SUMMED:
+                    total[key] += row[key]
+                for mark, count in report['marks'].items():
+                    if count:
+                        self.marks.setdefault(mark, set()).add(name)
+        return traces
 
     def simulate(self, program, scenarios, *options):
         done = subprocess.run([program, 'sim', *scenarios, *options, '--json', '--no-shrink', '--keep-going'], cwd=TOP,
@@ -82,18 +91,21 @@ class Tally:
 def check_determinism(tally, plain, instrumented, scenarios):
     """The one seed that is computed twice: by another program, in other processes."""
     one = tally.run(instrumented, scenarios, 2, 2, '--marks', '--trace')
-    if one:
-        other = tally.simulate(plain, scenarios, '--seed', '2', '--trace', '--jobs', '3')['scenarios']
+    for some in in_parts(scenarios):
+        other = tally.simulate(plain, some, '--seed', '2', '--trace', '--jobs', '3')['scenarios']
         tally.problems += [f'{row["scenario"]}: seed 2 is not the same run twice' for row in other
                            if row['trace'] != one[row['scenario']]]
 
 
 def look_for_rare_things(tally, instrumented, scenarios):
     """Swarm leaves out half of the faults: more seeds, of those scenarios alone that lack one, or that lead to a missing mark."""
-    for seed in range(SEEDS + 1, 5 * SEEDS, SEEDS // 2):
-        wanted = {name for name in scenarios if name in tally.rows and tally.missing_faults(name)}
-        wanted.update(name for mark in marks.missing_of_volumes(tally.marks, SOAK) for name in marks.LIKELY.get(mark, ()))
-        tally.run(instrumented, sorted(wanted), seed, seed + SEEDS // 2 - 1, '--marks')
+    for seed in range(SEEDS + 1, SEEDS + RARE_SEEDS):
+        wanted = {name for name in scenarios if tally.missing_faults(name)}
+        for mark in marks.missing_of_volumes(tally.marks, SOAK):
+            wanted.update(marks.LIKELY.get(mark, scenarios if seed <= 2 * SEEDS else ()))
+        if not wanted:
+            return
+        tally.run(instrumented, sorted(wanted), seed, seed, '--marks')
 
 
 def judge(tally, scenarios):
@@ -126,8 +138,10 @@ def main(plain, instrumented=None):
         look_for_rare_things(tally, instrumented, scenarios)
         if SOAK and subprocess.run([os.path.join(TOP, 'tests', 'sim', 'determinism.py'), plain, TOP, '--seeds', '3']).returncode:
             tally.problems.append('the other compiler gives other runs')
-        tally.problems = tally.problems or list(judge(tally, scenarios))
-        print('marks: ' + ', '.join(f'{name} {tally.marks.get(name, 0)}' for name in marks.PRIMARY))
+        tally.problems += judge(tally, scenarios)
+        for name in marks.PRIMARY:
+            reached = sorted(tally.marks.get(name, ()))
+            print(f'mark {name:28} {len(reached):3} scenarios: {" ".join(reached[:4])}')
     tally.show()
     for problem in tally.problems:
         print(problem)

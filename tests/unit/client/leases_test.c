@@ -371,6 +371,30 @@ static void lock_is_given_back_behind_what_was_written(void **state)
     end_world(w);
 }
 
+/* E6 */
+static void queued_change_is_made_behind_what_overtook_it(void **state)
+{
+    (void)state;
+    struct world *w = begin_world_with((struct remote_options){.behind = true, .slots = 2});
+    struct ask first = {0}, sent = {0}, queued = {0};
+    w->alone = true;
+    supply(w, &first);
+    ask(w->all, &sent, FS_FALLOCATE, 1);
+    ask(w->all, &queued, FS_FALLOCATE, 2);
+    write_here(w);
+    sim_advance(w->all->sim, 2 * MS);
+    answer(w, 1, 1, EPOCH, false);
+    answer(w, 0, 2, EPOCH, false);
+    assert_int_equal(sent.done, 1);
+    sim_advance(w->all->sim, MS);
+    assert_int_equal(w->all->after, 1);
+    remote_give_up(w->all->remote);
+    assert_int_equal(queued.done, 1);
+    ask_end(&sent);
+    ask_end(&queued);
+    end_world(w);
+}
+
 static bool knows_block(struct cache *cache, uint64_t block)
 {
     struct workspace ws;
@@ -704,6 +728,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(gives_back_behind_own_change),
         cmocka_unit_test(own_changes_leave_the_rest),
         cmocka_unit_test(asks_while_something_is_kept),
+        cmocka_unit_test(queued_change_is_made_behind_what_overtook_it),
     };
     if (!mutant_options(argc, argv))
         return 2;
