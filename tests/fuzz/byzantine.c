@@ -90,8 +90,12 @@ static size_t seed_charter(uint8_t *out)
     for (uint32_t i = 0; i < 4; i++)
         charter.members[i] = (struct charter_member){i + 1, {(uint8_t)(i + 1)}};
     struct bytes record = charter_encode(&charter, bytes);
+    /* epoch 1: node 5, with another key, in the third place; and a signature */
+    static const uint8_t amendment[10 + SIGN_KEY + SIGN_SIGNATURE] = {1, 0, 0, 0, 1, 2,
+                                                                      5, 0, 0, 0, 5};
     memcpy(out, record.data, record.len);
-    return record.len;
+    memcpy(out + record.len, amendment, sizeof amendment);
+    return record.len + sizeof amendment;
 }
 
 static size_t seed_votes(uint8_t *out)

@@ -287,7 +287,9 @@ static enum err room(struct request *request)
         return OK;
     struct replica *replica = request->replica;
     bool frees = frees_space(&request->op, &writes);
-    if (!frees && !store_may_grow(replica->store, GROWTH_MOST) &&
+    /* Replicas that have fixed a request's stamp have agreed on the size, too (pbft/room.c). */
+    bool agreed = stamp_compare(request->commit_at, STAMP_ZERO) != 0;
+    if (!frees && !agreed && !store_may_grow(replica->store, GROWTH_MOST) &&
         !store_may_grow(replica->store,
                         growth_of(request, &writes, store_keeps_old(replica->store))))
         return ERR_NOSPC;

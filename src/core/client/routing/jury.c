@@ -71,6 +71,7 @@ struct jury {
     struct grant grants[GRANTS];
     uint32_t next_grant;
     struct view view;
+    uint64_t totals[GROUP_MAX], lefts[GROUP_MAX]; /* for df, as each replica said last */
     /* asked by the agent, and to be answered when the replicas have answered something */
     bool where, open, renew;
     struct message opened, renewed;
@@ -228,6 +229,26 @@ static void tell(struct jury *jury, struct message *message)
     jury->options.heard(jury->options.ctx, jury->view.primary, message);
 }
 
+/* The greatest number that f + 1 replicas reach, and so a correct one; 0 until they have spoken. */
+static uint64_t vouched(const struct jury *jury, const uint64_t said[GROUP_MAX])
+{
+    uint64_t most = 0;
+    for (uint32_t i = 0; i < jury->charter.count; i++) {
+        uint32_t reach = 0;
+        for (uint32_t k = 0; k < jury->charter.count; k++)
+            reach += said[k] >= said[i];
+        if (reach > charter_faults(&jury->charter) && said[i] > most)
+            most = said[i];
+    }
+    return most;
+}
+
+static struct message_space space_of(const struct jury *jury)
+{
+    return (struct message_space){.total = vouched(jury, jury->totals),
+                                  .left = vouched(jury, jury->lefts)};
+}
+
 static void tell_waiting(struct jury *jury)
 {
     if (jury->open) {
@@ -236,6 +257,7 @@ static void tell_waiting(struct jury *jury)
         opened.kind = MESSAGE_OPENED;
         opened.session = letter_session(jury->pass.key);
         opened.view = jury->view;
+        opened.space = space_of(jury);
         tell(jury, &opened);
     }
     if (jury->renew) {
@@ -243,6 +265,7 @@ static void tell_waiting(struct jury *jury)
         jury->renew = false;
         renewed.kind = MESSAGE_RENEWED;
         renewed.view = jury->view;
+        renewed.space = space_of(jury);
         if (renewed.visit.fence) {
             renew_locks(jury);
             renewed.err = jury->locks_lost ? ERR_LOCK_LOST : OK;
@@ -384,6 +407,11 @@ void jury_deliver(struct jury *jury, uint32_t from, const struct message *messag
     if (!message->serial) {
         hear_granted(jury, from, message->session);
         return;
+    }
+    uint32_t member = charter_find(&jury->charter, from);
+    if (member != CHARTER_NOBODY) {
+        jury->totals[member] = message->space.total;
+        jury->lefts[member] = message->space.left;
     }
     while (q < jury->questions + QUESTIONS && (!q->busy || q->number != message->serial))
         q++;

@@ -122,7 +122,6 @@ static struct sheet *fresh(struct byzantine *b)
     batch->time = now > b->head.time ? now : b->head.time + 1;
     batch->proposer = b->self;
     batch->tidies = b->tidies;
-    batch->full = shorts_agree(b);
     for (const struct item *item = b->pool; item && batch->count < BATCH_ITEMS; item = item->next) {
         struct batch_item next = {item->kind, {item->bytes, item->len}};
         bytes += weight_of(b, &next);
@@ -130,6 +129,7 @@ static struct sheet *fresh(struct byzantine *b)
             break;
         batch->items[batch->count++] = next;
     }
+    batch->full = room_says_full(b, batch);
     struct sheet *sheet = sheet_of(b->options.signer, batch);
     free(batch);
     return sheet;
@@ -193,13 +193,13 @@ static void propose(struct byzantine *b)
 /* --- preparing --- */
 
 /* What a leader has made anew: it fits this replica's state and clock. */
-static bool is_fresh(const struct byzantine *b, const struct batch *batch, const struct vote *by)
+static bool is_fresh(struct byzantine *b, const struct batch *batch, const struct vote *by)
 {
     uint64_t now = b->env->ops->wall_ns(b->env), time = (uint64_t)batch->time;
     uint64_t apart = CLOCKS_NS << (by->round < CLOCKS_MOST ? by->round : CLOCKS_MOST);
     bool timely = batch->time > b->head.time && time + apart >= now &&
                   (time <= now + apart || batch->time == b->head.time + 1);
-    bool room = batch->full ? shorts_agree(b) : !is_short(b); /* BR2 */
+    bool room = room_supports(b, batch, by->round); /* BR2, BR3 */
     return batch->proposer == by->member && timely && room &&
            memcmp(batch->chain, b->head.chain, SIGN_DIGEST) == 0;
 }

@@ -122,13 +122,19 @@ static void tick(struct env_timer *timer)
 
 /* --- making and ending --- */
 
+/* A replica that was replaced since may have signed it. */
+static bool still_proves(const struct byzantine *b, const struct certificate *commits)
+{
+    return !b->charter.epoch || certificate_proves(&b->voters, commits, &commits->votes[0]);
+}
+
 /* BK2 of keep.c: what it may have said without a trace. A new store has said nothing. */
 void remember(struct byzantine *b)
 {
     uint64_t next = height_next(b), has = b->head.height;
     liars_load(b);
     uint32_t left = b->kept.height == next && !MUTANT(restart_votes_again) ? b->kept.round + 1 : 0;
-    if (b->last.height == b->head.height && b->last.sheet)
+    if (b->last.height == b->head.height && b->last.sheet && still_proves(b, &b->last.proof))
         decided_add(b, b->last.height, b->last.sheet, &b->last.proof);
     has = b->kept.height > has ? b->kept.height : has;
     has = b->last.height > has ? b->last.height : has;
@@ -186,7 +192,8 @@ static enum err look_at_charter(struct byzantine *b)
         return err;
     charter_uuid(b->options.signer, b->options.charter, uuid);
     b->self = charter_find(&b->charter, b->options.net->self);
-    bool right = memcmp(uuid, identity->uuid, sizeof uuid) == 0 &&
+    bool right = charter_authentic(b->options.signer, b->options.charter) &&
+                 memcmp(uuid, identity->uuid, sizeof uuid) == 0 &&
                  identity->salt == b->charter.salt && b->self != CHARTER_NOBODY &&
                  memcmp(b->charter.members[b->self].key, b->options.signer->key, SIGN_KEY) == 0;
     memcpy(b->volume, uuid, sizeof uuid);
@@ -202,6 +209,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     b->env = options->env;
     b->store = store;
     b->timing = contract_timing(options->contract);
+    b->size = options->contract->size_bytes;
     b->voters = (struct voters){&b->charter, options->signer, b->volume};
     b->pool_end = &b->pool;
     arena_init(&b->arena);
@@ -310,7 +318,7 @@ static void add_liars(const struct byzantine *b, struct rm_status *out)
         struct object_version proof;
         struct vote what;
         struct object_key key = {OBJECT_ORPHAN, LIAR_INO, i};
-        if (store_get(b->store, key, STAMP_MAX, &proof) != OK || !proof.present)
+        if (store_get(b->store, key, STAMP_MAX, &proof) != OK || !proof_stands(b, &proof))
             continue;
         struct cursor c = cursor_over(proof.value.data, proof.value.len);
         if (vote_get(&c, &what))

@@ -429,6 +429,13 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     return false;
 }
 
+bool proof_stands(const struct byzantine *b, const struct object_version *proof)
+{
+    struct vote what;
+    return proof->present &&
+           (!b->charter.epoch || proof_names(&b->voters, proof->value, &what) != CHARTER_NOBODY);
+}
+
 static bool do_proof(struct byzantine *b, struct bytes bytes)
 {
     struct carrying *c = &b->carrying;
@@ -439,7 +446,7 @@ static bool do_proof(struct byzantine *b, struct bytes bytes)
     uint32_t member = proof_names(&b->voters, bytes, &what);
     struct object_key key = {OBJECT_ORPHAN, LIAR_INO, member};
     if (member == CHARTER_NOBODY || store_get(b->store, key, STAMP_MAX, &before) != OK ||
-        before.present)
+        proof_stands(b, &before))
         return skip(b);
     bool last = is_last(c);
     ws_init(&ws);
@@ -469,7 +476,7 @@ void liars_load(struct byzantine *b)
     for (uint32_t i = 0; i < b->charter.count; i++)
         if (store_get(b->store, (struct object_key){OBJECT_ORPHAN, LIAR_INO, i}, STAMP_MAX,
                       &proof) == OK &&
-            proof.present)
+            proof_stands(b, &proof))
             b->liars |= 1u << i;
 }
 

@@ -55,5 +55,11 @@ bool is_short(const struct byzantine *b);     /* the disk here has no room for a
 bool shorts_agree(const struct byzantine *b); /* more than f disks have none */
 /* May it be carried out although disks are full? */
 bool gives_space(const struct fs_op *op);
+/* As leader: `full` of a batch that has its items. */
+bool room_says_full(struct byzantine *b, const struct batch *batch);
+/* Is what a leader says of that in `round` about what this replica finds? */
+bool room_supports(struct byzantine *b, const struct batch *batch, uint32_t round);
+/* For df; total 0: the contract has no size. */
+struct message_space room_of_size(const struct byzantine *b);
 
 #endif

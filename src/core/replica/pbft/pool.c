@@ -51,6 +51,7 @@ void answer(struct byzantine *b, const struct saying *saying)
     struct bytes head = wire_encode(&reply, &b->arena);
     contents_digest(b->options.signer, head, saying->data, t.digest);
     m.serial = saying->question;
+    m.space = room_of_size(b);
     m.body = testimony_give(b->options.signer, b->volume, key_of(b, asked->session), &t, body);
     struct env_iov pieces[2] = {{(void *)(uintptr_t)head.data, head.len},
                                 {(void *)(uintptr_t)saying->data.data, saying->data.len}};

@@ -121,6 +121,7 @@ struct byzantine {
     struct voters voters;
     uint8_t volume[16];
     uint32_t self; /* place in the charter */
+    uint64_t size; /* of the contract, in bytes; 0: none. See room.c */
     struct arena arena;
 
     struct head head;
@@ -229,6 +230,8 @@ void heard_free(struct byzantine *b);
 void carry_out(struct byzantine *b, struct sheet *sheet, const struct certificate *commits);
 enum err head_load(struct byzantine *b);
 void liars_load(struct byzantine *b);
+/* The volume has a proof there, and not against a replica that was replaced since. */
+bool proof_stands(const struct byzantine *b, const struct object_version *proof);
 enum err head_found(struct byzantine *b); /* an empty store becomes an empty volume */
 void decided_add(struct byzantine *b, uint64_t height, struct sheet *sheet,
                  const struct certificate *commits);
