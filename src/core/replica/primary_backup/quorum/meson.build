@@ -2,6 +2,7 @@ core_sources += files(
   'election.c',
   'lead.c',
   'poll.c',
+  'rescue.c',
   'votes.c',
   'voting.c',
   'witness.c',

@@ -130,6 +130,8 @@ enum err poll_found(struct primary *p)
 static const struct seat *our_seat(const struct primary *p)
 {
     const struct seat *seat = seats_find(&p->votes->poll.seats, p->self);
+    if (p->votes->poll.view < p->votes->lapse)
+        return NULL; /* VR2 of rescue.c */
     if (!seat)
         seat = seats_find(&p->votes->poll.before, p->self);
     return seat && seat->life == p->votes->life ? seat : NULL; /* VP3 */
@@ -159,6 +161,8 @@ bool poll_makes_witness(const struct primary *p, uint32_t node)
     const struct rm_place *place = place_find(p, node);
     const struct seat *seat = seats_find(seats, node);
     uint32_t copies = 0, witnesses = 0;
+    if (!seat)
+        seat = seats_find(&p->votes->former, node);
     if (seat || (place && place->witness) || p->contract.witness[0])
         return seat ? seat->witness : place && place->witness;
     for (uint32_t i = 0; i < seats->count; i++)
@@ -193,6 +197,7 @@ static void add_members(struct view *view, const struct seats *seats)
 struct view poll_view(const struct primary *p, uint64_t number, uint32_t primary)
 {
     struct view view = {.number = number, .primary = primary};
+    view.lapse = p->votes->lapse <= number ? p->votes->lapse : 0;
     add_members(&view, &p->votes->poll.seats);
     add_members(&view, &p->votes->poll.before);
     return view;

@@ -127,6 +127,7 @@ static void learn(struct primary *p, const struct view *view, uint64_t revision)
     char text[256];
     if (revision > p->revision)
         p->revision = revision;
+    rescue_note(p, view, revision);
     if (revision && view->number == 1 && view->primary == p->self && !v->poll.seats.count &&
         p->group.whole) {
         found(p, view);
@@ -367,6 +368,7 @@ static void tick(struct primary *p)
         v->hasty--;
         v->hasty_until = now_ns(p) + HASTY_FOR * p->timing.failover;
     }
+    rescue_tick(p);
     joins_nobody(p);
     if (p->part == PART_BACKUP && now_ns(p) - p->heard > 3 * patience(p))
         p->stands_back_until = 0; /* nobody came before it */

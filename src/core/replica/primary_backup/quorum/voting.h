@@ -30,6 +30,11 @@ struct votes {
     struct poll poll;       /* as the log here has it */
     struct stamp begun;     /* the first record of `poll.view`, as far as it is known */
 
+    /* see rescue.c */
+    uint64_t lapse;      /* the latest that was heard of; 0: none */
+    bool rescues;        /* this replica is to go on alone */
+    struct seats former; /* before it did: each comes back as what it was */
+
     /* as witness: see witness.c */
     bool witness;
     struct tip seen;    /* how far the log goes */
@@ -111,6 +116,12 @@ struct view poll_view(const struct primary *p, uint64_t number, uint32_t primary
 /* What those with enough votes have reached; in both sets, while there are two. */
 struct stamp poll_reach(const struct primary *p, poll_held *held, poll_need *need);
 void poll_tick(struct primary *p); /* as primary: replicas come and go */
+
+/* --- rescue.c --- */
+
+/* Of every view that is heard of; `revision`: the registry's, or 0 if it came from a replica. */
+void rescue_note(struct primary *p, const struct view *view, uint64_t revision);
+void rescue_tick(struct primary *p);
 
 /* --- witness.c --- */
 
