@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "cli/volume_replace.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
 #include "core/contract/traits.h"
@@ -417,6 +418,17 @@ static int keeps_scheme(const struct contract *before, const char *const *words)
     return complain("%s", fault.text);
 }
 
+static int replace(const struct arguments *arguments, const struct cell_home *home,
+                   const json_t *volume)
+{
+    json_t *named = json_object();
+    int code = add_on(arguments, home, named)
+                   ? volume_replace(arguments, home, volume, json_object_get(named, "on"))
+                   : EXIT_FAILED;
+    json_decref(named);
+    return code;
+}
+
 static int do_set(const struct arguments *arguments, const struct cell_home *home)
 {
     struct contract before, after;
@@ -436,7 +448,10 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
         code = compose(NULL, bytes_from(text), arguments->words + 2, &after);
     if (code == EXIT_DONE && contract_change_legal(&before, &after, &fault) != OK)
         code = complain("%s", fault.text);
-    if (code == EXIT_DONE)
+    if (code == EXIT_DONE && before.replicate == REPLICATE_BYZANTINE &&
+        option_given(arguments, "--on"))
+        code = replace(arguments, home, volume);
+    else if (code == EXIT_DONE)
         code = send_change(arguments, home, answer_text(volume, "contract"), &after);
     json_decref(volume);
     return code;

@@ -39,6 +39,7 @@ cli_sources += files(
   'travellers.c',
   'volume_owner.c',
   'volume_print.c',
+  'volume_replace.c',
   'volume_rescue.c',
 )
 subdir('commands')

@@ -39,7 +39,8 @@ static const char *state_text(const json_t *row)
     static const char *const words[][2] = {{"away", "not in reach"},
                                            {"opening", "being opened"},
                                            {"incomplete", "lost, or not complete"},
-                                           {"whole", "whole"}};
+                                           {"whole", "whole"},
+                                           {"witness", "witness: no data"}};
     const char *state = answer_text(row, "state"), *trouble = answer_text(row, "trouble");
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strcmp(state, words[i][0]) == 0)
@@ -64,6 +65,30 @@ static void print_copies(const json_t *rows)
     table_print(&table, heads);
 }
 
+static uint64_t last_us(const json_t *row)
+{
+    return answer_number(json_object_get(row, "last"), "us");
+}
+
+/* A witness knows when the last change was made, but not what it was. */
+static void print_witnessed(const json_t *seen)
+{
+    const json_t *latest = NULL, *row;
+    char name[96], last[32];
+    uint64_t kept = 0;
+    size_t i;
+    json_array_foreach(json_object_get(seen, "replicas"), i, row)
+    {
+        if (answer_number(row, "node") == answer_number(seen, "node"))
+            kept = last_us(row);
+        if (strcmp(answer_text(row, "state"), "witness") == 0 && last_us(row) > last_us(latest))
+            latest = row;
+    }
+    if (last_us(latest) > kept)
+        printf("The witness on %s knows of such changes up to %s.\n",
+               node_text(latest, name, sizeof name), last_text(latest, last, sizeof last));
+}
+
 /* Says what is lost, and gives the name of the node that goes on. */
 static void print_loss(const json_t *seen, char *chosen, size_t size)
 {
@@ -84,7 +109,8 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
     }
     printf("\nIt can go on with the copy on %s. What was changed after %s, and only on %s, is "
            "lost.\n",
-           chosen, last, sentence);
+           chosen, last, len ? sentence : "other replicas");
+    print_witnessed(seen);
 }
 
 int volume_rescue(const struct arguments *arguments, const struct cell_home *home)

@@ -164,7 +164,8 @@ const struct command cell_commands[] = {
      "nodes only. show --watch: waits until all replicas are complete. delete asks first;\n"
      "restore undoes it within a day. move: makes NODE's replica the primary. rescue: when the\n"
      "up-to-date replicas are permanently lost, continues with the newest other one, or with\n"
-     "NODE's; it says what is lost, and asks first. --json works with all of them.\n" CELL_HOME "\n"
+     "NODE's; it says what is lost, and asks first. With preset bft, set --on replaces one\n"
+     "replica at a time, and needs the owner's key. --json works with all of them.\n" CELL_HOME "\n"
      "\n"
      "  pactfs volume create work\n"
      "  pactfs volume create scratch replicas=2 failover=1s\n"
@@ -203,7 +204,8 @@ const struct command cell_commands[] = {
      "--listen: serves other machines too; --certificate: the PEM file with certificate and key\n"
      "for HTTPS.\n"
      "--token: a file with a bearer token, for programs such as Prometheus.\n"
-     "--foreground: for service managers; it runs until it is stopped.\n" CELL_HOME "\n"
+     "--foreground: for service managers; it runs until it is stopped. With this or --token,\n"
+     "the command fails if its port is taken.\n" CELL_HOME "\n"
      "\n"
      "  pactfs web",
      for_web, 0, 0, command_web},

@@ -123,7 +123,8 @@ const struct command local_commands[] = {
     {"scrub", "scrub VOLUME|[HOME] [--home HOME] [--json]", "verify every checksum",
      "Reads the whole volume: online if it is running, read-only if it is not. In a cell it\n"
      "checks all replicas, and repairs damaged data from another replica.\n" DEFAULTS "\n"
-     "Exit code 4: damage was found; each place is listed.\n"
+     "Exit code 4: damage was found; each place is listed. Exit code 1: a replica could not be\n"
+     "verified or compared; the reason is printed.\n"
      "\n"
      "  pactfs scrub ~/vol",
      for_cell, 0, 1, command_scrub},

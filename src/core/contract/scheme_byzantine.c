@@ -55,8 +55,8 @@ const struct scheme scheme_byzantine = {
             [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote): "
                               "nobody is believed who says that it is still so"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
-            [KEY_REPLACE] = {0, "who the replicas are is in the volume's first record, and never "
-                                "changes"},
+            [KEY_REPLACE] = {0, "only the volume's owner can replace a replica: pactfs volume set "
+                                "NAME --on NODE,NODE..."},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
                               "what a volume was like before cannot be asked of all replicas yet"},
             [KEY_SNAPSHOTS] = {0, "what a volume was like before cannot be asked of all replicas "

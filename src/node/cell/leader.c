@@ -13,6 +13,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
 #define LEAVE_STEP    (300 * CELL_MS)
@@ -248,7 +249,7 @@ static const struct cell_volume *held_back(const struct cell *cell, uint32_t lea
     return NULL;
 }
 
-void request_leave(struct ask *ask)
+static void begin_leave(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     struct cell_node *node = ask_node(ask, "node");
@@ -262,11 +263,12 @@ void request_leave(struct ask *ask)
         return;
     }
     if (held && trusts_nobody(held)) {
-        ask_fail(
-            ask, ERR_NO_VIEW,
-            "Node %s has a replica of '%s', whose replicas never change, because some may lie. "
-            "Copy its files to another volume, and delete it first: pactfs volume delete %s",
-            node->record.name, held->record.name, held->record.name);
+        ask_fail(ask, ERR_NO_VIEW,
+                 "Node %s has a replica of '%s', which only the volume's owner can replace, "
+                 "because some may lie. "
+                 "Name the nodes that stay and a new one, from the home with its key: pactfs "
+                 "volume set %s --on NODE,NODE...",
+                 node->record.name, held->record.name, held->record.name);
         return;
     }
     if (held && held->on.count) {
@@ -289,4 +291,11 @@ void request_leave(struct ask *ask)
     leave->ask = ask;
     leave->node = node->record.number;
     edit_begin(&leave->edit);
+}
+
+void request_leave(struct ask *ask)
+{
+    const struct cell_node *node = ask_node(ask, "node");
+    if (node)
+        survey_before_leave(ask, node->record.number, begin_leave);
 }

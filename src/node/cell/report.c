@@ -21,6 +21,7 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/service.h"
 
@@ -390,6 +391,7 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
         json_number(s.problems), "full", s.full, "failed", s.failed);
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
+    json_object_set_new(live, "recovers", json_true()); /* see volumes/survey.h */
     if (status->liar_count)
         json_object_set_new(live, "liars", liars_json(status));
     if (status->leads)
@@ -448,13 +450,12 @@ void request_volume_state(struct ask *ask)
 static void primary_answered(void *ctx, enum err err, json_t *answer)
 {
     struct ask *ask = ctx;
-    if (err == OK && json_get_true(answer, "ok")) {
-        ask_finish(ask, json_incref(answer));
-        return;
-    }
     struct cell_volume *volume = ask_volume(ask);
-    if (volume)
-        ask_finish(ask, report_volume(ask->cell, volume));
+    if (volume && err == OK && json_get_true(answer, "ok"))
+        survey_answer(ask, volume, json_incref(answer), 0);
+    else if (volume)
+        survey_answer(ask, volume, report_volume(ask->cell, volume),
+                      err == OK ? 0 : volume->view.primary);
 }
 
 void request_volume_show(struct ask *ask)
@@ -466,8 +467,12 @@ void request_volume_show(struct ask *ask)
     uint32_t to = volume->view.number ? volume->view.primary : 0;
     if ((is_lazy(volume) || trusts_nobody(volume)) && host_manager(volume))
         to = 0;
-    if (to == 0 || to == cell->file.node || cell->partition.deaf || cell->partition.mute) {
+    if (to == 0 || cell->partition.deaf || cell->partition.mute) {
         ask_finish(ask, report_volume(cell, volume));
+        return;
+    }
+    if (to == cell->file.node) {
+        survey_answer(ask, volume, report_volume(cell, volume), 0);
         return;
     }
     call_volume_state(

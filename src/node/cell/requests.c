@@ -19,13 +19,15 @@
  *   clients
  *     overview                                          the whole cell, as its nodes see it
  *     history                                           its last hour
- *     figures {node}                                    what that node answers to `metrics`
+ *     figures {node, after?}                            what that node answers to `metrics`; with
+ *                                                       "after", its mounts too: see figures.h
  *   administrators
  *     invite {role, minutes, uid}, certificates, revoke {serial}, leave {node}
  *     guests                                            that are connected, to any node
  *     volume-create {name, contract, replicas?}, volume-set {volume, contract, was?, on?},
  *     volume-delete {volume}, volume-restore {volume, name?}, volume-move {volume, to},
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
+ *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
  *     scrub {volume, node?}, clean {volume}, agree {volume}
  *     top {volume?}                                     who uses it: see node/metrics/top.h
  *   nodes, and who may use the control socket
@@ -33,7 +35,7 @@
  *     guests-here                                       the guests that are connected to it
  *     volume-state, hand-over {volume, to}, scrub-here {volume}, scrub-state {volume},
  *     clean-here {volume, begin}
- *     replica-key                                       by which replicas are known that may lie
+ *     replica-key {volume?}                             by which replicas are known that may lie
  *     agree-here {volume, run, step, ...}, agree-say {volume, run, said}
  *     find {address}                                    where the cell is, from the node there
  *     found {nodes, registry}                           the same, told by a node
@@ -147,6 +149,7 @@ static const struct row rows[] = {
     {"volume-restore", GATE_ADMINISTRATOR, true, request_volume_restore},
     {"volume-move", GATE_ADMINISTRATOR, true, request_volume_move},
     {"volume-rescue", GATE_ADMINISTRATOR, true, request_volume_rescue},
+    {"volume-replace", GATE_ADMINISTRATOR, true, request_volume_replace},
     {"scrub", GATE_ADMINISTRATOR, true, request_scrub},
     {"clean", GATE_ADMINISTRATOR, true, request_clean},
     {"agree", GATE_ADMINISTRATOR, true, request_agree},

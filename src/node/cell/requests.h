@@ -42,6 +42,9 @@ void request_hand_over(struct ask *ask);
 /* trusted.c */
 void request_replica_key(struct ask *ask);
 
+/* replace.c */
+void request_volume_replace(struct ask *ask);
+
 /* rescue.c */
 void request_volume_rescue(struct ask *ask);
 

@@ -15,6 +15,7 @@
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "io/whole_file.h"
+#include "node/charter_json.h"
 #include "node/home.h"
 
 #define NOTED "trusted.json"
@@ -66,20 +67,6 @@ static enum err note(const struct trust *trust, json_t *all, const char *uuid,
 
 /* --- what is said --- */
 
-static bool read_charter(const char *text, uint8_t bytes[RECORD_CHARTER_MAX], size_t *len)
-{
-    size_t digits = text ? strlen(text) : 0;
-    if (digits == 0 || digits % 2 || digits > 2 * RECORD_CHARTER_MAX ||
-        strspn(text, "0123456789abcdef") != digits)
-        return false;
-    for (size_t i = 0; i < digits / 2; i++) {
-        const char two[3] = {text[2 * i], text[2 * i + 1], '\0'};
-        bytes[i] = (uint8_t)strtoul(two, NULL, 16);
-    }
-    *len = digits / 2;
-    return true;
-}
-
 /* The first record has the volume's UUID for a digest, and this machine's owner in it. */
 static enum err check_charter(const struct trust *trust, const char *uuid, struct charter *out,
                               struct store_error *error)
@@ -92,13 +79,13 @@ static enum err check_charter(const struct trust *trust, const char *uuid, struc
                        "Only machines with the key of its owner may use the volume '%s'. Copy "
                        "tls/owner.key from the home in which the volume was made to %.300s/tls/.",
                        trust->name, trust->home);
-    if (!read_charter(json_get_string(trust->said, "charter"), bytes, &len) ||
+    if (!charter_json_read(trust->said, bytes, &len) ||
         charter_decode((struct bytes){bytes, len}, out) != OK)
         return err_say(error, ERR_DECODE, "The cell gives no first record of the volume '%s'.",
                        trust->name);
     charter_uuid(trust->owner, (struct bytes){bytes, len}, digest);
     record_uuid_print(digest, print);
-    if (strcmp(print, uuid) != 0)
+    if (strcmp(print, uuid) != 0 || !charter_authentic(trust->owner, (struct bytes){bytes, len}))
         return err_say(error, ERR_PERM,
                        "The cell gives another first record than the one that volume %s was made "
                        "with: somebody lies, or the registry is damaged.",

@@ -253,6 +253,7 @@ static enum err start_manager(struct host *host)
     host->keep_log = host->whole_ns = 0;
     host_keep_log(host);
     host->contract = volume->contract;
+    store_set_most(host->store, volume->contract.size_bytes);
     struct rm_options options = {.env = cell->env,
                                  .net = &cell->versions.net,
                                  .registry = cell->registry,

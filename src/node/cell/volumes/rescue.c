@@ -5,7 +5,8 @@
  *
  * Law
  *   R1  Not while a member that is in reach has everything, or may turn out to: then the volume
- *       goes on by itself. Of members that are out of reach the person has to know.
+ *       goes on by itself. Of members that are out of reach the person has to know. Where
+ *       replicas vote: not while those in reach can elect a primary and commit.
  *   R2  The new view replaces the one that the person saw, which is also the one that stood when
  *       the replicas were asked.
  *   R3  Its only member was whole. All others join it as any replica does, and are repaired.
@@ -21,27 +22,11 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/survey.h"
+#include "node/cell/volumes/trusted.h"
 
-#define GONE_MS 1500u            /* for a node that does not run, as far as the registry knows */
-#define ROWS    (2u * GROUP_MAX) /* members that are being replaced are not in the record */
-
-enum copy_state {
-    COPY_AWAY,  /* the node does not answer */
-    COPY_OPENS, /* not known yet */
-    COPY_FAILED,
-    COPY_TORN, /* or empty */
-    COPY_WHOLE,
-};
-static const char *const state_names[] = {"away", "opening", "failed", "incomplete", "whole"};
-
-struct copy_row {
-    struct rescue *rescue;
-    uint32_t node;
-    enum copy_state state;
-    bool serves;
-    struct stamp last; /* when it is whole */
-    char trouble[160];
-};
+static const char *const state_names[] = {"away",       "opening", "failed",
+                                          "incomplete", "whole",   "witness"};
 
 struct rescue {
     struct edit edit; /* comes first */
@@ -51,9 +36,9 @@ struct rescue {
     struct view view, next; /* that is to be replaced, and by which (number 0: nothing is yet) */
     uint64_t view_revision;
     uint32_t wished;               /* node; 0: any */
-    const struct copy_row *chosen; /* in `rows` */
-    uint32_t count, waits;
-    struct copy_row rows[ROWS];
+    const struct copy_row *chosen; /* in `survey` */
+    bool votes;                    /* the volume's replicas do */
+    struct survey survey;
     struct store_error why;
 };
 
@@ -72,7 +57,7 @@ static enum err judge_member(struct rescue *rescue, const struct copy_row *row, 
     if (row->serves)
         return err_say(&rescue->why, ERR_INVAL, "'%s' needs no rescue: node %u (%s) serves it.",
                        rescue->name, row->node, name);
-    if (row->state == COPY_WHOLE)
+    if (row->state == COPY_WHOLE && !rescue->votes)
         return err_say(&rescue->why, ERR_INVAL,
                        "'%s' needs no rescue: node %u (%s) has everything, and goes on by itself. "
                        "See: pactfs volume show %s",
@@ -87,11 +72,11 @@ static enum err judge_member(struct rescue *rescue, const struct copy_row *row, 
 
 static enum err judge_wished(struct rescue *rescue, const struct cell_volume *volume)
 {
-    const struct copy_row *row = rescue->rows;
+    const struct copy_row *row = rescue->survey.rows;
     const char *name = name_of(rescue, rescue->wished);
-    while (row < rescue->rows + rescue->count && row->node != rescue->wished)
+    while (row < rescue->survey.rows + rescue->survey.count && row->node != rescue->wished)
         row++;
-    if (row == rescue->rows + rescue->count || !volume_names(volume, row->node))
+    if (row == rescue->survey.rows + rescue->survey.count || !volume_names(volume, row->node))
         return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no copy of '%s'.", rescue->wished,
                        name, rescue->name);
     if (row->state == COPY_AWAY)
@@ -104,29 +89,47 @@ static enum err judge_wished(struct rescue *rescue, const struct cell_volume *vo
     return OK;
 }
 
+/* R1 */
+static enum err judge_need(struct rescue *rescue, const struct cell_volume *volume)
+{
+    const struct survey *survey = &rescue->survey;
+    struct store_error cause;
+    if (rescue->votes && survey_stranded(survey, volume, &cause))
+        return OK;
+    for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
+        enum err err = view_has(&rescue->view, row->node)
+                           ? judge_member(rescue, row, volume_names(volume, row->node))
+                           : OK;
+        if (err != OK)
+            return err;
+    }
+    return rescue->votes ? err_say(&rescue->why, ERR_INVAL,
+                                   "'%s' needs no rescue: enough of its replicas are in reach, and "
+                                   "one of them has everything. See: pactfs volume show %s",
+                                   rescue->name, rescue->name)
+                         : OK;
+}
+
 static enum err judge(struct rescue *rescue)
 {
     const struct cell_volume *volume = volume_of(rescue->ask->cell, rescue->uuid);
-    const struct copy_row *best = NULL;
     if (!volume)
         return err_say(&rescue->why, ERR_NO_VOLUME, "The volume is gone.");
-    for (uint32_t i = 0; i < rescue->count; i++) {
-        const struct copy_row *row = &rescue->rows[i];
-        bool named = volume_names(volume, row->node);
-        enum err err = view_has(&rescue->view, row->node) ? judge_member(rescue, row, named) : OK;
-        if (err != OK)
-            return err;
-        if (row->state == COPY_WHOLE && named &&
-            (!best || stamp_compare(best->last, row->last) < 0))
-            best = row;
-    }
-    if (rescue->wished)
-        return judge_wished(rescue, volume);
-    if (!best)
+    enum err err = judge_need(rescue, volume);
+    rescue->chosen = survey_newest(&rescue->survey, volume);
+    if (err == OK && rescue->wished)
+        err = judge_wished(rescue, volume);
+    if (err != OK)
+        return err;
+    if (!rescue->chosen)
         return err_say(&rescue->why, ERR_NO_VIEW,
                        "No whole copy of '%s' is in reach. Start the nodes that have one.",
                        rescue->name);
-    rescue->chosen = best;
+    if (rescue->votes && !rescue->chosen->recovers)
+        return err_say(&rescue->why, ERR_NOTSUP,
+                       "Node %s runs an older version of PactFS, which cannot go on without the "
+                       "votes of the others. Upgrade it first.",
+                       name_of(rescue, rescue->chosen->node));
     return OK;
 }
 
@@ -135,13 +138,13 @@ static enum err judge(struct rescue *rescue)
 static void finish(struct rescue *rescue, enum err err)
 {
     json_t *rows = json_array();
-    for (uint32_t i = 0; i < rescue->count && err == OK; i++) {
-        const struct copy_row *row = &rescue->rows[i];
-        json_t *json =
-            json_pack("{s:I, s:s, s:s, s:b, s:s}", "node", (json_int_t)row->node, "name",
-                      name_of(rescue, row->node), "state", state_names[row->state], "member",
-                      view_has(&rescue->view, row->node), "trouble", row->trouble);
-        if (row->state == COPY_WHOLE)
+    for (uint32_t i = 0; i < rescue->survey.count && err == OK; i++) {
+        const struct copy_row *row = &rescue->survey.rows[i];
+        bool served = view_has(&rescue->view, row->node) && !row->witness && row != rescue->chosen;
+        json_t *json = json_pack("{s:I, s:s, s:s, s:b, s:s}", "node", (json_int_t)row->node, "name",
+                                 name_of(rescue, row->node), "state", state_names[row->state],
+                                 "member", served, "trouble", row->trouble);
+        if (row->state == COPY_WHOLE || row->state == COPY_WITNESS)
             json_object_set_new(json, "last", report_stamp(row->last));
         json_array_append_new(rows, json);
     }
@@ -193,56 +196,14 @@ static void rescued(struct edit *edit, enum err err)
 
 /* --- what the replicas say --- */
 
-static void all_answered(struct rescue *rescue)
+static void all_answered(struct survey *survey)
 {
+    struct rescue *rescue = OWNER(survey, struct rescue, survey);
     enum err err = judge(rescue);
     if (err != OK || !json_object_get(rescue->ask->json, "view"))
         finish(rescue, err);
     else
         edit_begin(&rescue->edit);
-}
-
-static void row_answered(void *ctx, enum err err, json_t *answer)
-{
-    struct copy_row *row = ctx;
-    struct rescue *rescue = row->rescue;
-    const json_t *whole = json_object_get(answer, "whole");
-    const char *here = json_get_string(answer, "here");
-    const char *trouble = json_get_string(answer, "trouble");
-    if (err == OK && json_is_boolean(whole)) {
-        row->state = json_is_true(whole) ? COPY_WHOLE : COPY_TORN;
-        row->serves = json_get_true(answer, "serves");
-        row->last = report_stamp_read(json_object_get(answer, "last"));
-    } else if (err == OK && here && strcmp(here, "none") == 0) {
-        row->state = COPY_TORN;
-    } else if (err == OK) {
-        row->state = trouble ? COPY_FAILED : COPY_OPENS;
-        snprintf(row->trouble, sizeof row->trouble, "%s", trouble ? trouble : "");
-    }
-    if (--rescue->waits == 0)
-        all_answered(rescue);
-}
-
-static void add_row(struct rescue *rescue, uint32_t node)
-{
-    for (uint32_t i = 0; i < rescue->count; i++)
-        if (rescue->rows[i].node == node)
-            return;
-    rescue->rows[rescue->count++] = (struct copy_row){.rescue = rescue, .node = node};
-}
-
-static void ask_rows(struct rescue *rescue)
-{
-    struct cell *cell = rescue->ask->cell;
-    rescue->waits = rescue->count;
-    for (uint32_t i = 0; i < rescue->count; i++) {
-        struct copy_row *row = &rescue->rows[i];
-        call_volume_state(cell, row->node, rescue->uuid,
-                          &(struct call_options){
-                              .timeout_ms = node_alive(cell, row->node) ? CELL_ANSWER_MS : GONE_MS,
-                              .done = row_answered,
-                              .ctx = row});
-    }
 }
 
 /* Whether there is something to look at. */
@@ -254,12 +215,11 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
         ask_fail(ask, ERR_NO_VOLUME,
                  "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
                  name, name);
-    else if (volume->sound && contract_traits(&volume->contract)->quorum)
+    else if (trusts_nobody(volume))
         ask_fail(
             ask, ERR_NOTSUP,
-            "The replicas of '%s' vote: they go on by themselves as soon as enough of them are "
-            "in reach, and never with fewer, because others may know of later changes. Start "
-            "the nodes that are away; see: pactfs volume show %s",
+            "No single replica of '%s' is trusted, so none can go on alone. Start the nodes that "
+            "are away; to replace one that is lost: pactfs volume set %s --on NODE,NODE...",
             name, name);
     else if (volume->sound && contract_is_lazy(&volume->contract))
         ask_fail(
@@ -292,9 +252,7 @@ void request_volume_rescue(struct ask *ask)
     rescue->view = volume->view;
     rescue->view_revision = volume->view_revision;
     rescue->wished = node ? node->record.number : 0;
-    for (uint32_t i = 0; i < volume->record.replica_count; i++)
-        add_row(rescue, volume->record.replicas[i]);
-    for (uint32_t i = 0; i < volume->view.count; i++)
-        add_row(rescue, volume->view.members[i]);
-    ask_rows(rescue);
+    rescue->votes = volume->sound && contract_traits(&volume->contract)->quorum;
+    rescue->survey = (struct survey){.cell = ask->cell, .done = all_answered};
+    survey_begin(&rescue->survey, volume);
 }

@@ -12,6 +12,7 @@
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
 #include "node/cell/requests.h"
+#include "node/charter_json.h"
 
 struct signer *trusted_signer(struct cell *cell)
 {
@@ -37,6 +38,9 @@ enum err trusted_check(struct cell *cell, const struct record_volume *record,
         charter.salt != record->identity.salt || charter.created != record->identity.created)
         return err_say(error, ERR_DECODE,
                        "The registry has another first record than the volume was made with.");
+    if (!charter_authentic(signer, record->charter))
+        return err_say(error, ERR_DECODE,
+                       "The registry names replicas that the volume's owner has not signed for.");
     if (self == CHARTER_NOBODY || memcmp(charter.members[self].key, signer->key, SIGN_KEY) != 0)
         return err_say(error, ERR_CERTIFICATE,
                        "This node has another key (tls/replica.key) than when the volume was made, "
@@ -54,13 +58,15 @@ void trusted_view(struct cell_volume *volume)
         view_add(&volume->view, charter.members[i].node);
 }
 
+uint32_t trusted_epoch(struct bytes bytes)
+{
+    struct charter charter;
+    return bytes.len && charter_decode(bytes, &charter) == OK ? charter.epoch : 0;
+}
+
 void trusted_add(json_t *json, const struct record_volume *record)
 {
-    char text[2 * RECORD_CHARTER_MAX + 1];
-    for (size_t i = 0; i < record->charter.len; i++)
-        snprintf(text + 2 * i, 3, "%02x", record->charter.data[i]);
-    if (record->charter.len)
-        json_object_set_new(json, "charter", json_string(text));
+    charter_json_add(json, record->charter);
 }
 
 void request_replica_key(struct ask *ask)
@@ -73,7 +79,10 @@ void request_replica_key(struct ask *ask)
         return;
     }
     signer_key_print(signer->key, key);
-    ask_finish(ask, json_pack("{s:b, s:s}", "ok", 1, "key", key));
+    const char *name = json_get_string(ask->json, "volume");
+    const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
+    ask_finish(ask, json_pack("{s:b, s:s, s:b}", "ok", 1, "key", key, "has_replica",
+                              volume && volume->host));
 }
 
 /* --- the first record of a new volume --- */

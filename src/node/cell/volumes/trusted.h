@@ -31,7 +31,9 @@ static inline bool trusts_nobody(const struct cell_volume *volume)
     return volume->sound && contract_traits(&volume->contract)->byzantine;
 }
 
-/* "charter": the first record as hexadecimal digits, if there is one. */
+/* How often a replica was replaced; 0 also of what is no charter. */
+uint32_t trusted_epoch(struct bytes charter);
+/* As charter_json_add. */
 void trusted_add(json_t *json, const struct record_volume *record);
 
 /* Asks the replicas of a volume that is to be made for their keys; done(ctx, charter) once, later;

@@ -432,8 +432,8 @@ static enum err set_make(struct edit *edit)
         return refuse(order, err, "%s", why.text);
     if (order->elsewhere && contract_traits(&contract)->byzantine)
         return refuse(order, ERR_CONTRACT,
-                      "Who the replicas are is in the volume's first record, and never changes: "
-                      "nobody could be believed who says so.");
+                      "Who the replicas are is in the volume's first record, which only its owner "
+                      "can amend. That needs a newer version of the pactfs command.");
     if (order->elsewhere && order->on.count && order->on.count < contract.least)
         return refuse(order, ERR_NO_VIEW,
                       "The contract wants %u copies to write, and %u %s named: changes would wait.",

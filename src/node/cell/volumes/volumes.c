@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "node/cell/cell_private.h"
+#include "node/cell/volumes/host.h"
 #include "node/cell/volumes/trusted.h"
 
 struct cell_volume *volume_of(const struct cell *cell, const uint8_t uuid[16])
@@ -97,8 +98,10 @@ enum err volume_take(struct cell_volume *volume, struct bytes value)
     if (err == OK && memcmp(record.identity.uuid, volume->record.identity.uuid, 16) != 0)
         err = ERR_DECODE;
     if (err == OK) {
-        /* A first record never changes; nodes that do not know of any leave it out. */
-        struct bytes charter = record.charter.len ? record.charter : volume->record.charter;
+        /* Nodes that do not know of first records leave them out; no amendment is taken back. */
+        bool current = record.charter.len &&
+                       trusted_epoch(record.charter) >= trusted_epoch(volume->record.charter);
+        struct bytes charter = current ? record.charter : volume->record.charter;
         char *text = allocated(calloc(1, record.contract.len + 1 + charter.len));
         uint8_t *behind = (uint8_t *)text + record.contract.len + 1;
         memcpy(text, record.contract.data, record.contract.len);
@@ -174,6 +177,8 @@ static void volume_changed(struct registry_watch *watch, const struct registry_i
         forget_volume(cell, volume);
         return;
     }
+    uint32_t epoch = trusted_epoch(volume->record.charter);
+    uint64_t size = volume->contract.size_bytes;
     enum err err = volume_take(volume, item->value);
     if (err != OK) {
         journal_error("the registry's record %.60s is not understood", item->key);
@@ -185,6 +190,11 @@ static void volume_changed(struct registry_watch *watch, const struct registry_i
     volume->seen = true;
     volume->gone = false;
     join_all(volume);
+    if (volume->host && trusts_nobody(volume) &&
+        (epoch != trusted_epoch(volume->record.charter) || size != volume->contract.size_bytes)) {
+        volume->host->restart = true; /* all at once: they have to agree on both */
+        volume->host->restart_ns = 0;
+    }
     host_follow(cell, volume);
 }
 
