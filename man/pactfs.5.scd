@@ -266,6 +266,7 @@ the oldest scheduled snapshots, and never one that a user took.
 
 *unlimited*, or 64M to 1048576T, old versions included. *df* shows this size. In a full volume, calls that need space fail
 with ENOSPC; files can still be overwritten in place, truncated and deleted.
+With *byzantine* they cannot be overwritten, and a change of the size restarts the replicas.
 
 ## server
 

@@ -124,10 +124,10 @@ static int check_one_node(const struct volume_wish *wish)
     int code = volume_wished(wish->contract, wish->words, &contract);
     if (code != EXIT_DONE || !contract_traits(&contract)->replicated)
         return code;
-    return complain("--on names one node, '%s', and a volume of a cell has copies on two at least, "
-                    "so that one may be lost. Name another as well: pactfs volume create %s --on "
-                    "%s,NODE",
-                    wish->nodes[0], wish->name, wish->nodes[0]);
+    return complain(
+        "--on names one node, '%s', and a volume of a cell has replicas on two at least, so that "
+        "one may be lost. Name another as well: pactfs volume create %s --on %s,NODE",
+        wish->nodes[0], wish->name, wish->nodes[0]);
 }
 
 static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PRINT_MAX])
@@ -144,8 +144,8 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
     if (code != EXIT_DONE)
         return code;
     if (!contract_traits(&contract)->replicated)
-        return complain("preset = local keeps one copy on one machine and needs no cell: make such "
-                        "a volume with pactfs up; a cell's volumes have preset = strong");
+        return complain("preset = local keeps one replica on one machine and needs no cell: make "
+                        "such a volume with pactfs up; a cell's volumes have preset = strong");
     contract_print(&contract, text, CONTRACT_PRINT_MAX);
     return EXIT_DONE;
 }
@@ -183,7 +183,7 @@ static void print_missing(const char *indent, uint64_t missing, const struct con
 {
     if (missing == 0)
         return;
-    printf("%s%llu of its %u copies %s no node: ", indent, (unsigned long long)missing,
+    printf("%s%llu of its %u replicas %s no node: ", indent, (unsigned long long)missing,
            contract->replicas, missing == 1 ? "has" : "have");
     if (named)
         printf("they shall be on certain nodes (--on), and those are too few\n");
@@ -200,15 +200,16 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     size_t there = json_array_size(json_object_get(json_object_get(answer, "view"), "members"));
     if (contract_parse(bytes_from(text), &contract, &fault) != OK)
         return;
-    printf("volume '%s' is made, with %zu of %u %s\n", wish->name, there, contract.replicas,
-           contract.witnesses ? "replicas" : "copies");
+    printf("volume '%s' is made, with %zu of %u replicas\n", wish->name, there, contract.replicas);
     explain_brief(&contract, &state, print_sentence, NULL);
     uint64_t missing = answer_number(answer, "missing");
     if (missing)
         putchar('\n');
     print_missing("  ", missing, &contract, wish->nodes != NULL);
     if (there + missing < contract.replicas)
-        say_hint("\n  the other copies follow: pactfs volume show %s --watch", wish->name);
+        say_hint("\n"
+                 "  the other replicas follow: pactfs volume show %s --watch",
+                 wish->name);
     say_hint("\n  mount it:   pactfs mount %s DIR      # on any machine of the cell\n"
              "  in full:    pactfs explain %s\n",
              wish->name, wish->name);
@@ -385,8 +386,9 @@ static int send_change(const struct arguments *arguments, const struct cell_home
     json_t *answer = cell_ask_work(home, request, &work);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    say_hint("the contract of '%s' is changed; pactfs volume show %s says how far its copies are\n",
-             name, name);
+    say_hint(
+        "the contract of '%s' is changed; pactfs volume show %s says how far its replicas are\n",
+        name, name);
     print_missing("", answer_number(answer, "missing"), after, json_get_true(answer, "named"));
     json_decref(answer);
     return EXIT_DONE;
@@ -448,8 +450,7 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
         code = compose(NULL, bytes_from(text), arguments->words + 2, &after);
     if (code == EXIT_DONE && contract_change_legal(&before, &after, &fault) != OK)
         code = complain("%s", fault.text);
-    if (code == EXIT_DONE && before.replicate == REPLICATE_BYZANTINE &&
-        option_given(arguments, "--on"))
+    if (code == EXIT_DONE && contract_traits(&before)->byzantine && option_given(arguments, "--on"))
         code = replace(arguments, home, volume);
     else if (code == EXIT_DONE)
         code = send_change(arguments, home, answer_text(volume, "contract"), &after);

@@ -65,7 +65,7 @@ static int hand_in(const struct arguments *arguments, const struct trust *trust,
 int volume_replace(const struct arguments *arguments, const struct cell_home *home,
                    const json_t *volume, json_t *on)
 {
-    struct contract contract = {.replicate = REPLICATE_BYZANTINE};
+    struct contract contract = contract_of(PRESET_BFT);
     struct trust trust = {.home = home->path,
                           .name = answer_text(volume, "name"),
                           .contract = &contract,

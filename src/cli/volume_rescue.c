@@ -50,7 +50,7 @@ static const char *state_text(const json_t *row)
 
 static void print_copies(const json_t *rows)
 {
-    static const char *const heads[] = {"COPY ON", "SERVED LAST", "UP TO", "STATE"};
+    static const char *const heads[] = {"REPLICA ON", "SERVED LAST", "UP TO", "STATE"};
     struct table table = {.columns = 4, .indent = "  "};
     char name[96], last[32];
     size_t i;
@@ -107,7 +107,8 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
             len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s%s", len ? ", " : "",
                                     name);
     }
-    printf("\nIt can go on with the copy on %s. What was changed after %s, and only on %s, is "
+    printf("\n"
+           "It can go on with the replica on %s. What was changed after %s, and only on %s, is "
            "lost.\n",
            chosen, last, len ? sentence : "other replicas");
     print_witnessed(seen);
@@ -129,9 +130,10 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
         print_loss(seen, chosen, sizeof chosen);
         fflush(stdout);
     }
-    snprintf(question, sizeof question,
-             "Let '%.64s' go on with it? Only when the copies that served last are gone for good.",
-             name);
+    snprintf(
+        question, sizeof question,
+        "Let '%.64s' go on with it? Only when the replicas that served last are permanently lost.",
+        name);
     if (!volume_confirmed(arguments, "rescuing", question)) {
         json_decref(seen);
         return EXIT_FAILED;
@@ -144,7 +146,8 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
     if (json || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);
-    say_hint("'%s' goes on with the copy on %s; the others follow: pactfs volume show %s --watch\n",
-             name, chosen, name);
+    say_hint(
+        "'%s' goes on with the replica on %s; the others follow: pactfs volume show %s --watch\n",
+        name, chosen, name);
     return EXIT_DONE;
 }

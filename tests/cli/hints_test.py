@@ -138,7 +138,7 @@ class Hints(volume.Case):
         contract = os.path.join(self.top, 'two.txt')
         with open(contract, 'w', encoding='utf-16') as file:
             file.write('Replicas = "2"\r\n')
-        self.assertIn('1 of 2 copies', self.said('volume', 'create', 'two', '--contract', contract, '--home', self.home))
+        self.assertIn('1 of 2 replicas', self.said('volume', 'create', 'two', '--contract', contract, '--home', self.home))
         self.assertEqual(self.completed('volume', 'show', 't'), ['two'])
         self.assertEqual(self.completed('volume', '--home', self.home, 'set', 'two', 'repl'), ['replicate=', 'replicas=', 'replace='])
         self.assertIn("'replicate' cannot be changed", self.said('volume', 'set', 'two', 'replicate=quorum', '--home', self.home,

@@ -26,9 +26,7 @@ SLEEP = {'.c': re.compile(r'(?<!\w)(sleep|usleep|nanosleep|clock_nanosleep)\s*\(
 LAW = re.compile(r' \*   ([A-Z]+[0-9]+)  ')
 SCHEME = re.compile(r'\bREPLICATE_[A-Z_]+\b')
 # Where the schemes are defined; the dispatch to their engines; and what makes a contract of a scenario's options.
-NAME_SCHEMES = ('src/core/contract/', 'src/core/replica/manager.c', 'src/sim/cluster/cluster_contract.c',
-                'src/node/cell/volumes/hosts.c', 'src/cli/command_volume.c',
-                'src/cli/volume_replace.c')
+NAME_SCHEMES = ('src/core/contract/', 'src/core/replica/manager.c', 'src/sim/cluster/cluster_contract.c')
 LEFT = re.compile(r'\b(TODO|FIXME|XXX)\b')
 CODE = ('.c', '.h', '.py', '.sh', '.build', '.proto')
 SKIPPED = {'tests/lint/lint.py', 'tests/lint/lint_test.py'}  # they name what they look for

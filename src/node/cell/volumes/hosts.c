@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "core/client/options.h"
+#include "core/contract/traits.h"
 #include "core/replica/pbft/liar.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
@@ -195,7 +196,7 @@ static void ask_elsewhere(struct host *host)
     struct cell *cell = host->cell;
     const struct cell_volume *volume = host->volume;
     host->spared = false;
-    if (!host->damaged || volume->contract.replicate != REPLICATE_QUORUM || !volume->view.number ||
+    if (!host->damaged || !contract_traits(&volume->contract)->quorum || !volume->view.number ||
         volume->view.primary == cell->file.node)
         return;
     struct elsewhere *asked = malloc(sizeof *asked);
@@ -264,7 +265,7 @@ static enum err start_manager(struct host *host)
                                  .served = served,
                                  .ctx = host};
     enum err err = OK;
-    if (host->contract.replicate == REPLICATE_BYZANTINE) {
+    if (contract_traits(&host->contract)->byzantine) {
         err = trusted_check(cell, &volume->record, &host->error);
         options.net = err == OK ? speaks_by(host) : NULL;
         options.signer = cell->signer;
@@ -327,7 +328,7 @@ static void open_store(struct host *host)
         host->damaged && cell->views_known && host->volume->view.number &&
         (!view_has(&host->volume->view, cell->file.node) ||
          (contract_is_lazy(&host->volume->contract) && host->volume->view.count > 1) ||
-         (host->volume->contract.replicate == REPLICATE_QUORUM && host->spared));
+         (contract_traits(&host->volume->contract)->quorum && host->spared));
     host->spared = false;
     env_uv_cache(cell->env, (size_t)(cache < CACHE_LEAST ? CACHE_LEAST : cache));
     host->job = (struct env_job){.run = host_open_job, .done = store_opened};
@@ -511,7 +512,7 @@ void hosts_lost(struct cell *cell, uint32_t peer)
 static void fit_store(struct host *host)
 {
     struct rm_status status;
-    if (host->state != HOST_OPEN || host->contract.replicate != REPLICATE_QUORUM)
+    if (host->state != HOST_OPEN || !contract_traits(&host->contract)->quorum)
         return;
     rm_status(host->manager, &status);
     bool witness = strcmp(status.part, "witness") == 0;
