@@ -25,7 +25,7 @@
 #include "core/client/snapshots.h"
 #include "io/nofollow.h"
 
-#define PATH_LENGTH_MAX (4u * PATH_MAX) /* bounds the recursion */
+#define PATH_LENGTH_MAX ((size_t)4 * PATH_MAX) /* bounds the recursion */
 
 struct source_inode {
     uint64_t id;
