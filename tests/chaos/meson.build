@@ -1,1 +1,13 @@
 test('chaos_oracle', python, suite: 'chaos', args: files('oracle_test.py'))
+
+if is_variable('pactfs')
+  # The part of `make chaos` that has to be clean, with deadlines that a loaded machine keeps. It leaves out:
+  # - the experimental presets: offline, edge and calendar still lose data when both sides of a partition change the same files;
+  # - slow-link and starve, whose verdicts depend on what else runs on the machine;
+  # - local, and the other faults and targets, for lack of time.
+  test('chaos_short', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
+    args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
+      '--faults', 'none,kill:primary,partition:primary', '--hold', '2', '--patience', '60', '--recovery', '120'])
+  test('chaos_features', python, suite: 'chaos', args: files('features_test.py'), depends: pactfs,
+    env: environment({'PACTFS': pactfs.full_path()}), timeout: 400, is_parallel: false, priority: -1)
+endif
