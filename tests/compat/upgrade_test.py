@@ -45,7 +45,8 @@ def upgrade(old, preset):
     with deployments.running(preset, RECOVERY_S) as deployment:
         chores, known = features.usable(deployment), {'barriers'}
         during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
-        during.run([name for name in chores if name != 'move'], known)
+        # The scrub of release 0.2 takes a node that stops for damage, so it runs at the end.
+        during.run([name for name in chores if name not in ('move', 'scrub')], known)
         yield from during.findings
         if during.findings:
             return
@@ -56,6 +57,7 @@ def upgrade(old, preset):
         after.run(chores, known)
         yield from after.findings
         yield from during.recheck()
+        deployment.command(deployment.nodes[0], 'scrub', deployment.volume)
 
 
 def main():
