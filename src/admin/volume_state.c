@@ -108,11 +108,27 @@ static bool disks_are_full(const json_t *volume, char *buf, size_t size)
     return count > 0;
 }
 
+/* Of a volume whose calls do not wait. */
+static void how_it_works(const json_t *volume, const struct contract *c, char *buf, size_t size)
+{
+    uint32_t there = volume_members(volume);
+    unsigned long long missing = answer_number(volume, "missing");
+    if (there < c->replicas && missing)
+        snprintf(buf, size, "works with %u of %u replicas: %llu %s missing", there, c->replicas,
+                 missing, missing == 1 ? "node is" : "nodes are");
+    else if (there < c->replicas)
+        snprintf(buf, size, "works with %u of %u replicas", there, c->replicas);
+    else if (json_array_size(json_object_get(volume, "liars")))
+        snprintf(buf, size, "works, and a replica LIED: see pactfs volume show %s",
+                 answer_text(volume, "name"));
+    else
+        snprintf(buf, size, "healthy");
+}
+
 const char *volume_health(const json_t *volume, char *buf, size_t size)
 {
     struct contract c;
     uint32_t there = volume_members(volume);
-    unsigned long long missing = answer_number(volume, "missing");
     if (!volume_contract(volume, &c))
         snprintf(buf, size, "its contract is not understood");
     else if (there == 0)
@@ -124,18 +140,8 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
     else if (there < c.least)
         snprintf(buf, size, "CHANGES WAIT: %u of %u replicas, least = %u", there, c.replicas,
                  c.least);
-    else if (disks_are_full(volume, buf, size))
-        return buf;
-    else if (there < c.replicas && missing)
-        snprintf(buf, size, "works with %u of %u replicas: %llu %s missing", there, c.replicas,
-                 missing, missing == 1 ? "node is" : "nodes are");
-    else if (there < c.replicas)
-        snprintf(buf, size, "works with %u of %u replicas", there, c.replicas);
-    else if (json_array_size(json_object_get(volume, "liars")))
-        snprintf(buf, size, "works, and a replica LIED: see pactfs volume show %s",
-                 answer_text(volume, "name"));
-    else
-        snprintf(buf, size, "healthy");
+    else if (!disks_are_full(volume, buf, size))
+        how_it_works(volume, &c, buf, size);
     return buf;
 }
 
