@@ -423,11 +423,9 @@ static struct node *primary(struct journey *j)
     return NULL;
 }
 
-/* What only the primary had when it failed has not happened. */
-static void never_committed(void **state)
+static void lose_primary_before_commit(uint64_t seed)
 {
-    struct journey *j = journey_begun(11);
-    (void)state;
+    struct journey *j = journey_begun(seed);
     sim_advance(j->sim, SECOND);
     struct node *lost = primary(j);
     assert_true(sim_run_until(j->sim, is_asked, &j->machines[0], 100 * SECOND));
@@ -444,6 +442,33 @@ static void never_committed(void **state)
     journey_over(j);
 }
 
+/* What only the primary had when it failed has not happened. */
+static void never_committed(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 11; seed < 600; seed += 100)
+        lose_primary_before_commit(seed);
+}
+
+/* Its programs have seen what its copy lacks: it does not go on with that. */
+static void copy_lacks_an_answer(void **state)
+{
+    struct journey *j = journey_begun(11);
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    uint64_t note = machine_make(other, "note");
+    (void)state;
+    sim_advance(j->sim, SECOND);
+    m->deaf = true;
+    machine_put(other, note, 0, "seen");
+    machine_expect(m, note, "seen");
+    machine_cut(m, true);
+    sim_advance(j->sim, 10 * SECOND);
+    assert_int_not_equal(machine_state(m), APART_ALONE);
+    m->deaf = false;
+    machine_cut(m, false);
+    journey_over(j);
+}
+
 /* --- cut off again --- */
 
 static bool is_together(void *ctx)
@@ -451,24 +476,36 @@ static bool is_together(void *ctx)
     return machine_state(ctx) == APART_TOGETHER;
 }
 
-/* Before the copy has what others did: it has not seen that. */
-static void back_for_a_moment(void **state)
+/* Returns whether it was cut off again before its copy had the others' change. */
+static bool come_back_briefly(uint64_t seed)
 {
-    struct journey *j = journey_begun(12);
+    struct journey *j = journey_begun(seed);
+    struct request look = {0};
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     uint64_t note = machine_make(other, "note"), number = 0;
-    (void)state;
     sim_advance(j->sim, SECOND);
     cut_until_alone(j, 0);
     machine_put(other, note, 0, "unseen");
     machine_cut(m, false);
     assert_true(sim_run_until(j->sim, is_together, m, 10 * SECOND));
     cut_until_alone(j, 0);
+    assert_int_equal(machine_ask(m, &look, &(struct fs_op){.code = FS_GETATTR, .ino = note}), OK);
+    bool unseen = look.result.attr.size == 0;
+    request_abandon(&look);
     machine_put(m, note, 0, "mine");
     machine_cut(m, false);
     journey_wait(j, all_together, "it is back");
-    assert_int_equal(journey_told(j, &number), 1);
+    assert_int_equal(journey_told(j, &number), unseen);
     journey_over(j);
+    return unseen;
+}
+
+/* Before the copy has what others did: it has not seen that. Which comes first is a race. */
+static void back_for_a_moment(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 12; !come_back_briefly(seed); seed += 100)
+        assert_true(seed < 2000);
 }
 
 static bool some_are_taken(void *ctx)
@@ -650,7 +687,7 @@ static const char *const notices[][2] = {
     {"own_changes_seen_as_others", "back_for_a_moment"},
     {"answer_in_copy_ignored", "answered_by_the_copy"},
     {"maybe_not_told", "carried_out_unheard"},
-    {"copy_behind_answers", "soon_ready_again"},
+    {"copy_behind_answers", "copy_lacks_an_answer"},
     {"locks_left_behind", "locks"},
     {"change_not_written_down", "cut_off_and_back"},
     {"round_grows", "cut_off_while_returning"},
@@ -696,6 +733,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(answered_by_the_copy),
         cmocka_unit_test(carried_out_unheard),
         cmocka_unit_test(never_committed),
+        cmocka_unit_test(copy_lacks_an_answer),
         cmocka_unit_test(back_for_a_moment),
         cmocka_unit_test(cut_off_while_returning),
         cmocka_unit_test(soon_ready_again),
