@@ -9,7 +9,7 @@
 #include "core/contract/traits.h"
 #include "sim/scenario/contract.h"
 
-#define SETTING_MAX (2 * SCENARIO_WORD_MAX)
+#define SETTING_MAX ((size_t)2 * SCENARIO_WORD_MAX)
 STATIC_ASSERT(SCENARIO_CONTRACT_MAX >= CONTRACT_PRINT_MAX, "a scenario holds any contract");
 
 /* Options of the system `primary` that are settings of a contract. */
