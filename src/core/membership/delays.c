@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 
 #define NOTABLE_NS UINT64_C(25000000)
+#define RECURS     (UINT64_C(2) * DELAYS_RECUR)
 #define FADE_STEPS 60u
 #define STEP_NS    UINT64_C(1000000000)
 #define HEADROOM   4u /* the next stall may be so many times longer than any before it */
@@ -41,7 +42,9 @@ void delays_note(struct delays *delays, uint64_t due, uint64_t now)
     if (overlaps && due < delays->peak_at)
         return;
     uint64_t delay = smaller(now - due, delays->timeout + delays_margin(delays, now)); /* DL3 */
-    delays->count += !overlaps && delays->count < DELAYS_RECUR;
+    if (!overlaps)
+        delays->count = (uint32_t)smaller(
+            delays->count + (now - due > delays->timeout * 3 / 4 ? 1 : 2), RECURS);
     delays->pressure = smaller(pressure_at(delays, now) + (overlaps ? 0 : DELAY_WEIGHS_NS),
                                DELAYS_CALM_NS + STEP_NS);
     delays->last = now;
@@ -53,8 +56,8 @@ void delays_note(struct delays *delays, uint64_t due, uint64_t now)
 
 uint64_t delays_margin(const struct delays *delays, uint64_t now)
 {
-    INVARIANT(delays->count <= DELAYS_RECUR);
-    if (delays->count < DELAYS_RECUR || now - delays->last > DELAYS_CALM_NS)
+    INVARIANT(delays->count <= RECURS);
+    if (delays->count < RECURS || now - delays->last > DELAYS_CALM_NS)
         return 0;
     uint64_t wanted = HEADROOM * faded_peak(delays, now), covered = delays->timeout / 2;
     uint64_t for_peak = wanted > covered ? wanted - covered : 0;

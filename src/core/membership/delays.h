@@ -6,7 +6,8 @@
  *
  * Invariants
  *   DL1  The margin is 0 unless DELAYS_RECUR delays were seen, each within DELAYS_CALM_NS of the
- *        one before it and the last one as recently. A single pause or partition changes nothing.
+ *        one before it and the last one as recently. One that nears the timeout counts half:
+ *        it may have been a failure. So a few pauses or partitions change nothing.
  *   DL2  Delays that overlap in time are one: a process that stalls sees all its peers late.
  *   DL3  A delay counts at most as the timeout in force, so one delay raises the timeout by a
  *        bounded factor. The margin is at most DELAYS_MOST_NS.
@@ -31,7 +32,7 @@ struct delays {
     uint64_t last;          /* when the latest delay ended */
     uint64_t peak, peak_at; /* the longest one; it fades with its age */
     uint64_t pressure;      /* DL4: grows with each delay, and leaks; as it was at `last` */
-    uint32_t count;         /* up to DELAYS_RECUR */
+    uint32_t count;         /* in halves, up to DELAYS_RECUR */
 };
 
 /* Something that was due at `due` has happened at `now`. Short delays are ignored. */

@@ -155,7 +155,7 @@ static void follows_starved_primary(struct manager *m, const struct view *view, 
     memset(m->alive, 0, sizeof m->alive);
     beat(m, view);
     manager_forget(m);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 6; i++) {
         beat(m, view);
         manager_pass(m, gap);
     }
@@ -172,6 +172,25 @@ static void backup_is_patient_with_starved_primary(void **state)
     struct manager *m = *state;
     manager_view(m, m->view.number + 1, 2, ALL);
     follows_starved_primary(m, &m->view, SUSPECT * 9 / 10);
+}
+
+/* It hears nobody any more, and must not take over before the primary can have removed it. */
+static void backup_is_as_patient_as_its_primary(void **state)
+{
+    struct manager *m = *state;
+    starve_backup(m);
+    struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
+                                .session = manager_got(m, 2, MESSAGE_HEARTBEAT)->session};
+    memset(m->alive, 0, sizeof m->alive);
+    manager_restart(m); /* it has seen no delay itself */
+    manager_view(m, m->view.number + 1, 2, ALL);
+    heartbeat.view = m->view;
+    heartbeat.number = m->view.number;
+    manager_give(m, 2, &heartbeat);
+    manager_pass(m, 2 * SUSPECT);
+    assert_null(manager_got(m, 3, MESSAGE_FLUSH));
+    manager_pass(m, 3 * SUSPECT);
+    assert_non_null(manager_got(m, 3, MESSAGE_FLUSH));
 }
 
 /* --- elections: nodes 1, 2 and 3 vote --- */
@@ -285,6 +304,7 @@ int starvation_run(void)
         TEST(many_short_stalls_prepare_for_a_long_one),
         TEST(own_stall_ends_no_session),
         TEST(backup_is_patient_with_starved_primary),
+        TEST(backup_is_as_patient_as_its_primary),
         VOTING(voter_is_patient_with_starved_primary),
         VOTING(vote_requests_cost_bounded_work),
         VOTING(election_timeout_backs_off),

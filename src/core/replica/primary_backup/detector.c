@@ -13,6 +13,9 @@
  *        answers: without one, nobody could succeed it.
  *   FD5  After that it is a candidate only when the others have had time to form a view: after
  *        one timeout at most if it hears somebody, else after ALONE times `failover`.
+ *   FD6  A backup waits for the primary at least as long as the primary does for it: heartbeats
+ *        carry the margin. Else one that is deaf or cut off would take over with a view of itself
+ *        alone before the primary had removed it.
  */
 #include "core/replica/primary_backup/private.h"
 
@@ -27,7 +30,16 @@ uint64_t detector_margin(const struct primary *p)
 
 uint64_t detector_margin_for(const struct primary *p, const struct peer *peer)
 {
-    return peer && peer->disconnected ? 0 : detector_margin(p); /* FD2 */
+    uint64_t own = detector_margin(p), told = p->detector.primary_margin;
+    if (peer && peer->disconnected) /* FD2 */
+        return 0;
+    return told > own ? told : own; /* FD6 */
+}
+
+void detector_tell(const struct primary *p, struct message *heartbeat)
+{
+    if (!p->votes) /* there, a replica alone wins no election */
+        heartbeat->session = detector_margin(p);
 }
 
 /* FD3. Between two ticks, less than a heartbeat's time is unread. */
@@ -56,6 +68,8 @@ void detector_received(struct primary *p, struct peer *peer, const struct messag
     if (!peer)
         return;
     peer->disconnected = false;
+    if (m->kind == MESSAGE_HEARTBEAT && peer->node == p->group.view.primary)
+        d->primary_margin = m->session < DELAYS_MOST_NS ? m->session : DELAYS_MOST_NS;
     if (m->kind == MESSAGE_HEARTBEAT || m->kind == MESSAGE_HEARD || peer->received)
         note_gap(p, peer, d->received);
 }
@@ -72,7 +86,7 @@ void detector_reset(struct primary *p)
         p->peers[i].received = 0;
     if (p->detector.may_stand)
         p->stands_back_until = 0;
-    p->detector.may_stand = 0;
+    p->detector.may_stand = p->detector.primary_margin = 0;
 }
 
 bool detector_links_loaded(struct primary *p, uint64_t within_ns)

@@ -33,6 +33,7 @@ static struct message heartbeat(struct primary *p)
     m.count = p->answer_us;
     m.end = p->quiet;
     room_tell(p, &m);
+    detector_tell(p, &m);
     return m;
 }
 
