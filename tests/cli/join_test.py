@@ -27,7 +27,7 @@ def free_address():
             pass
 
 
-class Join(volume.Case):
+class TwoNodes(volume.Case):
     def setUp(self):
         super().setUp()
         if not shutil.which('etcd'):
@@ -46,6 +46,8 @@ class Join(volume.Case):
         code = self.good('invite', '--home', self.first).split()[0]
         return 'join', code, self.new_home(name), '--listen', free_address(), '--name', name
 
+
+class Join(TwoNodes):
     def etcd_of(self, home):
         node = json.loads(self.good('status', '--json', '--home', home))['pid']
         children = ' '.join(path.read_text() for path in pathlib.Path(f'/proc/{node}/task').glob('*/children')).split()

@@ -134,6 +134,15 @@ static void add_alone(json_t *line, const struct places_view *view)
     json_object_set_new(line, "undone", json_number(view->status.undone));
 }
 
+/* Nodes whose disk other data has filled. */
+static void add_full(json_t *line, struct cell *cell, const struct rm_status *status)
+{
+    struct placement_on full = {.count = status->full_count};
+    memcpy(full.nodes, status->full, sizeof *status->full * full.count);
+    if (full.count)
+        json_object_set_new(line, "no_space", places(cell, &full));
+}
+
 static json_t *volume_line(struct cell *cell, const struct places_view *view)
 {
     const struct cell_volume *volume = view->volume;
@@ -157,6 +166,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
         add_alone(line, view);
     trusted_add(line, &volume->record);
     add_size(line, cell, view);
+    add_full(line, cell, &view->status);
     return line;
 }
 
