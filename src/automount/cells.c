@@ -20,13 +20,6 @@
 #define ASK_MS    1500
 #define VISIT_MS  60000u /* autofs takes away what nobody has looked at for ten minutes */
 
-uint64_t space_now(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static int by_name(const struct space_volume *a, const struct space_volume *b)
 {
     return strcmp(a->name, b->name);
@@ -134,9 +127,9 @@ static void pin_all(struct space_cell *cell, uint32_t count)
         pthread_mutex_lock(&space->lock);
         struct space_volume *volume = cell->volumes[i];
         bool missing = volume->listed && volume->pin < 0 && !space->ending;
-        bool visit = missing && volume->boot && space_now() - volume->wanted_ms >= VISIT_MS;
+        bool visit = missing && volume->boot && monotonic_ms() - volume->wanted_ms >= VISIT_MS;
         if (visit && space->maps)
-            volume->wanted_ms = space_now();
+            volume->wanted_ms = monotonic_ms();
         pthread_mutex_unlock(&space->lock);
         if (missing && !space->maps)
             space_pin(volume);
@@ -175,7 +168,7 @@ static void *follow(void *ctx)
         else if (!cell->silent)
             journal("%s: its volumes are not known: %s", cell->name, answer_text(answer, "error"));
         cell->silent = !answer_ok(answer);
-        cell->asked_ms = space_now();
+        cell->asked_ms = monotonic_ms();
         bool news = space->maps && !cell->silent && space_map_cell(cell);
         space_answer_cell(cell);
         uint32_t count = cell->silent ? 0 : cell->count;
@@ -213,7 +206,7 @@ bool space_follow(struct space *space)
 
 bool space_ask(struct space_cell *cell)
 {
-    if (cell->asked_ms && space_now() - cell->asked_ms < SPACE_AGAIN_MS)
+    if (cell->asked_ms && monotonic_ms() - cell->asked_ms < SPACE_AGAIN_MS)
         return false;
     cell->woken = true;
     pthread_cond_signal(&cell->wake);
@@ -222,6 +215,6 @@ bool space_ask(struct space_cell *cell)
 
 void space_refresh(struct space_cell *cell)
 {
-    if (space_now() - cell->asked_ms >= FOLLOW_MS)
+    if (monotonic_ms() - cell->asked_ms >= FOLLOW_MS)
         space_ask(cell);
 }

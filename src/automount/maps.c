@@ -123,7 +123,7 @@ void space_visit(const struct space_cell *cell, const char *volume)
 void space_read_map(const struct space_cell *cell)
 {
     char name[32];
-    snprintf(name, sizeof name, "-%llu", (unsigned long long)space_now());
+    snprintf(name, sizeof name, "-%llu", (unsigned long long)monotonic_ms());
     space_visit(cell, name);
 }
 

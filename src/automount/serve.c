@@ -80,14 +80,14 @@ static void note_lister(struct space *space, int pid)
     if (place == SPACE_LISTERS)
         place = space->next_lister++ % SPACE_LISTERS;
     space->listers[place].pid = pid;
-    space->listers[place].ms = space_now();
+    space->listers[place].ms = monotonic_ms();
 }
 
 static bool only_looks(struct space *space, int pid)
 {
     for (uint32_t i = 0; i < SPACE_LISTERS; i++)
-        if (space->listers[i].pid == pid && space_now() - space->listers[i].ms < LOOKING_MS) {
-            space->listers[i].ms = space_now();
+        if (space->listers[i].pid == pid && monotonic_ms() - space->listers[i].ms < LOOKING_MS) {
+            space->listers[i].ms = monotonic_ms();
             return true;
         }
     return false;
@@ -156,7 +156,7 @@ static void wait_for(struct space *space, const struct space_waiter *who)
 {
     struct space_waiter *waiter = allocated(malloc(sizeof *waiter));
     *waiter = *who;
-    waiter->since_ms = space_now();
+    waiter->since_ms = monotonic_ms();
     waiter->next = space->waiters;
     space->waiters = waiter;
 }
@@ -166,7 +166,7 @@ static void answer(const struct space_waiter *waiter, bool late)
     struct space_volume *volume =
         waiter->volume ? waiter->volume : space_find(waiter->cell, waiter->name);
     if (waiter->volume && late && volume->state != SPACE_MOUNTED)
-        volume->failed_ms = space_now();
+        volume->failed_ms = monotonic_ms();
     if (waiter->volume || (volume && volume->listed))
         reply_volume(waiter->request, volume);
     else
@@ -228,7 +228,7 @@ bool space_is_awaited(const struct space_volume *volume)
 
 static bool is_wanted(const struct space_volume *volume)
 {
-    return volume->wanted_ms && space_now() - volume->wanted_ms < WANTED_MS;
+    return volume->wanted_ms && monotonic_ms() - volume->wanted_ms < WANTED_MS;
 }
 
 static void look_up_volume(struct space_cell *cell, const char *name, fuse_req_t req)
@@ -280,7 +280,7 @@ static int inside(struct space_volume *volume, fuse_req_t req)
         return 0;
     if (space_failed(volume))
         return EHOSTDOWN;
-    volume->wanted_ms = space_now();
+    volume->wanted_ms = monotonic_ms();
     return ESTALE;
 }
 
@@ -450,7 +450,7 @@ static void begin_end(struct space *space)
 /* False: it is over. */
 static bool tick(struct space *space, uint64_t *end_ms)
 {
-    uint64_t now = space_now();
+    uint64_t now = monotonic_ms();
     pthread_mutex_lock(&space->lock);
     answer_some(space, is_late, &now, true);
     if (told_to_end && !space->ending) {
@@ -492,7 +492,7 @@ struct mounted {
 
 static void watch(struct mounted *table)
 {
-    uint64_t now = space_now();
+    uint64_t now = monotonic_ms();
     if (!table->changed || now - table->looked_ms < TABLE_MS)
         return;
     *table = (struct mounted){.looked_ms = now};

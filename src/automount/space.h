@@ -21,6 +21,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/mounts.h"
+#include "io/os/clock.h"
 
 #define SPACE_CELLS_MAX 16u
 #define SPACE_WAIT_MS   1700u  /* for a cell that does not answer; 2 s with the way there */
@@ -94,8 +95,6 @@ struct space {
                    -1: only root can have that */
     uint32_t threads;
 };
-
-uint64_t space_now(void); /* milliseconds of a clock that is never set */
 
 /* --- cells.c: which volumes there are --- */
 

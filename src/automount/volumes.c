@@ -71,7 +71,7 @@ void space_pin(struct space_volume *volume)
 
 bool space_failed(const struct space_volume *volume)
 {
-    return volume->failed_ms && space_now() - volume->failed_ms < SPACE_AGAIN_MS;
+    return volume->failed_ms && monotonic_ms() - volume->failed_ms < SPACE_AGAIN_MS;
 }
 
 /* What programs did on the mount so far; UINT64_MAX: it does not say. */
@@ -103,7 +103,7 @@ static bool is_over(struct space_volume *volume, const struct mount_entry *entry
                     struct idleness *idle)
 {
     struct space *space = volume->cell->space;
-    uint64_t sum = deeds(volume, entry), now = space_now();
+    uint64_t sum = deeds(volume, entry), now = monotonic_ms();
     if (sum != idle->deeds) {
         idle->deeds = sum;
         idle->since_ms = now;
@@ -135,7 +135,7 @@ static void leave(struct space_volume *volume, const struct mount_entry *entry, 
 static void attend(struct space_volume *volume, const struct mount_entry *entry)
 {
     struct space *space = volume->cell->space;
-    struct idleness idle = {.deeds = UINT64_MAX, .since_ms = space_now()};
+    struct idleness idle = {.deeds = UINT64_MAX, .since_ms = monotonic_ms()};
     struct pollfd until[] = {
         {.fd = (int)syscall(SYS_pidfd_open, (pid_t)entry->pid, 0), .events = POLLIN},
         {.fd = space->end[0], .events = POLLIN}};
@@ -174,7 +174,7 @@ static void began(struct space_volume *volume, const json_t *answer)
                                   : "its process ended, or took too long");
     pthread_mutex_lock(&space->lock);
     volume->state = mounted ? SPACE_MOUNTED : SPACE_IDLE;
-    volume->failed_ms = mounted ? 0 : space_now();
+    volume->failed_ms = mounted ? 0 : monotonic_ms();
     volume->failures = mounted ? 0 : volume->failures + (volume->failures < BOOT_MOST);
     volume->wanted_ms = 0;
     space_answer_volume(volume);
@@ -205,7 +205,7 @@ static void *live(void *ctx)
     json_decref(answer);
     pthread_mutex_lock(&space->lock);
     volume->state = SPACE_IDLE;
-    volume->boot_ms = space_now() + BOOT_MS * (volume->failures ? volume->failures : 1);
+    volume->boot_ms = monotonic_ms() + BOOT_MS * (volume->failures ? volume->failures : 1);
     space->threads--;
     if (space_is_awaited(volume))
         space_mount(volume);
@@ -225,7 +225,7 @@ void space_mount(struct space_volume *volume)
     space->threads++;
     if (pthread_create(&thread, &how, live, volume) != 0) {
         volume->state = SPACE_IDLE;
-        volume->failed_ms = space_now();
+        volume->failed_ms = monotonic_ms();
         space->threads--;
         space_answer_volume(volume);
     }
@@ -234,7 +234,7 @@ void space_mount(struct space_volume *volume)
 
 void space_mount_boot(struct space *space)
 {
-    uint64_t now = space_now();
+    uint64_t now = monotonic_ms();
     for (uint32_t i = 0; i < space->cell_count; i++)
         for (uint32_t j = 0; j < space->cells[i].count && !space->cells[i].silent; j++) {
             struct space_volume *volume = space->cells[i].volumes[j];

@@ -68,7 +68,7 @@ static bool choose_seeds(const struct arguments *arguments, struct sim_options *
         return true;
     uint32_t random = 1;
     if (getrandom(&random, sizeof random, 0) != (ssize_t)sizeof random)
-        random = (uint32_t)real_ns();
+        random = (uint32_t)monotonic_ns();
     o->first = (uint64_t)random << 20;
     o->last = UINT64_MAX - 1;
     return true;
@@ -216,7 +216,7 @@ static void tell(const struct tasks *tasks, const struct sim_options *o,
                  const struct ending *ending, uint64_t since_ns)
 {
     if (o->json) {
-        json_t *json = json_tasks(tasks, real_ns() - since_ns);
+        json_t *json = json_tasks(tasks, monotonic_ns() - since_ns);
         json_object_set_new(json, "failure", failure_json(ending, o));
         print_json(json);
         return;
@@ -246,7 +246,7 @@ static int exit_code(const struct tasks *tasks, enum drive_end end)
 
 static int run_tasks(struct tasks *tasks, const struct sim_options *o)
 {
-    uint64_t since = real_ns();
+    uint64_t since = monotonic_ns();
     struct ending *ending = calloc(1, sizeof *ending);
     struct workers *workers = ending ? workers_new(o) : NULL;
     int code = EXIT_DONE;

@@ -15,6 +15,7 @@
 #include "core/base/assert.h"
 #include "dashboard/state.h"
 #include "io/json.h"
+#include "io/os/clock.h"
 #include "node/metrics/machine.h"
 
 #define NEAR_MS    1500 /* the node of this machine answers within this time, or is passed over */
@@ -50,9 +51,7 @@ struct asker {
 
 static uint64_t now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return clock_ns(CLOCK_BOOTTIME) / 1000000;
 }
 
 /* --- the cell --- */

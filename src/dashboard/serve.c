@@ -35,6 +35,7 @@
 #include "dashboard/web.h"
 #include "io/control/control.h"
 #include "io/json.h"
+#include "io/os/clock.h"
 #include "io/whole_file.h"
 #include "node/service.h"
 
@@ -62,9 +63,7 @@ struct web {
 
 static uint64_t now_s(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec;
+    return clock_ns(CLOCK_BOOTTIME) / 1000000000;
 }
 
 static void make_secret(char out[SECRET_TEXT])

@@ -8,16 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/hex.h"
 #include "core/replica/pbft/charter.h"
 #include "io/json.h"
 
 static void add_digits(json_t *json, const char *name, struct bytes bytes)
 {
     char text[2 * RECORD_CHARTER_MAX + 1];
-    for (size_t i = 0; i < bytes.len; i++)
-        snprintf(text + 2 * i, 3, "%02x", bytes.data[i]);
     if (bytes.len)
-        json_object_set_new(json, name, json_string(text));
+        json_object_set_new(json, name, json_string(hex_print(bytes.data, bytes.len, text)));
 }
 
 void charter_json_add(json_t *json, struct bytes charter)
@@ -32,14 +31,10 @@ void charter_json_add(json_t *json, struct bytes charter)
 /* Appends to the `*len` bytes that are there. */
 static bool read_digits(const char *text, uint8_t bytes[RECORD_CHARTER_MAX], size_t *len)
 {
-    size_t digits = text ? strlen(text) : 0;
-    if (digits % 2 || digits / 2 > RECORD_CHARTER_MAX - *len ||
-        (text && strspn(text, "0123456789abcdef") != digits))
+    size_t more = text ? strlen(text) / 2 : 0;
+    if (more > RECORD_CHARTER_MAX - *len || (text && !hex_read(text, bytes + *len, more)))
         return false;
-    for (size_t i = 0; i < digits / 2; i++) {
-        const char two[3] = {text[2 * i], text[2 * i + 1], '\0'};
-        bytes[(*len)++] = (uint8_t)strtoul(two, NULL, 16);
-    }
+    *len += more;
     return true;
 }
 

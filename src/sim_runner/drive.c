@@ -165,7 +165,7 @@ static bool take_done(struct driver *d, const struct job_done *done)
 
 static void show_progress(struct driver *d)
 {
-    uint64_t now = real_ns();
+    uint64_t now = monotonic_ns();
     if (d->options->limit_ns && now - d->since_ns >= d->options->limit_ns)
         d->stopping = true;
     if (now - d->shown_ns < SECOND_NS / 4)
@@ -177,7 +177,7 @@ static void show_progress(struct driver *d)
 enum drive_end drive(struct workers *workers, struct tasks *tasks,
                      const struct sim_options *options)
 {
-    struct driver d = {workers, tasks, options, real_ns(), 0, false};
+    struct driver d = {workers, tasks, options, monotonic_ns(), 0, false};
     enum drive_end end = DRIVE_OVER;
     for (unsigned i = 0; i < tasks->count; i++)
         tasks->at[i].next = options->first;

@@ -57,7 +57,7 @@ static enum shrink_answer attempt(void *ctx, struct shrink_state *candidate)
     struct failure found;
     for (unsigned tried = 0; tried < SEEDS_TRIED;) {
         unsigned wave = 0;
-        if (real_ns() > m->until_ns)
+        if (monotonic_ns() > m->until_ns)
             return SHRINK_STOP;
         while (tried < SEEDS_TRIED && workers_idle(m->workers)) {
             struct job job = {.scenario = candidate->scenario, .seed = candidate->seed + tried};
@@ -86,7 +86,7 @@ static enum shrink_answer attempt(void *ctx, struct shrink_state *candidate)
 enum drive_end minimise(struct workers *workers, const struct task *task,
                         const struct sim_options *options, struct minimised *out)
 {
-    uint64_t began = real_ns();
+    uint64_t began = monotonic_ns();
     struct minimising m = {workers, out, began + LIMIT_NS, DRIVE_OVER};
     struct shrink_state state;
     memset(out, 0, sizeof *out);
@@ -106,7 +106,7 @@ enum drive_end minimise(struct workers *workers, const struct task *task,
     out->scenario = state.scenario;
     out->tried = count.tried;
     out->taken = count.taken;
-    out->took_ns = real_ns() - began;
+    out->took_ns = monotonic_ns() - began;
     return m.end;
 }
 

@@ -97,7 +97,7 @@ void report_progress(const struct tasks *tasks, const struct sim_options *option
                      uint64_t since_ns)
 {
     char time[32];
-    uint64_t spent = real_ns() - since_ns;
+    uint64_t spent = monotonic_ns() - since_ns;
     if (options->json || options->transcript)
         return;
     if (!isatty(STDOUT_FILENO))

@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "admin/admin.h"
+#include "io/os/clock.h"
 #include "sim/run/run.h"
 #include "sim/scenario/contract.h"
 
@@ -156,8 +157,6 @@ unsigned workers_busy(const struct workers *workers);
 bool workers_submit(struct workers *workers, const struct job *job, void *tag);
 /* The next job that ends. INTERRUPTED: by a signal that asks the program to end. */
 enum workers_event workers_wait(struct workers *workers, int timeout_ms, struct job_done *done);
-
-uint64_t real_ns(void);
 
 /* --- drive.c --- */
 

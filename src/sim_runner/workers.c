@@ -318,7 +318,7 @@ static uint64_t worked_ns(pid_t pid)
 /* P4. */
 static void end_overdue(struct workers *workers)
 {
-    const uint64_t most = 2 * TICK_MS * UINT64_C(1000000), now = real_ns();
+    const uint64_t most = 2 * TICK_MS * UINT64_C(1000000), now = monotonic_ns();
     uint64_t passed = now - workers->looked_ns;
     workers->looked_ns = now;
     passed = passed < most ? passed : most;
@@ -359,7 +359,7 @@ static struct slot *next_news(struct workers *workers, int timeout_ms, bool *die
 
 enum workers_event workers_wait(struct workers *workers, int timeout_ms, struct job_done *done)
 {
-    uint64_t until = real_ns() + (uint64_t)timeout_ms * 1000000;
+    uint64_t until = monotonic_ns() + (uint64_t)timeout_ms * 1000000;
     for (;;) {
         bool died = false;
         if (interrupted)
@@ -370,7 +370,7 @@ enum workers_event workers_wait(struct workers *workers, int timeout_ms, struct 
             return WORKERS_DONE;
         }
         end_overdue(workers);
-        if (real_ns() >= until)
+        if (monotonic_ns() >= until)
             return interrupted ? WORKERS_INTERRUPTED : WORKERS_TIMEOUT;
     }
 }

@@ -21,6 +21,7 @@
 #include "core/registry/membership.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
+#include "io/os/clock.h"
 #include "io/whole_file.h"
 #include "node/cell/machines/setup.h"
 #include "node/cell/ports.h"
@@ -51,17 +52,10 @@ static void take_interrupts(void)
         sigaction(numbers[i], &action, NULL);
 }
 
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 __attribute__((format(printf, 2, 3))) static void step(uint64_t began, const char *format, ...)
 {
     va_list arguments;
-    uint64_t ms = now_ms() - began;
+    uint64_t ms = monotonic_ms() - began;
     printf("%3llu.%llu s  ", (unsigned long long)(ms / 1000),
            (unsigned long long)(ms % 1000 / 100));
     va_start(arguments, format);
@@ -118,11 +112,11 @@ static bool refused_with(const json_t *answer, enum err err)
 /* As ask() of the first node, again and again while that runs and its registry is too slow. */
 static json_t *ask_patiently(const struct demo *demo, json_t *request)
 {
-    for (uint64_t began = now_ms();; poll(NULL, 0, RETRY_MS)) {
+    for (uint64_t began = monotonic_ms();; poll(NULL, 0, RETRY_MS)) {
         json_t *answer = ask(demo, 0, json_incref(request), PROGRESS_MS);
         bool slow = refused_with(answer, ERR_TIMEOUT) || refused_with(answer, ERR_REGISTRY) ||
                     refused_with(answer, ERR_CONFLICT);
-        if (!slow || interrupted || now_ms() - began > PROGRESS_MS) {
+        if (!slow || interrupted || monotonic_ms() - began > PROGRESS_MS) {
             json_decref(request);
             return answer;
         }
@@ -236,13 +230,13 @@ static unsigned wait_for(const struct demo *demo, unsigned (*counted)(const stru
                          unsigned wanted)
 {
     unsigned best = 0;
-    for (uint64_t progressed = now_ms();;) {
+    for (uint64_t progressed = monotonic_ms();;) {
         unsigned count = counted(demo);
         if (count > best) {
             best = count;
-            progressed = now_ms();
+            progressed = monotonic_ms();
         }
-        uint64_t waited = now_ms() - progressed;
+        uint64_t waited = monotonic_ms() - progressed;
         if (count >= wanted || interrupted || waited > (all_run(demo) ? PROGRESS_MS : WAIT_MS))
             return count;
         poll(NULL, 0, waited < STOP_MS ? STEP_MS : RETRY_MS); /* slow nodes have other work */
@@ -426,7 +420,7 @@ static int make_cell(struct demo *demo, const struct contract *contract, uint64_
 
 int demo_make(struct demo *demo, const struct contract *contract)
 {
-    uint64_t began = now_ms();
+    uint64_t began = monotonic_ms();
     take_interrupts();
     if (!demo_save(demo))
         return complain("%s cannot be written", demo->dir);

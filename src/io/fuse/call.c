@@ -16,6 +16,7 @@
 #include "core/metrics/activity.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
+#include "io/os/clock.h"
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -23,9 +24,7 @@
  * be younger than its first write. */
 static int64_t file_time(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME_COARSE, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
+    return (int64_t)clock_ns(CLOCK_REALTIME_COARSE);
 }
 
 /* The agent has answered; the kernel is told next. */

@@ -17,17 +17,11 @@
 #include "core/base/assert.h"
 #include "io/control/control.h"
 #include "io/json.h"
+#include "io/os/clock.h"
 #include "node/home.h"
 
 #define ANSWER_MAX (256u << 20)
 #define LEAST_MS   100 /* for each, also behind one that hangs */
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* The first line that comes, without its end, or NULL; the caller's. */
 static char *read_line(int fd, int64_t until_ms)
@@ -36,7 +30,7 @@ static char *read_line(int fd, int64_t until_ms)
     char part[16384];
     for (;;) {
         struct pollfd wait = {.fd = fd, .events = POLLIN};
-        int64_t left = until_ms - now_ms();
+        int64_t left = until_ms - (int64_t)monotonic_ms();
         int ready = left > 0 ? poll(&wait, 1, (int)left) : 0;
         if (ready < 0 && errno == EINTR)
             continue;
@@ -60,7 +54,7 @@ static bool ask(const char *folder, const char *name, int64_t until_ms, struct f
     int fd = control_connect(folder, name);
     if (fd < 0)
         return false;
-    int64_t least_ms = now_ms() + LEAST_MS;
+    int64_t least_ms = (int64_t)monotonic_ms() + LEAST_MS;
     bool asked = send(fd, question, sizeof question - 1, MSG_NOSIGNAL) == sizeof question - 1;
     char *line = asked ? read_line(fd, until_ms > least_ms ? until_ms : least_ms) : NULL;
     close(fd);
@@ -108,7 +102,7 @@ static void list_free(struct mount_list *list)
 uint32_t machine_figures(const char *home, struct figures *figures)
 {
     struct mount_list list;
-    int64_t until_ms = now_ms() + MACHINE_MS;
+    int64_t until_ms = (int64_t)monotonic_ms() + MACHINE_MS;
     uint32_t count = ask(home, NULL, until_ms, figures);
     list_mounts(home, &list);
     for (int i = 0; i < list.count; i++)
@@ -121,7 +115,7 @@ bool machine_mounts_part(const char *home, char after[NAME_MAX + 1], size_t most
                          struct figures *figures)
 {
     struct mount_list list;
-    int64_t until_ms = now_ms() + MACHINE_PART_MS;
+    int64_t until_ms = (int64_t)monotonic_ms() + MACHINE_PART_MS;
     bool full = false;
     int i = 0;
     list_mounts(home, &list);
@@ -131,7 +125,7 @@ bool machine_mounts_part(const char *home, char after[NAME_MAX + 1], size_t most
             continue;
         ask(list.folder, name, until_ms, figures);
         snprintf(after, NAME_MAX + 1, "%s", name);
-        full = figures_bytes(figures) >= most || now_ms() >= until_ms;
+        full = figures_bytes(figures) >= most || (int64_t)monotonic_ms() >= until_ms;
     }
     list_free(&list);
     return i < list.count;
