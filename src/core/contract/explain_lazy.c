@@ -70,6 +70,8 @@ static void say_rest(struct speaker *s)
     say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
            "lose messages. The clients' histories are checked against these guarantees. pactfs sim "
            "repeats it: scenarios gossip-* and bayou-*.");
+    say(s, "Known faults: a file that both sides of a partition change can lose or mix data. See "
+           "docs/guides/conflicts.md.");
     say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
            "are right to a few seconds.");
 }

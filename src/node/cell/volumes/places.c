@@ -76,7 +76,8 @@ static enum err check_version(const struct contract *contract, const struct reco
         return OK;
     return err_say(why, ERR_NOTSUP,
                    "Node %u (%s) runs an older version of PactFS, which cannot read such a "
-                   "contract. Install this version there, or have the replica on another node.",
+                   "contract. Install this version there, or have the replica on another node. "
+                   "A node that has just joined needs a few seconds to report its version.",
                    node->number, node->name);
 }
 
