@@ -10,7 +10,7 @@
 #define PACTFS_CLI_CELL_CLIENT_H
 
 #include "admin/admin.h"
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 #include "node/discovery/search.h"
 
 #define CELL_ASK_MS  10000            /* a question that changes nothing, or little */

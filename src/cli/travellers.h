@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * travellers.h: the machines that have taken a volume along, as the volume knows them. For each the
- * volume remembers what it has not seen (replica/reconcile/trim.h), until it is given up.
+ * volume remembers what it has not seen (replica/trim.h), until it is given up.
  */
 #ifndef PACTFS_CLI_TRAVELLERS_H
 #define PACTFS_CLI_TRAVELLERS_H

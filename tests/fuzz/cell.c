@@ -9,8 +9,8 @@
 
 #include "core/base/assert.h"
 #include "fuzz.h"
-#include "node/cell/cell_file.h"
 #include "node/cell/machines/users.h"
+#include "node/cell_file.h"
 
 static void check_nodes(const struct cell_file *file)
 {

@@ -12,3 +12,4 @@ endforeach
 test('linters_test', python, suite: 'lint', args: files('linters_test.py'), timeout: 120)
 # The manual's lists of presets and keys are those of the parser.
 test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])
+test('includes', python, suite: 'lint', args: [files('includes.py'), meson.project_source_root()])

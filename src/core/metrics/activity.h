@@ -11,8 +11,8 @@
 
 #include <stdbool.h>
 
+#include "core/base/histogram.h"
 #include "core/fs/fs.h"
-#include "core/metrics/histogram.h"
 #include "core/metrics/waits.h"
 
 enum act {

@@ -12,8 +12,8 @@
 
 #include <stdbool.h>
 
+#include "core/base/histogram.h"
 #include "core/base/text.h"
-#include "core/metrics/histogram.h"
 
 /* Static: who adds a sample names its figure by its address. */
 struct figure {

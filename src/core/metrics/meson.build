@@ -1,1 +1,1 @@
-core_sources += files('activity.c', 'figures.c', 'histogram.c', 'shown.c', 'busiest.c', 'waits.c')
+core_sources += files('activity.c', 'figures.c', 'shown.c', 'busiest.c', 'waits.c')

@@ -11,9 +11,11 @@ core_sources += files(
   'replica.c',
   'request.c',
   'starved.c',
+  'trim.c',
 )
 subdir('clients')
 subdir('gossip')
+subdir('offline')
 subdir('pbft')
 subdir('primary_backup')
 subdir('reconcile')

@@ -12,8 +12,8 @@
 #ifndef PACTFS_STORE_STORE_H
 #define PACTFS_STORE_STORE_H
 
+#include "core/base/histogram.h"
 #include "core/env/env.h"
-#include "core/metrics/histogram.h"
 #include "core/store/policy.h"
 #include "core/store/write_set.h"
 

@@ -48,7 +48,7 @@
 #include "io/lmdb/header.h"
 #include "io/lmdb/holes.h"
 #include "io/lmdb/verify.h"
-#include "io/uv/in_place.h"
+#include "io/os/in_place.h"
 
 #define KEY_MAX         64u
 #define VALUE_MAX       8192u

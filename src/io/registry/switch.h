@@ -20,7 +20,7 @@
 
 #include <uv.h>
 
-#include "core/metrics/histogram.h"
+#include "core/base/histogram.h"
 #include "core/registry/registry.h"
 #include "core/store/store.h"
 

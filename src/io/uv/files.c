@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
-#include "io/uv/in_place.h"
+#include "io/os/in_place.h"
 
 #define PIECES 64 /* handed to the kernel at once; below IOV_MAX everywhere */
 /* Bytes likewise: many kernels let nobody else have the processor in the middle of a system call,

@@ -24,9 +24,9 @@
 #include "io/tls/transport.h"
 #include "io/uv/awake.h"
 #include "node/cell/cell.h"
-#include "node/cell/cell_file.h"
 #include "node/cell/gate.h"
 #include "node/cell/partition.h"
+#include "node/cell_file.h"
 #include "node/home.h"
 #include "node/journal.h"
 

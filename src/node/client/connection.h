@@ -25,7 +25,7 @@
 #include "core/replica/pbft/charter.h"
 #include "core/store/store.h"
 #include "io/tls/transport.h"
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 #include "node/client/deletion.h"
 #include "node/home.h"
 

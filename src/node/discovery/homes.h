@@ -19,7 +19,7 @@
 #define PACTFS_NODE_WHERE_HOMES_H
 
 #include "core/registry/records.h"
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 #include "node/home.h"
 
 /* "Lab.Example.ORG." and "lab.example.org" are one cell, as are "münchen.example" and

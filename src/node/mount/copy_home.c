@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/replica/reconcile/follower.h"
+#include "core/replica/offline/follower.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 

@@ -10,7 +10,7 @@
 #ifndef PACTFS_NODE_MOUNT_COPY_PART_H
 #define PACTFS_NODE_MOUNT_COPY_PART_H
 
-#include "core/replica/reconcile/follower.h"
+#include "core/replica/offline/follower.h"
 #include "node/mount/copy_home.h"
 
 struct control_peer;

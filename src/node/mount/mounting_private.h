@@ -31,7 +31,7 @@
 #include "io/control/control.h"
 #include "io/fuse/mount.h"
 #include "io/tls/transport.h"
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 #include "node/client/connection.h"
 #include "node/journal.h"
 #include "node/mount/as_of.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * journey_back.c: a copy that has changes of its own comes back to the primary's records: RJ1 to
- * RJ4 of replica/reconcile/rejoin.h, P6 of client/offline/apart.h.
+ * RJ4 of replica/offline/rejoin.h, P6 of client/offline/apart.h.
  */
 #include "journey.h"
 
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "core/client/offline/apart_private.h"
-#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/offline/rejoin.h"
 
 #define MUCH (300u << 10)
 

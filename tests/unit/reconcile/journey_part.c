@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * journey_part.c: machines that have the contents of some files only: what replica/reconcile/kept.h
+ * journey_part.c: machines that have the contents of some files only: what replica/offline/kept.h
  * and store/elsewhere.h promise. They keep the rooms of their own programs, and the log.
  */
 #include "journey.h"

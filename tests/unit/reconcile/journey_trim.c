@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * journey_trim.c: what the volume remembers for machines that are away: AT1 to AT3 of
- * replica/reconcile/trim.h, P5 of client/offline/apart.h.
+ * replica/trim.h, P5 of client/offline/apart.h.
  */
 #include <stdio.h>
 

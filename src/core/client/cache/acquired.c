@@ -29,7 +29,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 #define PLACES 4096u /* a power of two; inodes that share one are asked for more often */
 

@@ -26,7 +26,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 #include "core/fs/dir.h"
 #include "core/fs/snapshots.h"
 

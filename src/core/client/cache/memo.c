@@ -31,7 +31,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 struct postponed {
     struct postponed *next;

@@ -23,7 +23,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 #define KEEP  UINT64_C(500000000)
 #define CALM  UINT64_C(100000000)

@@ -33,7 +33,7 @@
 #include "core/client/cache/tokens.h"
 
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 /* --- whom to ask: TK4 --- */
 

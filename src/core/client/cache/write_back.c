@@ -30,8 +30,8 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
-#include "core/client/session/remote_private.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 

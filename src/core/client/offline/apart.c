@@ -8,7 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/offline/apart_private.h"
-#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/offline/rejoin.h"
 
 #define TICK_NS   UINT64_C(200000000)
 #define LAST_NS   UINT64_C(8000000000)

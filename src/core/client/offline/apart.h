@@ -2,7 +2,7 @@
  *
  * apart.h: the agent of a machine that has taken a volume along. While the primary is in reach it
  * hands on what it is asked (client/session/remote.h). Cut off, it goes on with the copy that it
- * has (replica/reconcile/follower.h), and brings what was done there to the primary when that is
+ * has (replica/offline/follower.h), and brings what was done there to the primary when that is
  * back.
  *
  *     TOGETHER -> ALONE -> RETURNING -> JOINING -> TOGETHER; each of the last two -> ALONE
@@ -22,7 +22,7 @@
  *       when the request cannot be carried out there any more.
  *   P5  While the primary answers, it is told what this machine's disk has, and since when programs
  *       here know numbers of inodes: the volume remembers nothing that all machines have seen
- *       (replica/reconcile/trim.h).
+ *       (replica/trim.h).
  *   P6  With each return the copy shows itself under another secret number. So of two copies of one
  *       copy (a restored backup, a cloned disk) only the first brings its changes: the other one is
  *       refused before it could overwrite them, and keeps its own.
@@ -38,7 +38,7 @@
 #define PACTFS_AGENT_APART_H
 
 #include "core/client/session/remote.h"
-#include "core/replica/reconcile/follower.h"
+#include "core/replica/offline/follower.h"
 #include "core/replica/reconcile/replay.h"
 
 struct apart_agent;

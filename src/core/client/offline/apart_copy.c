@@ -6,7 +6,7 @@
 #include "core/client/offline/apart_private.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
-#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/offline/rejoin.h"
 #include "core/replica/reconcile/trace.h"
 
 #define MAYBE 1u /* op.life: the primary may have carried it out */

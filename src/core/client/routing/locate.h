@@ -5,7 +5,7 @@
 #ifndef PACTFS_AGENT_LOCATE_H
 #define PACTFS_AGENT_LOCATE_H
 
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 void locate_moved(struct remote *remote, uint32_t from, const struct message *message);
 /* A view that a message tells of. */

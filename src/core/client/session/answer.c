@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 bool answer_is_read(const struct fs_op *op)
 {

@@ -32,7 +32,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 enum ask_state {
     ASK_BEHIND, /* another of its owner's is in a slot */

@@ -29,8 +29,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
-#include "core/client/session/remote_private.h"
 
 #define SLOTS_DEFAULT 64u
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
-#include "core/client/session/remote_private.h"
 
 #define SPACE_NS UINT64_C(1000000000) /* so old may be what is said of space */
 

@@ -7,7 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 static struct remote *remote_of(struct executor *executor)
 {

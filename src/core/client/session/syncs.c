@@ -13,7 +13,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
-#include "core/client/session/remote_private.h"
+#include "core/client/remote_private.h"
 
 /* A program that writes and syncs, or replaces files safely, does so after the same number of
  * changes each time. The last of them may as well wait for the disks: the sync that follows has

@@ -36,7 +36,7 @@
 #include "core/replica/clients/snapshot_read.h"
 #include "core/replica/clients/transaction.h"
 #include "core/replica/primary_backup/active/hosted.h"
-#include "core/replica/reconcile/trim.h"
+#include "core/replica/trim.h"
 #include "core/store/snapshots.h"
 
 struct clients {

@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "io/tls/transport.h"
-#include "node/cell/cell_file.h"
-#include "node/cell/machines/setup_private.h"
+#include "node/cell/setup_private.h"
+#include "node/cell_file.h"
 
 #define LISTED_MAX 200u /* bytes of a sentence that addresses may take */
 

@@ -16,7 +16,7 @@
 #ifndef PACTFS_NODE_CELL_DISCOVERY_H
 #define PACTFS_NODE_CELL_DISCOVERY_H
 
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 
 struct discovery;
 

@@ -23,8 +23,8 @@
 #include "io/tls/transport.h"
 #include "io/whole_file.h"
 #include "node/cell/machines/address.h"
-#include "node/cell/machines/setup_private.h"
 #include "node/cell/registry/external.h"
+#include "node/cell/setup_private.h"
 
 #define TIMEOUT_MS 10000u
 #define REFRESH_MS 5000u

@@ -13,7 +13,7 @@
 #include "core/base/assert.h"
 #include "io/tls/identity.h"
 #include "node/cell/machines/address.h"
-#include "node/cell/machines/setup_private.h"
+#include "node/cell/setup_private.h"
 
 /* The addresses of this node's own member of the registry begin with it. */
 static void change_urls(struct cell_file *file, const char *before, const char *after)

@@ -23,9 +23,9 @@
 #include "io/tls/identity.h"
 #include "io/whole_file.h"
 #include "node/cell/machines/address.h"
-#include "node/cell/machines/setup_private.h"
 #include "node/cell/registry/external.h"
 #include "node/cell/registry/manager.h"
+#include "node/cell/setup_private.h"
 #include "node/discovery/homes.h"
 
 #define FIRST_NS UINT64_C(1500000000) /* an etcd that is there has so long for the first change */

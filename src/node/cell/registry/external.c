@@ -13,7 +13,7 @@
 
 #include "io/json.h"
 #include "io/whole_file.h"
-#include "node/cell/machines/setup_private.h"
+#include "node/cell/setup_private.h"
 
 #define FILES 3u
 

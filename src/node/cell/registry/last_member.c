@@ -15,8 +15,8 @@
 #include "io/etcd/child.h"
 #include "io/json.h"
 #include "io/tls/transport.h"
-#include "node/cell/cell_file.h"
-#include "node/cell/machines/setup_private.h"
+#include "node/cell/setup_private.h"
+#include "node/cell_file.h"
 
 #define OTHERS_MS 15000u /* for the others to be heard of, on a machine that is busy */
 #define ALONE_MS  30000u

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * trimming.c: whoever leads lets traces go that no machine needs any more, one step with each tick:
- * replica/reconcile/trim.h.
+ * replica/trim.h.
  */
 #include "core/replica/clients/private.h"
 

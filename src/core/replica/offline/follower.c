@@ -2,15 +2,15 @@
  *
  * follower.c: see follower.h. Copying and comparing are core/replica/repair's.
  */
-#include "core/replica/reconcile/follower.h"
+#include "core/replica/offline/follower.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/base/assert.h"
 #include "core/replica/group.h"
-#include "core/replica/reconcile/kept.h"
-#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/offline/kept.h"
+#include "core/replica/offline/rejoin.h"
 #include "core/replica/repair/repair.h"
 #include "core/store/replicate.h"
 

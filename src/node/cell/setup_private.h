@@ -5,8 +5,8 @@
 #ifndef PACTFS_NODE_CELL_SETUP_PRIVATE_H
 #define PACTFS_NODE_CELL_SETUP_PRIVATE_H
 
-#include "node/cell/cell_file.h"
 #include "node/cell/machines/setup.h"
+#include "node/cell_file.h"
 #include "node/home.h"
 
 /* A home that is being made: locked, with `making` in it, which says by what. */

@@ -20,7 +20,7 @@
 #define PACTFS_REPLICA_APART_KEPT_H
 
 #include "core/replica/group.h"
-#include "core/replica/reconcile/follower.h"
+#include "core/replica/offline/follower.h"
 #include "core/store/elsewhere.h"
 
 struct kept;

@@ -2,7 +2,7 @@
  *
  * trim.c: see trim.h.
  */
-#include "core/replica/reconcile/trim.h"
+#include "core/replica/trim.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
  * in_place.c: see in_place.h. What lies in such a file has checksums of its own: those of Btrfs go
  * with the copies.
  */
-#include "io/uv/in_place.h"
+#include "io/os/in_place.h"
 
 #include <linux/fs.h>
 #include <linux/magic.h>

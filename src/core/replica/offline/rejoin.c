@@ -3,7 +3,7 @@
  * rejoin.c: see rejoin.h. The store does the work: a snapshot keeps the versions of objects, and
  * what is exported from there is adopted as if it came from another replica.
  */
-#include "core/replica/reconcile/rejoin.h"
+#include "core/replica/offline/rejoin.h"
 
 #include <pactfs.pb-c.h>
 #include <stdlib.h>

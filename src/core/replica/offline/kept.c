@@ -5,7 +5,7 @@
  * are asked for. So what is not kept is known before all is here, and goes also when the disk is
  * full.
  */
-#include "core/replica/reconcile/kept.h"
+#include "core/replica/offline/kept.h"
 
 #include <stdlib.h>
 #include <string.h>

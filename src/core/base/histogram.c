@@ -2,7 +2,7 @@
  *
  * histogram.c: see histogram.h.
  */
-#include "core/metrics/histogram.h"
+#include "core/base/histogram.h"
 
 uint64_t histogram_from(uint32_t place)
 {

@@ -2,7 +2,7 @@
  *
  * cell_file.c: HOME/cell.json, see cell_file.h.
  */
-#include "node/cell/cell_file.h"
+#include "node/cell_file.h"
 
 #include <errno.h>
 #include <stdio.h>

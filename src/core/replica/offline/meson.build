@@ -1,0 +1,5 @@
+core_sources += files(
+  'follower.c',
+  'kept.c',
+  'rejoin.c',
+)

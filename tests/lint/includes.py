@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""includes.py TOP: no file includes another folder's private header, and includes between modules point one way.
+
+A header with `private` in its name belongs to its folder and the folders below it. A module is a folder of src, of src/core, src/io,
+src/node or src/core/replica, with the folders below it.
+"""
+import graphlib
+import os
+import re
+import sys
+
+from lint import tracked
+
+DIVIDED = ('core', 'io', 'node', 'core/replica')
+# These files lie with their scheme, but share the state of replica/clients, which calls them directly. They count as a part of it.
+PART_OF_CLIENTS = re.compile(r'core/replica/(primary_backup/active/|reconcile/serving/|gossip/optimistic/deeds\.)')
+DISPATCH = 'core/replica/manager.c'  # chooses the engine
+
+
+def folder_of(path):
+    return 'core/replica/clients' if PART_OF_CLIENTS.match(path) else os.path.dirname(path)
+
+
+def module_of(path):
+    parts, depth = folder_of(path).split('/'), 1
+    while '/'.join(parts[:depth]) in DIVIDED and depth < len(parts):
+        depth += 1
+    return '/'.join(parts[:depth])
+
+
+def problems(includes):
+    """`includes` are pairs of paths below src: a file, and a header that it includes."""
+    needs, example = {}, {}
+    for path, header in includes:
+        if 'private' in os.path.basename(header) and not (folder_of(path) + '/').startswith(folder_of(header) + '/'):
+            yield f'src/{path}: {header} is private to its folder'
+        if module_of(path) != module_of(header) and path != DISPATCH:
+            needs.setdefault(module_of(path), set()).add(module_of(header))
+            example[module_of(path), module_of(header)] = f'{path} includes {header}'
+    try:
+        graphlib.TopologicalSorter(needs).prepare()
+    except graphlib.CycleError as error:
+        cycle = error.args[1]
+        yield 'a cycle of modules: ' + '; '.join(example[pair] for pair in zip(cycle[1:], cycle))
+
+
+def includes_in(top):
+    for path in tracked(top):
+        if path.startswith('src/') and path.endswith(('.c', '.h')):
+            with open(os.path.join(top, path), encoding='utf-8') as file:
+                yield from ((path.removeprefix('src/'), header) for header in re.findall(r'^#include "(.*/.*)"', file.read(), re.M))
+
+
+def main(top):
+    for wrong in ([('cli/a.c', 'core/fs/private.h')], [('core/fs/a.c', 'core/txn/b.h'), ('core/txn/b.c', 'core/fs/a.h')]):
+        assert list(problems(wrong)), f'the check misses {wrong}'
+    found = list(problems(includes_in(top)))
+    print(*found, sep='\n')
+    return 1 if found else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main(sys.argv[1]))
