@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/fs/snapshots.h"
 
 #define NODE      3u
 #define PATH      "/volume"
@@ -87,6 +88,7 @@ static void attribute(struct cut_world *w, const struct observed *observed)
                                   .now = w->format_now,
                                   .ino = FS_ROOT_INO,
                                   .new_ino = FS_ROOT_INO,
+                                  .flags = FS_FORMAT_SNAPSHOTS_AT_ROOT,
                                   .mode = 0755};
     } else if (observed->reclaimed) {
         struct done_op *done = done_add(w, observed->stamp);
