@@ -223,6 +223,7 @@ static void add_losses(struct fitting *f)
     const struct contract *c = f->contract;
     if (contract_traits(c)->byzantine) {
         set(&f->base, "option.liars", "1");
+        set(&f->base, "heal", "10m"); /* each round that fails makes the next one longer */
     } else if (!contract_is_lazy(c)) {
         set(&f->base, "fault.disk-error", "every 5s..15s");
         set(&f->base, "fault.disk-lost", "every 4s..12s");
