@@ -65,7 +65,9 @@ class Round:
         self.add(SQLite, 'sqlite', first)
         self.add(LargeFiles, LARGE, users[:1])
         self.add(Browser, 'browser', users[-1:])
-        self.add(Chores, 'chores', users[-1:]).names = [name for name in chores if self.suits(name)]
+        names = [name for name in chores if self.suits(name)]
+        if names:
+            self.add(Chores, 'chores', users[-1:]).names = names
         for number in range(DIVERGENCES if self.diverges else 0):
             self.add(Divergence, f'both-{number}', users[:1])
 
