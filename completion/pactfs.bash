@@ -47,7 +47,7 @@ _pactfs() {
     demo) options='--contract --nodes --mounts --deaf --mute --dir --mount --keep --json --help' ;;
     check) options='--promise --all --svg --steps --promises --json --help' ;;
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
-    sim) options='--seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
+    sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
     help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash
         versions take conflicts

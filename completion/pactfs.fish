@@ -135,6 +135,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from sim" -r -l history -d "where 
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -r -l svg -d "where the picture goes"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l transcript -d "all that happens"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l trace -d "a hash of all that happens"
+complete -c pactfs -n "__fish_seen_subcommand_from sim" -l contract -r -d "simulate this contract"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l no-shrink -d "leave the failure as it is"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l keep-going -d "beyond a failure"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l list -d "scenarios and systems"
