@@ -52,6 +52,24 @@ static enum err leave_out(struct save *save, uint64_t ino, enum err err)
     return OK;
 }
 
+/* A lazy replica reorders updates while it is read, so its listings need not agree with its inodes.
+ * Its backups are full ones, which must hold an inode for every name. */
+static bool checks_names(const struct save *save)
+{
+    return !source_has_common_stamps(save->source);
+}
+
+static void report_dangling(struct save *save)
+{
+    for (uint32_t i = 0; i < save->named.table.count; i++) {
+        uint64_t ino = ino_set_at(&save->named, i);
+        if (ino_set_has(&save->saved, ino))
+            continue;
+        save->troubles++;
+        save->trouble(save->ctx, ino, ERR_STALE);
+    }
+}
+
 /* --- data to be copied --- */
 
 static void add_piece(struct save *save, uint64_t ino, uint64_t from, uint64_t to)
@@ -216,6 +234,8 @@ static enum err put_names(struct save *save, struct ask **ask)
                 names[count++] =
                     (struct backup_name){result->entries[i].name, result->entries[i].attr.ino};
         }
+        for (uint32_t i = 0; i < count && checks_names(save); i++)
+            ino_set_add(&save->named, names[i].ino);
         struct backup_record record = {
             .kind = BACKUP_NAMES, .ino = ino, .names = names, .count = count};
         enum err err = count ? archive_put(save->out, &record) : OK;
@@ -276,6 +296,8 @@ static enum err put_item(struct save *save, const struct fs_entry *entry, struct
         save->out,
         &(struct backup_record){.kind = BACKUP_ITEM, .ino = item.attr.ino, .item = item});
     save->items++;
+    if (checks_names(save))
+        ino_set_add(&save->saved, item.attr.ino);
     if (put != OK)
         return put;
     if (err != OK || attributes != OK)
@@ -555,11 +577,15 @@ enum err save_volume(struct save *save)
         err = put_changed(save, OBJECT_BLOCK);
     if (err == OK)
         err = put_all_data(save);
+    if (err == OK && !save->troubles)
+        report_dangling(save);
     if (err == OK)
         err = put_left(save);
     if (err == OK)
         err = archive_finish(save->out, save->items, save->bytes);
     arena_free(&save->arena);
+    ino_set_free(&save->named);
+    ino_set_free(&save->saved);
     free(save->pieces);
     save->pieces = NULL;
     return err;

@@ -6,6 +6,7 @@
 #define PACTFS_CLI_BACKUP_SAVE_H
 
 #include "backup/source.h"
+#include "core/replica/reconcile/ino_set.h"
 #include "io/backup/archive.h"
 
 struct piece; /* of a file, to be copied */
@@ -31,6 +32,7 @@ struct save {
     struct arena arena;
     struct piece *pieces;
     uint32_t piece_count, piece_room;
+    struct ino_set named, saved; /* where completeness is checked: see report_dangling */
 };
 
 /* Writes all up to END. SNAPSHOT_GONE: another replica serves the volume now, and does not have
