@@ -12,6 +12,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "core/base/bytes.h"
+
 #define BLOCK ((size_t)128 << 10) /* the unit in which contents are compared */
 
 static void close_quietly(int fd)
@@ -172,13 +174,13 @@ static bool needs_privilege(const char *name)
 
 /* `value` NULL removes the attribute. The owner of a read-only file may make it writable for this;
  * the mode is set afterwards. */
-static bool change_attribute(const struct held_inode *inode, const char *name, const void *value,
-                             size_t len)
+static bool change_attribute(const struct held_inode *inode, const char *name,
+                             const struct bytes *value)
 {
     for (bool retried = false;; retried = true) {
-        if ((value ? setxattr(inode->path, name, value, len, 0) : removexattr(inode->path, name)) ==
-                0 ||
-            needs_privilege(name))
+        int result = value ? setxattr(inode->path, name, value->data, value->len, 0)
+                           : removexattr(inode->path, name);
+        if (result == 0 || needs_privilege(name))
             return true;
         if (errno != EACCES || retried || chmod(inode->path, (inode->st.st_mode & 0777) | 0600))
             return false;
@@ -198,7 +200,7 @@ static bool copy_attributes(struct rollback *r, const struct held_inode *source,
     ssize_t len = list_attributes(inode, names);
     for (const char *name = names; name - names < len; name += strlen(name) + 1)
         if (getxattr(source->path, name, NULL, 0) < 0 &&
-            (errno != ENODATA || !change_attribute(inode, name, NULL, 0)))
+            (errno != ENODATA || !change_attribute(inode, name, NULL)))
             return false;
     len = len < 0 ? len : list_attributes(source, names);
     for (const char *name = names; name - names < len; name += strlen(name) + 1) {
@@ -207,7 +209,8 @@ static bool copy_attributes(struct rollback *r, const struct held_inode *source,
             return false;
         bool same = getxattr(inode->path, name, now, XATTR_SIZE_MAX) == size &&
                     memcmp(then, now, (size_t)size) == 0;
-        if (!same && !change_attribute(inode, name, then, (size_t)size))
+        const struct bytes value = {(const uint8_t *)then, (size_t)size};
+        if (!same && !change_attribute(inode, name, &value))
             return false;
     }
     return len >= 0;
