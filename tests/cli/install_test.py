@@ -61,7 +61,7 @@ class Install(unittest.TestCase):
             for page in re.findall(r'docs/[\w/-]+\.md', text):
                 seen.add(page)
                 self.assertTrue(os.path.exists(os.path.join(documents, page)), f'{where} names {page}')
-            for page, section in re.findall(r'\b((?:lib)?pactfs)\(([1-8])\)', text):
+            for page, section in re.findall(r'\b((?:lib|mount\.)?pactfs)\(([1-8])\)', text):
                 seen.add(page + section)
                 self.assertTrue(self.one(f'man{section}/{page}.{section}'), where)
         self.assertLessEqual({'docs/guides/transactions.md', 'docs/internals/simulator.md', 'pactfs5'}, seen)

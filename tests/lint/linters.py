@@ -17,6 +17,8 @@ from lint import tracked
 EXEMPT = 'tests/lint/exempt.txt'
 # Each release of clang-tidy adds checks to the groups of .clang-tidy. Debian 12's decides, as for clang-format.
 PROGRAMS = {'clang-tidy': ['clang-tidy-14'], 'shellcheck': ['shellcheck'], 'pyflakes': ['pyflakes3', 'pyflakes'], 'mypy': ['mypy']}
+# With its default budget for each function, the path-sensitive analysis takes minutes.
+TIDY_ARGUMENTS = [f'--extra-arg={word}' for word in '-Wno-unknown-warning-option -Xclang -analyzer-config -Xclang max-nodes=15000'.split()]
 
 
 def language(top, path):
@@ -39,7 +41,7 @@ def commands(tool, program, top, build, files):
 
     if tool == 'clang-tidy':
         headers = '|'.join(re.escape(path) for path in of('c') if path.endswith('.h'))
-        return [[program, '--quiet', '-p', build, f'--header-filter=({headers or "^"})$', '--extra-arg=-Wno-unknown-warning-option', path]
+        return [[program, '--quiet', '-p', build, f'--header-filter=({headers or "^"})$', *TIDY_ARGUMENTS, path]
                 for path in of('c') if path.endswith('.c')]
     if tool == 'mypy':  # one at a time: scripts without an ending would all be the same module
         return [[program, '--disallow-untyped-defs', '--disallow-incomplete-defs', '--follow-imports=silent', '--ignore-missing-imports',
