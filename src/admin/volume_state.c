@@ -137,6 +137,8 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
         return buf;
     else if (json_object_get(volume, "serves") && !json_get_true(volume, "serves"))
         snprintf(buf, size, "NO PRIMARY answers: calls wait");
+    else if (answer_text(volume, "cause")[0])
+        snprintf(buf, size, "CALLS WAIT: see pactfs volume show %s", answer_text(volume, "name"));
     else if (there < c.least)
         snprintf(buf, size, "CHANGES WAIT: %u of %u replicas, least = %u", there, c.replicas,
                  c.least);

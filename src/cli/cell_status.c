@@ -205,6 +205,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
 {
     json_t *volumes = json_object_get(answer, "volumes");
     bool here = home->file.node != 0;
+    volume_add_causes(home, volumes);
     if (option_given(arguments, "--json")) {
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);

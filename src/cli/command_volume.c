@@ -287,8 +287,10 @@ static int do_create(const struct arguments *arguments, const struct cell_home *
 static int do_list(const struct arguments *arguments, const struct cell_home *home)
 {
     json_t *answer = cell_volumes(home, CELL_ASK_MS);
-    if (answer_ok(answer))
+    if (answer_ok(answer)) {
         volume_add_sizes(home, json_object_get(answer, "volumes"));
+        volume_add_causes(home, json_object_get(answer, "volumes"));
+    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_t *volumes = json_object_get(answer, "volumes");

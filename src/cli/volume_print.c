@@ -317,6 +317,28 @@ void volume_name_primaries(const struct cell_home *home, json_t *volumes)
     }
 }
 
+/* The view of a quorum volume stays when no election succeeds, so it looks healthy from afar. */
+void volume_add_causes(const struct cell_home *home, json_t *volumes)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *votes = json_object_get(volume, "votes");
+        if (!votes || json_array_size(json_object_get(votes, "away")) ||
+            json_get_true(volume, "writes") || answer_number(volume, "deleted"))
+            continue;
+        json_t *answer = cell_ask(
+            home, cell_request("volume-show", "volume", answer_text(volume, "uuid")), CELL_ASK_MS);
+        bool answered = answer_ok(answer);
+        if (json_object_get(answer, "cause"))
+            json_object_set(volume, "cause", json_object_get(answer, "cause"));
+        json_decref(answer);
+        if (!answered)
+            return;
+    }
+}
+
 void volume_add_sizes(const struct cell_home *home, json_t *volumes)
 {
     unsigned asked = 0;

@@ -63,6 +63,8 @@ class Mirror(mount_test.Mounting):
         self.primary.start()
         self.cause(f'{self.primary.name} has lost its replica')
         self.pactfs('volume', 'show', 'v', says=[f'replica on {self.backup.name} lacks the latest changes', 'rescue v'])
+        for words in (['status'], ['volume', 'list']):
+            self.wait_for('it is not called healthy', lambda: 'CALLS WAIT' in self.pactfs(*words))
         self.pactfs('leave', self.primary.name, code=1, says=['lacks the latest changes', 'rescue v'])
         self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no whole copy'])
         self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, is lost', 'witness on'])

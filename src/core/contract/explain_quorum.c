@@ -132,7 +132,8 @@ static void say_now(struct speaker *s, const struct explain_state *state)
         return;
     }
     if (!state->serves)
-        say(s, "Calls wait: too few votes are reachable.");
+        say(s, "Calls wait: too few votes are reachable, or no replica in reach has the latest "
+               "changes. pactfs volume show names the cause.");
     else if (!state->writes)
         say(s, "Reads are answered; changes wait for more replicas.");
     else

@@ -108,8 +108,8 @@ static json_t *undone(const struct local_scrub *local)
     if (scrub->compared || !local->compares)
         return NULL;
     if (scrub->compare_err == OK || scrub->compare_err == ERR_BUSY)
-        return json_string("its replica was not compared: it is restarting or catching up, or the "
-                           "primary changed");
+        return json_string("its replica was not compared: it is restarting or catching up, its "
+                           "disk is full, or the primary changed; pactfs status tells which");
     return json_sprintf("its replica was not compared: %s",
                         scrub->compare_err == ERR_TIMEOUT ? "the others did not answer in time"
                                                           : err_text(scrub->compare_err));
