@@ -52,7 +52,7 @@ class Install(unittest.TestCase):
             yield f'pactfs help {name}', run(PACTFS, 'help', name)
         for page in ('pactfs.h', 'pactfs.1', 'libpactfs.3', 'pactfs.5', 'pactfs.7'):
             with open(self.one(page), encoding='utf-8') as file:
-                yield page, re.sub(r'\\f.|\\', '', file.read())
+                yield page, re.sub(r'\\f.|\\&|\\', '', file.read())
 
     def test_pages(self):
         documents = os.path.dirname(self.one('doc/pactfs/README.md'))
