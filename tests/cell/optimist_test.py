@@ -53,7 +53,7 @@ class Optimist(Mounting):
     def meet(self, undone):
         """All have the same, and know of so many transactions that are undone."""
         cut(self, False)
-        self.wait_for('all know it', lambda: [self.show(node).get('undone') for node in range(3)] == [undone] * 3)
+        self.wait_for('all know it', lambda: [node.ask('volume-show', volume='v').get('undone') for node in self.nodes[:3]] == [undone] * 3)
         self.wait_for('nothing can come before it', lambda: os.getxattr(self.at[0] + '/a', 'system.pactfs.state') == b'stable')
         self.assertEqual(self.read(0, 'a', 'b'), self.read(1, 'a', 'b'))
         self.assertEqual(os.listdir(self.at[0]), os.listdir(self.at[1]))
