@@ -28,8 +28,9 @@
 #define SANITIZED false
 #endif
 
-#define CROWD   1000
-#define PER_ONE (64 << 10) /* bytes of memory for a connection that is idle, both ends together */
+#define CROWD 1000
+/* Bytes of memory for an idle connection, both ends together. Most of it is OpenSSL's. */
+#define PER_ONE ((OPENSSL_VERSION_PREREQ(3, 2) ? 72 : 64) << 10)
 #define PARTS   100
 #define DOOR    300
 
