@@ -284,13 +284,24 @@ bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX])
     return true;
 }
 
-bool mounts_local_volume(const char *word, char dir[HOME_PATH_MAX])
+static bool may_name_cell_volume(const struct arguments *arguments, const char *word)
+{
+    if (strchr(word, '/'))
+        return false;
+    struct cell_home *home = cell_home_look(arguments);
+    bool has_cell = home != NULL || option_given(arguments, "--home");
+    free(home);
+    return has_cell;
+}
+
+bool mounts_local_volume(const struct arguments *arguments, const char *word,
+                         char dir[HOME_PATH_MAX])
 {
     char home[HOME_PATH_MAX];
     struct store_error error;
     dir[0] = 0;
     return mounts_volume_of(word, dir) ||
-           (strchr(word, '/') && resolve_path(word, dir, &error) == OK &&
+           (!may_name_cell_volume(arguments, word) && resolve_path(word, dir, &error) == OK &&
             mounts_volume_at(dir, home));
 }
 

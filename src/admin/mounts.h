@@ -30,8 +30,10 @@ bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX]);
 bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX]);
 /* The mount of a volume of this machine alone that `path` is in. *dir may change all the same. */
 bool mounts_local_above(const char *path, char dir[HOME_PATH_MAX]);
-/* As mounts_volume_of, of a directory that is its home, or where it is mounted. */
-bool mounts_local_volume(const char *word, char dir[HOME_PATH_MAX]);
+/* As mounts_volume_of, of a directory that is its home, or where it is mounted. On a machine of a
+ * cell, a word without a slash names no mount point. */
+bool mounts_local_volume(const struct arguments *arguments, const char *word,
+                         char dir[HOME_PATH_MAX]);
 /* The mount of a cell's volume in which `dir` is, which becomes where that is mounted; and the home
  * that it was made from. False: it is in none. */
 bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],

@@ -461,6 +461,7 @@ static bool fill_directory(struct rollback *r, const struct held_inode *then,
 static bool finish_directory(struct rollback *r, const struct held_inode *then,
                              struct held_inode *now)
 {
+    r->new_directories += id_of(&now->st) != id_of(&then->st);
     return fstat(now->fd, &now->st) == 0 && inode_copy_metadata(r, then, now);
 }
 

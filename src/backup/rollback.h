@@ -32,10 +32,11 @@ struct entry_at {
 struct rollback {
     const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
     /* out */
-    int error;            /* errno of the failure; EXDEV: something is mounted there */
-    struct text failed;   /* where it failed, below the destination: "" or "/a/b" */
-    uint64_t lacking;     /* rollback_check with EDQUOT: the bytes that do not fit */
-    uint64_t not_chowned; /* inodes whose owner the caller could not set */
+    int error;                /* errno of the failure; EXDEV: something is mounted there */
+    struct text failed;       /* where it failed, below the destination: "" or "/a/b" */
+    uint64_t lacking;         /* rollback_check with EDQUOT: the bytes that do not fit */
+    uint64_t not_chowned;     /* inodes whose owner the caller could not set */
+    uint64_t new_directories; /* that are other inodes than in the source, so without its quota */
     /* private */
     uint64_t mount;
     struct entry_at top;

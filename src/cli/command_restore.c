@@ -163,6 +163,14 @@ static int say_owners(const struct restoring *r)
     return EXIT_DONE;
 }
 
+/* An earlier state does not show its quotas, so it is not known which directories had one. */
+static void say_quotas(const struct restoring *r)
+{
+    if (r->rollback.new_directories)
+        printf("quotas of removed directories are not restored; if one had a quota, set it again "
+               "with: pactfs quota set DIR SIZE\n");
+}
+
 static int put_over(struct restoring *r)
 {
     if (!rollback_check(&r->rollback, r->source, r->destination))
@@ -170,6 +178,7 @@ static int put_over(struct restoring *r)
     if (!rollback_run(&r->rollback, r->source, r->destination))
         return say_failure(r, "It is restored in part; the same command completes it");
     printf("%s is as it was\n", r->path);
+    say_quotas(r);
     return say_owners(r);
 }
 
@@ -181,15 +190,17 @@ static int say_both_there(const struct restoring *r)
 
 static int name_copy(const struct restoring *r, struct entry_at draft)
 {
-    if (renameat2(draft.dir, draft.name, draft.dir, r->destination.name, RENAME_NOREPLACE) == 0)
+    if (renameat2(draft.dir, draft.name, draft.dir, r->destination.name, RENAME_NOREPLACE) == 0) {
         printf("%s is back\n", r->path);
-    else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
-                                          RENAME_NOREPLACE) == 0)
+        say_quotas(r);
+    } else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
+                                            RENAME_NOREPLACE) == 0) {
         printf("%s is there, and stays; as it was, it is beside it: %s\n", r->path,
                shell_word(r->beside));
-    else
+    } else {
         return errno == EEXIST ? say_both_there(r)
                                : complain("%s cannot be restored: %s", r->path, strerror(errno));
+    }
     return say_owners(r);
 }
 

@@ -270,7 +270,7 @@ static int change_setting(const struct arguments *arguments, const char *value)
         complain("write it like this: pactfs snapshot VOLUME --mkdir root|anywhere");
         return EXIT_USAGE;
     }
-    if (mounts_local_volume(volume, dir)) {
+    if (mounts_local_volume(arguments, volume, dir)) {
         if (!dir[0])
             return complain("%s is not mounted; mount it first", volume);
         bool set = setxattr(dir, FS_SNAPSHOTS_SETTING, value, strlen(value), 0) == 0;
@@ -298,10 +298,10 @@ static int missing(void)
 }
 
 /* True, with the way to do it: it is a volume of this machine alone. */
-static bool is_local(const char *word)
+static bool is_local(const struct arguments *arguments, const char *word)
 {
     char dir[HOME_PATH_MAX];
-    if (!mounts_local_volume(word, dir))
+    if (!mounts_local_volume(arguments, word, dir))
         return false;
     complain("%s is a volume of this machine alone, whose snapshots are directories: mkdir "
              "%s/.snapshots/NAME takes one, rmdir deletes it, and ls lists them",
@@ -323,7 +323,7 @@ int command_snapshot(const struct arguments *arguments)
     count -= verb.name != NULL;
     if (count != verb.words)
         return missing();
-    if (is_local(words[0]))
+    if (is_local(arguments, words[0]))
         return EXIT_FAILED;
     struct cell_home *home = cell_home_find(arguments, NULL);
     struct errand *errand = home ? snapshot_errand(home, words[0]) : NULL;

@@ -242,7 +242,7 @@ int command_trash(const struct arguments *arguments)
 {
     const char *volume = arguments->words[0];
     char dir[HOME_PATH_MAX];
-    if (mounts_local_volume(volume, dir))
+    if (mounts_local_volume(arguments, volume, dir))
         return complain("%s is a volume of this machine alone, which keeps nothing that was "
                         "removed but in snapshots: ls %s/.snapshots",
                         volume, dir[0] ? shell_word(dir) : "DIR");

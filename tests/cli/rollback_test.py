@@ -93,6 +93,21 @@ class Rollback(volume.Case):
         self.assertIn('7.0 MiB', self.good('quota', f'{self.dir}/inner'))
         self.assertEqual(os.listdir(f'{self.dir}/.snapshots'), ['then'])
 
+    def test_lost_quota_is_reported(self):
+        inner = f'{self.dir}/inner'
+        os.mkdir(inner)
+        self.good('quota', 'set', inner, '5M')
+        self.snapshot()
+        self.assertNotIn('pactfs quota set', self.over())
+        for path in (self.dir, inner):
+            os.rmdir(inner)
+            self.assertIn('pactfs quota set', self.over(path))
+
+    def test_mount_point_by_its_name(self):
+        """Without a cell, a word cannot be the name of a cell's volume."""
+        for words in (('snapshot', 'list'), ('trash',)):
+            self.bad(*words, os.path.basename(self.mount), cwd=self.top, env={**os.environ, 'PACTFS_HOME': f'{self.top}/none'}, says=['.snapshots'])
+
     def test_quota_for_one_tree(self):
         self.good('quota', 'set', self.dir, '4M')
         write(f'{self.dir}/z', os.urandom(3 << 20))
