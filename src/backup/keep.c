@@ -142,7 +142,7 @@ static enum err merge(struct keeping *k, uint32_t i, bool changes)
     if (err != OK)
         return err_say(k->error, err,
                        "old backups could not be put together (%s); all are still there.",
-                       err_text(err));
+                       target_err_text(err));
     merged->whole = !changes;
     memcpy(merged->begin.after, base, sizeof base);
     return OK;

@@ -36,6 +36,7 @@ struct making {
     bool pipe;
     /* the backup before */
     struct backup_begin last;
+    uint64_t newest_at; /* the state that it has, also if this one is full; 0: there is none */
     bool goes_on, sealed;
     bool supersedes; /* a later one is damaged, so a backup is due even without changes */
     uint8_t head[SEAL_HEAD];
@@ -77,6 +78,10 @@ static int say_full(const struct making *m, const char *where)
     char size[32];
     if (m->pipe)
         return complain("%s is full; the backup is incomplete", where);
+    if (!m->newest_at)
+        return complain("%s is full; the backup was not made. Make space there or name a larger "
+                        "target",
+                        where);
     uint64_t removable = keep_removable(&m->target, m->secret);
     if (removable)
         return complain("%s is full; the backup was not made. Make space there, or run it with "
@@ -129,7 +134,7 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
                         where);
     default:
         return complain("the backup was not made: %s",
-                        error->text[0] ? error->text : err_text(err));
+                        error->text[0] ? error->text : target_err_text(err));
     }
 }
 
@@ -211,6 +216,7 @@ static void choose_base(struct making *m, const struct shelf *shelf)
     const struct verifying how = {m->secret, &m->target.verified, source_poll, &m->source};
     struct store_error error = {""};
     uint32_t first = 0;
+    m->newest_at = last->begin.at;
     m->sealed = last->sealed;
     memcpy(m->head, last->head, SEAL_HEAD);
     if (needs_full(m))
@@ -262,6 +268,7 @@ static int look_at_state(struct making *m)
                         err_text(err));
     if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
         return complain("%s is of another volume; name another file", m->state);
+    m->newest_at = m->last.at;
     if (needs_full(m) || m->last.number % SHELF_CHAIN_MAX == 0)
         m->goes_on = false;
     return EXIT_DONE;
@@ -327,12 +334,26 @@ static void look_at_history(struct making *m)
                     "one is made now\n");
 }
 
+/* Restoring and --keep take the last backup for the newest state, so --at must not go back. */
+static enum err check_order(const struct making *m, struct store_error *error)
+{
+    if (!m->source.state || m->begin.at >= m->newest_at)
+        return OK;
+    return err_say(error, ERR_USAGE,
+                   "the state that --at names is older than the newest backup %s %.300s, and would "
+                   "take its place. Name another %s for it",
+                   m->pipe ? "recorded in" : "in", m->pipe ? m->state : m->target.top,
+                   m->pipe ? "--state file" : "target");
+}
+
 static enum err write_once(struct making *m, struct store_error *error)
 {
     struct archive_out *out = NULL;
     enum err err = source_hold(&m->source, &m->begin.at);
     if (err == OK && !backup_place_settle(&m->place))
         err = ERR_UNREACHABLE;
+    if (err == OK)
+        err = check_order(m, error);
     if (err == OK)
         look_at_history(m);
     fill_begin(m);
@@ -408,7 +429,7 @@ static int write_all(struct making *m)
     if (m->state && (err = write_state(m)) != OK)
         return complain("the backup was sent, but %s cannot be written (%s): the next one has the "
                         "same once more",
-                        m->state, err_text(err));
+                        m->state, target_err_text(err));
     print_made(m, same ? "nothing has changed since the last backup" : NULL);
     if (m->save.troubles)
         return complain("%llu files or directories could not be read whole; the next backup tries "

@@ -375,11 +375,27 @@ static void tell_errno(struct restore *r, const struct tree_node *node)
     tell(r, node, errno == EEXIST ? "it is there already, and was left alone" : strerror(errno));
 }
 
+static bool backup_has(const struct tree *tree, const struct tree_node *dir, const char *name)
+{
+    for (uint32_t i = 0; i < tree->dir_count; i++)
+        if (tree->dirs[i]->dir == dir && strcmp(name_of(tree->dirs[i]), name) == 0)
+            return true;
+    for (uint32_t i = 0; i < tree->file_count; i++)
+        if (tree->files[i]->dir == dir && strcmp(name_of(tree->files[i]), name) == 0)
+            return true;
+    for (uint32_t i = 0; i < tree->link_count; i++)
+        if (tree->links[i].dir == dir && strcmp((const char *)tree->links[i].name.data, name) == 0)
+            return true;
+    return false;
+}
+
 /* RS3 */
 static void salvage(const struct restore *r, const struct tree_node *node, int dir)
 {
     char name[FS_NAME_MAX + 1];
     snprintf(name, sizeof name, "%.247s.damaged", name_of(node));
+    for (unsigned number = 2; backup_has(&r->chain->tree, node->dir, name); number++)
+        snprintf(name, sizeof name, "%.236s.damaged.%u", name_of(node), number);
     take_place(r, dir, name, false);
 }
 
@@ -528,6 +544,7 @@ enum err restore_run(struct restore *r, struct store_error *error)
         return err_say(error, err,
                        "%.300s could not be written: %s. The restore is incomplete; make space "
                        "there and run the command again%s.",
-                       r->dir, err_text(err), r->marked || r->replace ? "" : " with --replace");
+                       r->dir, target_err_text(err),
+                       r->marked || r->replace ? "" : " with --replace");
     return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
 }

@@ -8,7 +8,7 @@
  *        by a symbolic link that was there.
  *   RS2  What could not be restored, or not whole, is told.
  *   RS3  A file gets its name when all its data is written. What the backup has of a damaged file
- *        is called NAME.damaged.
+ *        is called NAME.damaged, with a number behind it if the backup has that name too.
  *   RS4  A restore into an empty directory leaves a marker there until it has reached its end. The
  *        same restore, run again, completes it, and writes the files of the earlier run anew.
  */

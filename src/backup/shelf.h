@@ -93,6 +93,8 @@ struct target {
  * operating system. */
 enum err target_open(const char *path, const char *volume, const uint8_t uuid[16],
                      struct target *target, struct store_error *error);
+/* As err_text, for an error of a file system that is no store: a target, or where files go. */
+const char *target_err_text(enum err err);
 /* Also after a failure, and of one whose descriptors are -1. */
 void target_close(struct target *target);
 /* A file for a new backup: target->fd. */

@@ -363,3 +363,10 @@ enum err target_remove(struct target *target, const struct shelved *backup,
         return OK;
     return fail(error, backup->path, "removed");
 }
+
+const char *target_err_text(enum err err)
+{
+    if (err == ERR_NOSPC)
+        return "its file system is full, or a quota is used up";
+    return err == ERR_IO ? "input/output error" : err_text(err);
+}

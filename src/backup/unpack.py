@@ -5,7 +5,7 @@
 Needs the program zstd. Encrypted backups also need the Python module cryptography, and the key file or a file that
 holds the passphrase and nothing else. FOLDER is that of one volume, and its newest backup is restored; to restore an
 earlier one, name its file. Existing files are left alone. Exit code 0 means that the whole backup was restored.
-The manual of PactFS describes the format.
+To finish an interrupted restore into a new folder, repeat the command. The manual of PactFS describes the format.
 """
 import bisect
 import contextlib
@@ -215,7 +215,7 @@ class Backup:
                     lengths.extend(integers(message, 1))
                     steps.extend(integers(message, 2))
             offset, number = self.frame_end(offset), number + 1
-        self.offsets = list(itertools.accumulate(self.offsets + lengths))
+        self.offsets = list(itertools.accumulate(self.offsets[:1] + lengths))
         self.last_inos = list(itertools.accumulate(steps))
 
     def metadata(self) -> Iterator[Tuple[int, Fields]]:
@@ -268,11 +268,21 @@ def may_be_newer(path: str, backup: Backup) -> bool:
     return (int(named[1]), named[2]) >= (backup.number, time.strftime('%Y-%m-%dT%H%M%SZ', time.gmtime(backup.made // 10**9)))
 
 
-def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], List[str]]:
-    """The backup and those that it is based on, the newest first; and the unreadable files that may be newer."""
+def chain_of(backup: Backup, known: Dict[bytes, Backup]) -> List[Backup]:
+    """The backup and those that it is based on, the newest first."""
+    chain, others = [backup], dict(known)
+    while chain[-1].after:
+        if chain[-1].after not in others:
+            raise Unreadable(f'{shown(chain[-1].path)} needs an earlier backup, which is missing or damaged')
+        chain.append(others.pop(chain[-1].after))
+    return chain
+
+
+def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], Dict[bytes, Backup], List[str]]:
+    """The backups to try, the newest first; all readable ones by their IDs; and the unreadable files that may be newer."""
     named = None if os.path.isdir(path) else Backup(path, secret)
     if named and not named.after:
-        return [named], []
+        return [named], {}, []
     folder = os.path.dirname(path) or '.' if named else volume_folder(path)
     known: Dict[bytes, Backup] = {}
     unreadable = []
@@ -286,12 +296,10 @@ def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], List[str]]
                 unreadable.append(file)
     if not named and len({backup.volume for backup in known.values()}) != 1:
         raise Unreadable('it has backups of several volumes; name one file' if known else 'it has no backup that can be read')
-    chain = [named or max(known.values(), key=lambda backup: (backup.number, backup.made))]
-    while chain[-1].after:
-        if chain[-1].after not in known:
-            raise Unreadable(f'{shown(chain[-1].path)} needs an earlier backup, which is missing or damaged')
-        chain.append(known.pop(chain[-1].after))
-    return chain, [file for file in unreadable if not named and may_be_newer(file, chain[0])]
+    if named:
+        return [named], known, []
+    candidates = sorted(known.values(), key=lambda backup: (backup.number, backup.made), reverse=True)
+    return candidates, known, [file for file in unreadable if may_be_newer(file, candidates[0])]
 
 
 # --- the tree ---
@@ -334,6 +342,18 @@ def read_inodes(chain: List[Backup]) -> Dict[int, Inode]:
     return inodes
 
 
+def read_newest(candidates: List[Backup], known: Dict[bytes, Backup]) -> Tuple[List[Backup], Dict[int, Inode]]:
+    """The chain and the inodes of the first backup whose metadata can be read."""
+    for backup in candidates[:-1]:
+        try:
+            chain = chain_of(backup, known)
+            return chain, read_inodes(chain)
+        except Unreadable as error:
+            warn(str(error))
+    chain = chain_of(candidates[-1], known)
+    return chain, read_inodes(chain)
+
+
 def take_spans(missing: List[Span], start: int, stop: int) -> List[Span]:
     """Removes the range from the sorted spans, and returns the parts of it that were among them."""
     first = bisect.bisect_left(missing, (start, start))
@@ -359,17 +379,31 @@ class Place(NamedTuple):
             place = place.above
         return names[::-1]
 
+    def salvage_name(self) -> bytes:
+        """For what is left of a damaged file: a name that no other file of the backup needs."""
+        taken = {name for name, _ in self.above.inode.names} if self.above else set()
+        name, number = self.name[:247] + b'.damaged', 2
+        while name in taken:
+            name, number = self.name[:236] + b'.damaged.%d' % number, number + 1
+        return name
+
 
 class Unpacker:
     """Works relative to open directories, so that it follows no symbolic link and paths can have any length."""
 
-    def __init__(self, chain: List[Backup], folder: str) -> None:
-        self.chain, self.inodes = chain, read_inodes(chain)
+    def __init__(self, chain: List[Backup], inodes: Dict[int, Inode], folder: str) -> None:
+        self.chain, self.inodes = chain, inodes
         os.makedirs(folder, 0o700, exist_ok=True)
         self.top = os.open(folder, DIRECTORY & ~os.O_NOFOLLOW)
         self.opened: Tuple[Optional[Place], int] = (None, os.dup(self.top))
         self.draft = b'.pactfs-restore-%d' % os.getpid()
         self.troubles = self.not_chowned = self.attributes_lost = 0
+        # A restore into an empty folder leaves a marker there until its end, so that the next run may complete it.
+        self.marker = f'.pactfs-restore-unfinished-{chain[0].id.hex()[:16]}'
+        self.resumes = self.marker in os.listdir(self.top)
+        self.marked = self.resumes or set(os.listdir(self.top)) <= {'lost+found'}
+        if self.marked and not self.resumes:
+            os.close(os.open(self.marker, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=self.top))
 
     def trouble(self, place: Place, what: Optional[str]) -> None:
         self.troubles += 1
@@ -435,6 +469,22 @@ class Unpacker:
             sound = sound and not (damaged and missing)  # what older backups have of it may be outdated
         return sound and not missing
 
+    def remove_earlier(self, place: Place) -> None:
+        """A file of the earlier run is written anew, because a crash may have lost its data."""
+        inode, parent = place.inode, self.directory(place.above)
+        with contextlib.suppress(FileNotFoundError):
+            found, mtime = os.lstat(place.name, dir_fd=parent), integer(inode.item, 9)
+            if (stat.S_IFMT(found.st_mode) == stat.S_IFMT(inode.mode) and found.st_mtime_ns in (mtime, mtime - mtime % 10**9)
+                    and (found.st_size == inode.size or not stat.S_ISREG(inode.mode))):
+                os.unlink(place.name, dir_fd=parent)
+
+    def remove_drafts(self, place: Place) -> None:
+        """Of a process that was killed."""
+        for name in os.listdir(self.directory(place)):
+            draft = re.fullmatch(r'\.pactfs-restore-([0-9]+)', name)
+            if draft and (int(draft[1]) == os.getpid() or not os.path.exists(f'/proc/{draft[1]}')):
+                os.unlink(name, dir_fd=self.directory(place))
+
     def make_file(self, place: Place) -> bool:
         """A file gets its name when it is complete; a damaged one is called NAME.damaged."""
         inode, parent, name = place.inode, self.directory(place.above), place.name
@@ -454,7 +504,7 @@ class Unpacker:
                 self.set_metadata(inode, fd)
             else:
                 self.trouble(place, 'the backup does not have all of its data, or it is damaged there')
-                name = name[:247] + b'.damaged'
+                name = place.salvage_name()
             if complete or (os.fstat(fd).st_blocks and not os.access(name, os.F_OK, dir_fd=parent, follow_symlinks=False)):
                 os.rename(self.draft, name, src_dir_fd=parent, dst_dir_fd=parent)
         finally:
@@ -489,7 +539,9 @@ class Unpacker:
                 if place.above:
                     with contextlib.suppress(FileExistsError):
                         os.mkdir(place.name, 0o700, dir_fd=self.directory(place.above))
-                if set(os.listdir(self.directory(place))) <= {'lost+found'}:
+                if self.resumes:
+                    self.remove_drafts(place)
+                if self.marked or set(os.listdir(self.directory(place))) <= {'lost+found'}:
                     fresh.append(place)
                 if place.inode.torn:
                     self.trouble(place, 'the backup does not have all that was in it')
@@ -503,20 +555,29 @@ class Unpacker:
                         files.append(Place(place, name, self.inodes[ino]))
         return fresh, files
 
+    def sync(self) -> None:
+        """Reports what could not be written back."""
+        if ctypes.CDLL(None, use_errno=True).syncfs(self.top) != 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
     def run(self) -> None:
         fresh, files = self.make_directories()
         first: Dict[int, Place] = {}
         for place in sorted(files, key=lambda place: place.inode.ino):  # the order of the data
             with self.reporting(place):
+                if self.resumes:
+                    self.remove_earlier(place)
                 if place.inode.ino in first:
                     self.make_link(first[place.inode.ino], place)
                 elif self.make_file(place):
                     first[place.inode.ino] = place
+        if self.marked:
+            self.sync()
+            os.unlink(self.marker, dir_fd=self.top)
         for place in reversed(fresh):
             with self.reporting(place):
                 self.set_metadata(place.inode, self.directory(place))
-        if ctypes.CDLL(None, use_errno=True).syncfs(self.top) != 0:  # reports what could not be written back
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        self.sync()
 
 
 def unpack(source: str, folder: str, key_file: Optional[str] = None) -> int:
@@ -524,8 +585,11 @@ def unpack(source: str, folder: str, key_file: Optional[str] = None) -> int:
     if key_file:
         with open(key_file, 'rb') as file:
             secret = file.read()
-    chain, newer = choose(source, secret)
-    unpacker = Unpacker(chain, folder)
+    candidates, known, newer = choose(source, secret)
+    chain, inodes = read_newest(candidates, known)
+    if chain[0] is not candidates[0]:
+        newer.append(candidates[0].path)
+    unpacker = Unpacker(chain, inodes, folder)
     unpacker.run()
     if unpacker.not_chowned:
         warn(f'{unpacker.not_chowned} files and directories belonged to others and are yours now; root can restore owners')

@@ -185,9 +185,20 @@ static int backup_check(const struct arguments *arguments, struct seal_secret *s
 
 /* What is restored. */
 struct choice {
-    uint32_t backup;                /* on the shelf */
-    const struct unreadable *newer; /* may be the backup that was asked for; or NULL */
+    uint32_t backup;   /* on the shelf */
+    const char *newer; /* an unreadable file that may be the backup that was asked for; or NULL */
 };
+
+/* Files are not replaced with older ones than were asked for. */
+static int check_replace(const struct arguments *arguments, const struct shelf *shelf,
+                         const struct choice *choice)
+{
+    if (!choice->newer || !option_given(arguments, "--replace"))
+        return EXIT_DONE;
+    return complain("%s cannot be read and may be the backup that you asked for, so no file was "
+                    "replaced. To restore the one before it, name its file: %s",
+                    choice->newer, shell_word(shelf->list[choice->backup].path));
+}
 
 /* An unreadable file of another folder may belong to the volume that was meant. */
 static int find_newer(const struct arguments *arguments, const struct shelf *shelf, uint64_t until,
@@ -203,13 +214,8 @@ static int find_newer(const struct arguments *arguments, const struct shelf *she
                             file->path, chosen->name);
         if (beside && shelf_may_be_newer(file, chosen) &&
             (!file->number || (uint64_t)file->made <= until))
-            choice->newer = file;
+            choice->newer = file->path;
     }
-    if (choice->newer && option_given(arguments, "--replace"))
-        return complain(
-            "%s cannot be read and may be the backup that you asked for, so no file was "
-            "replaced. To restore the one before it, name its file: %s",
-            choice->newer->path, shell_word(chosen->path));
     return EXIT_DONE;
 }
 
@@ -234,6 +240,22 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
                         time_print((uint64_t)shelf->list[0].begin.made, when));
     out->backup = i - 1;
     return find_newer(arguments, shelf, at, out);
+}
+
+/* Opens the chosen backup or, if that is damaged, the newest earlier one that opens. The error is
+ * that of the chosen one. */
+static enum err open_or_earlier(const struct shelf *shelf, struct seal_secret *secret,
+                                struct choice *choice, struct chain *out, struct store_error *error)
+{
+    enum err err = chain_open(shelf, choice->backup, secret, out, error);
+    for (uint32_t i = choice->backup; err != OK && i-- > 0;) {
+        if (chain_open(shelf, i, secret, out, NULL) != OK)
+            continue;
+        fprintf(stderr, "pactfs: %s\n", error->text);
+        *choice = (struct choice){.backup = i, .newer = shelf->list[choice->backup].path};
+        return OK;
+    }
+    return err;
 }
 
 static void on_trouble(void *ctx, const char *path, const char *what)
@@ -281,8 +303,7 @@ static void print_restored(const struct arguments *arguments, const struct resto
                (unsigned long long)r->attributes);
 }
 
-static int restore_from(const struct arguments *arguments, struct chain *chain,
-                        const struct unreadable *newer)
+static int restore_from(const struct arguments *arguments, struct chain *chain, const char *newer)
 {
     uint64_t told = 0;
     struct store_error error = {""};
@@ -312,7 +333,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain,
         return r.troubles ? EXIT_FAILED : EXIT_DONE;
     char when[TIME_TEXT_MAX];
     complain("this is the backup of %s; %s cannot be read and may be newer",
-             time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer->path);
+             time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer);
     return EXIT_DAMAGE;
 }
 
@@ -331,10 +352,16 @@ static int restore_from_shelf(const struct arguments *arguments, struct seal_sec
         return complain("%s", error.text);
     shelf_warn(&shelf);
     int code = one_file ? EXIT_DONE : choose(arguments, &shelf, &choice);
-    if (code == EXIT_DONE && chain_open(&shelf, choice.backup, secret, &chain, &error) != OK) {
-        code = complain("%s To restore another backup, name its file or give --at", error.text);
+    if (code == EXIT_DONE &&
+        (one_file ? chain_open(&shelf, choice.backup, secret, &chain, &error)
+                  : open_or_earlier(&shelf, secret, &choice, &chain, &error)) != OK) {
+        code = complain("%s %s", error.text,
+                        one_file ? "To restore another backup, name its file or give --at"
+                                 : "No earlier backup there can be restored");
     } else if (code == EXIT_DONE) {
-        code = restore_from(arguments, &chain, choice.newer);
+        code = check_replace(arguments, &shelf, &choice);
+        if (code == EXIT_DONE)
+            code = restore_from(arguments, &chain, choice.newer);
         chain_free(&chain);
     }
     shelf_free(&shelf);

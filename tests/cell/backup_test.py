@@ -96,6 +96,25 @@ class Backup(Backups, Mounting):
         self.assertEqual(tree(f'{self.top}/restored'), expected)
         self.assertIn('no snapshot', self.pactfs('v', f'{self.top}/backups', '--at', 'never', '--home', self.nodes[0].home, code=2))
 
+    def test_older_state(self):
+        """It does not take the place of a newer one."""
+        node = self.first('only')
+        self.volume('v', 'least = 1\n', replicas=2)
+        where, target, state = self.mount(node).where, f'{self.top}/backups', f'{self.top}/state'
+        for name in ('old', 'new'):
+            with open(f'{where}/{name}', 'wb') as file:
+                os.fsync(file.fileno())
+            subprocess.run([PACTFS, 'snapshot', 'v', name, '--home', node.home], check=True, stdout=subprocess.DEVNULL)
+            self.pactfs('v', target, '--home', node.home, '--at', name)
+        self.assertIn('nothing has changed', self.pactfs('v', target, '--home', node.home, '--at', 'new'))
+        for words in (('--keep', '1'), ('--full',), ()):
+            self.assertIn('another target', self.pactfs('v', target, '--home', node.home, '--at', 'old', *words, code=1))
+        self.pactfs('--restore', target, f'{self.top}/restored')
+        self.assertEqual(sorted(os.listdir(f'{self.top}/restored')), ['new', 'old'])
+        self.pactfs('v', f'{self.top}/other', '--home', node.home, '--at', 'old')
+        subprocess.run([PACTFS, 'backup', 'v', '-', '--home', node.home, '--state', state], check=True, capture_output=True)
+        self.assertIn('another --state file', self.pactfs('v', '-', '--home', node.home, '--state', state, '--at', 'old', code=1))
+
     def test_other_cell(self):
         """The target is a volume of another cell, whose only node dies and comes back meanwhile."""
         far = self.first('far')

@@ -44,7 +44,7 @@ class Faults(volume.Case):
         os.makedirs(where, exist_ok=True)
         subprocess.run(['mount', *options, where], check=True)
 
-    def restored(self, source=None, key=None, complete=True):
+    def restored(self, source=None, key=None, complete=True, code=None):
         """Restores with both programs, and yields the directories."""
         commands = [[volume.BINARY, 'backup', '--restore', *(['--key', key] if key else [])]]
         if not key or importlib.util.find_spec('cryptography'):
@@ -55,6 +55,7 @@ class Faults(volume.Case):
             words = [source or os.path.dirname(self.files()[0]), where, *([key] if key and '--key' not in command else [])]
             done = subprocess.run(command + words, capture_output=True, text=True, timeout=volume.TIMEOUT, check=False)
             self.assertEqual(done.returncode == 0, complete, f'{command}: {done.stderr}')
+            self.assertIn(code, (None, done.returncode), f'{command}: {done.stderr}')
             self.assertNotIn('Traceback', done.stderr)
             yield where
 
@@ -98,6 +99,67 @@ class Faults(volume.Case):
         self.assert_restores(tuesday, source=self.files()[1])
         self.assertEqual(self.backup()['number'], 4)
         self.assert_restores(self.state())
+
+    def test_truncated_newest(self):
+        """Its first frame is intact, so it is listed; and the next backup is based on it."""
+        states = []
+        for day in (b'monday', b'tuesday', b'wednesday'):
+            write(f'{self.mount}/file', day)
+            states.append(self.state())
+            self.backup()
+        whole = read(self.files()[2])
+        for cut in (2, 1):
+            write(self.files()[2], whole)
+            os.truncate(self.files()[cut], os.path.getsize(self.files()[cut]) - 10)
+            self.assert_restores(states[cut - 1], complete=False, code=4)
+            self.assertFalse(any(os.path.exists(where) for where in self.restored(self.files()[2], complete=False, code=1)))
+            refused = self.run_pactfs('backup', '--restore', self.target, self.mount, '--replace')
+            self.assertEqual((refused.returncode, read(f'{self.mount}/file')), (1, b'wednesday'))
+            self.assertIn(f'name its file: {self.files()[cut - 1]}', refused.stderr)
+
+    def test_salvage_takes_no_name_of_the_backup(self):
+        write(f'{self.mount}/large', self.noise(3 * MIB))
+        write(f'{self.mount}/large.damaged', b'a file')
+        os.link(f'{self.mount}/large.damaged', f'{self.mount}/large.damaged.2')
+        self.backup()
+        flip(self.files()[0], 3 * MIB // 2)
+        for where in self.restored(complete=False):
+            self.assertEqual({name: os.path.getsize(f'{where}/{name}') for name in os.listdir(where)},
+                             {'large.damaged': 6, 'large.damaged.2': 6, 'large.damaged.3': 3 * MIB})
+
+    def test_first_backup_does_not_fit(self):
+        self.tmpfs(self.target, '1m')
+        write(f'{self.mount}/large', self.noise(2 * MIB))
+        self.assertNotIn('earlier', self.bad('backup', self.home, self.target, says=['full', 'larger target']))
+
+    def test_restore_into_a_quota(self):
+        write(f'{self.mount}/large', self.noise(3 * MIB))
+        self.backup()
+        os.mkdir(f'{self.mount}/limited')
+        self.good('quota', 'set', f'{self.mount}/limited', '1M')
+        done = self.run_pactfs('backup', '--restore', self.target, f'{self.mount}/limited')
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('a quota is used up', done.stderr)
+
+    def test_unpack_resumes(self):
+        os.mkdir(f'{self.mount}/d')
+        for name in 'abc':
+            write(f'{self.mount}/d/{name}', self.noise(MIB))
+        os.link(f'{self.mount}/d/a', f'{self.mount}/link')
+        expected, disk = self.state(), f'{self.top}/disk'
+        self.backup()
+
+        def unpack(name):
+            return subprocess.run([sys.executable, f'{self.target}/unpack.py', self.target, f'{disk}/{name}'], capture_output=True, check=False).returncode
+        for name, size in (('untouched', '2500k'), ('edited', '4500k')):
+            self.tmpfs(disk, size)
+            self.assertEqual(unpack(name), 1)
+        write(f'{disk}/untouched/d/.pactfs-restore-99999999', b'of a killed run')
+        write(f'{disk}/edited/d/b', b'mine')
+        self.tmpfs(disk, '8m')
+        self.assertEqual((unpack('untouched'), tree(f'{disk}/untouched')), (0, expected))
+        self.assertEqual((unpack('edited'), read(f'{disk}/edited/d/b')), (1, b'mine'))
+        self.assertEqual(unpack('untouched'), 1)  # it is finished, so its files are left alone
 
     def test_cut_between_frames(self):
         write(f'{self.mount}/file', self.noise(2 * MIB))
