@@ -27,7 +27,8 @@
  *       that was answered behind it. So nothing behind it is made here.
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
  *       change that it has answered is made, or waits for the replicas, and, while it owes changes,
- *       when data moves on its connection. That ends: it is promised nothing meanwhile (H4).
+ *       when data moves on its connection, which also counts as being heard. That ends: it is
+ *       promised nothing meanwhile (H4).
  */
 #include "core/replica/clients/private.h"
 
@@ -172,6 +173,9 @@ static void note_link(struct clients *c, struct session *session)
     struct net_flow flow = net_flow_of(c->group->net, session->from);
     if (w->moved != flow.arrived + flow.received)
         w->progressed = now_ns(c);
+    /* One large write can take longer than the timeout, and no whole message arrives meanwhile. */
+    if (w->moved < flow.arrived + flow.received)
+        session->heard = now_ns(c);
     w->moved = flow.arrived + flow.received;
 }
 
