@@ -49,7 +49,7 @@ struct candidate *candidate_find(struct route *route, uint32_t node)
 
 static uint32_t everyone(const struct route *route)
 {
-    return UINT32_MAX >> (NODES_MAX - route->candidate_count);
+    return (uint32_t)((UINT64_C(1) << route->candidate_count) - 1);
 }
 
 static uint64_t usual(const struct pace *pace)
