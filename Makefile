@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all chaos guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all chaos reconcile guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -34,6 +34,10 @@ test-all: ## every test, also under the sanitizers, in about half an hour
 chaos: all ## real cells of every preset under faults; CHAOS=--help lists the options
 	@scripts/deps build test all
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
+
+reconcile: all ## random commands on both sides of a partition, 2,000 histories for each scheme; RECONCILE=--help lists the options
+	@scripts/deps build test
+	@tests/chaos/reconcile.py --pactfs $(PACTFS) $(RECONCILE)
 
 guest: ## mounts at boot, with systemd and autofs, on a machine of their own under QEMU
 	@scripts/deps build test all guest

@@ -30,7 +30,7 @@ class Version:
     def __init__(self, data):
         self.digest = hashlib.sha256(data).digest()
         self.size = len(data)
-        self.tags = sorted({tag.decode() for tag in TAG.findall(data)})
+        self.tags = [tag.decode() for tag in dict.fromkeys(TAG.findall(data))]
 
     def __eq__(self, other):
         return isinstance(other, Version) and self.digest == other.digest
