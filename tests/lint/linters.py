@@ -3,9 +3,13 @@
 """Runs one of the usual linters on every file that exempt.txt does not list: linters.py TOOL TOP BUILD [FILE...].
 
 TOOL is clang-tidy (C, tests too), shellcheck, pyflakes (Python) or mypy (Python outside tests/, which must be annotated).
+clang-tidy takes minutes, so BUILD/tidy-passed remembers the inputs on which it found nothing.
 Exit code 77: the tool is not installed, or not in the version whose findings count.
 """
+import hashlib
+import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -50,6 +54,37 @@ def commands(tool, program, top, build, files):
     return [[program, *chosen]] if chosen else []
 
 
+def digest(paths, *texts):
+    state = hashlib.sha256(repr(texts).encode())
+    for path in paths:
+        state.update(hashlib.sha256(pathlib.Path(path).read_bytes()).digest())
+    return state.hexdigest()
+
+
+def tidy_stamps(top, build, there):
+    """A function that names a command's stamp after all that its findings depend on: any header, the checks, the flags, the file."""
+    shared = digest(os.path.join(top, path) for path in there if path.endswith(('.h', '.proto', '.clang-tidy')))
+    flags = {}
+    for entry in json.loads(pathlib.Path(build, 'compile_commands.json').read_text()):
+        flags.setdefault(os.path.realpath(os.path.join(entry['directory'], entry['file'])), []).append(entry['command'])
+    os.makedirs(f'{build}/tidy-passed', exist_ok=True)
+
+    def stamp(line):
+        path = os.path.realpath(os.path.join(top, line[-1]))
+        return pathlib.Path(build, 'tidy-passed', digest([path], shared, line, flags.get(path)))
+    return stamp
+
+
+def findings_of(line, top, stamp):
+    """What the command says if it fails, or None."""
+    if stamp and stamp.exists():
+        return None
+    done = subprocess.run(line, cwd=top, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if stamp and not done.returncode:
+        stamp.touch()
+    return done.stdout if done.returncode else None
+
+
 def main(tool, top, build, *named):
     program = next(filter(None, map(shutil.which, PROGRAMS[tool])), None)
     if not program:
@@ -60,9 +95,9 @@ def main(tool, top, build, *named):
     for path in gone:
         print(f'{EXEMPT}: {path} is gone; remove the line, or change it if the file has moved')
     lines = commands(tool, program, top, os.path.abspath(build), named or [path for path in there if path not in old])
+    stamp = tidy_stamps(top, build, there) if tool == 'clang-tidy' else lambda line: None
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        ran = pool.map(lambda line: subprocess.run(line, cwd=top, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True), lines)
-        findings = [done.stdout for done in ran if done.returncode]
+        findings = [said for said in pool.map(lambda line: findings_of(line, top, stamp(line)), lines) if said is not None]
     for said in findings:  # without clang-tidy's pages of notes
         print(''.join(re.findall(r'^.*\berror: .*\n', said, re.M)) or said, end='')
     return 1 if findings or gone else 0

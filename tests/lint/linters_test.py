@@ -14,15 +14,19 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 
 class Linters(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.top)
+
     def lint(self, tool, path, text, exempt=''):
-        with tempfile.TemporaryDirectory() as folder:
-            top = pathlib.Path(folder)
-            database = json.dumps([{'directory': folder, 'file': path, 'command': f'cc -c {path}'}])
-            for name, contents in ((path, text), ('tests/lint/exempt.txt', exempt), ('build/compile_commands.json', database)):
-                os.makedirs((top / name).parent, exist_ok=True)
-                (top / name).write_text(contents)
-            shutil.copy(HERE.parents[1] / '.clang-tidy', top)
-            done = subprocess.run([sys.executable, HERE / 'linters.py', tool, top, top / 'build'], stdout=subprocess.PIPE, text=True)
+        top = self.top
+        database = json.dumps([{'directory': str(top), 'file': path, 'command': f'cc -c {path}'}])
+        for name, contents in ((path, text), ('tests/lint/exempt.txt', exempt), ('build/compile_commands.json', database)):
+            os.makedirs((top / name).parent, exist_ok=True)
+            (top / name).write_text(contents)
+        shutil.copy(HERE.parents[1] / '.clang-tidy', top)
+        done = subprocess.run([sys.executable, HERE / 'linters.py', tool, top, top / 'build'], stdout=subprocess.PIPE, text=True)
+        (top / path).unlink()
         if done.returncode == 77:
             self.skipTest(done.stdout.strip())
         return done.returncode, done.stdout
@@ -35,6 +39,15 @@ class Linters(unittest.TestCase):
 
     def test_c(self):
         self.finds('clang-tidy', 'tests/a.c', 'int f(int a)\n{\n    return a == a;\n}\n', 'misc-redundant-expression')
+
+    def test_a_clean_file_is_checked_again_when_it_or_a_header_changes(self):
+        text = '#include "a.h"\nint f(int a)\n{\n    return a == g(a);\n}\n'
+        (self.top / 'a.h').write_text('int g(int a);\n')
+        self.assertEqual(self.lint('clang-tidy', 'a.c', text), (0, ''))
+        self.assertEqual(len(os.listdir(self.top / 'build/tidy-passed')), 1)
+        self.assertEqual(self.lint('clang-tidy', 'a.c', text.replace('g(a)', 'a'))[0], 1)
+        (self.top / 'a.h').write_text('int g(void);\n')
+        self.assertEqual(self.lint('clang-tidy', 'a.c', text)[0], 1)
 
     def test_shell(self):
         self.finds('shellcheck', 'scripts/a', '#!/bin/sh\nrm $1\n', 'SC2086')
