@@ -16,9 +16,10 @@
  *   B2  Data is written only while the socket holds less than a quantum that TCP has not
  *       transmitted. But one segment may always be in flight, so an acknowledgement is always due
  *       while data waits.
- *   B3  At most `window` bytes are unacknowledged. The window grows while it is the limit. It
- *       halves when a queue on the way overflows, or data waits in the receiver's buffer; delay
- *       alone, or loss alone, may be other traffic's doing. It starts small again after a pause.
+ *   B3  At most `window` bytes are unacknowledged. The window grows only while it is full, so it
+ *       still bounds the socket's queue when TCP overrates the link after a burst. It halves when a
+ *       queue on the way overflows, or data waits in the receiver's buffer; delay alone, or loss
+ *       alone, may be other traffic's doing. It starts small again after a pause.
  *   B4  Positions never repeat in a transport: a connection begins behind all that was sent before.
  *   B5  A large message is not queued while an identical one is slow to arrive. A retransmission
  *       would only take the link from its original.
@@ -112,10 +113,10 @@ static uint64_t segment_size(struct conn *conn, uint64_t wanted)
     if (!in_flight(bulk) && transport_now(conn->transport) - bulk->progress_ms > IDLE_MS)
         bulk->window = least(bulk->window, WINDOW_FIRST);
     uint64_t room = bulk->window > in_flight(bulk) ? bulk->window - in_flight(bulk) : 0;
-    bulk->limited |= room < wanted;
     if (room > 0 && bulk->allowance < wanted)
         look_at_socket(conn);
     uint64_t size = least(wanted, least(room, bulk->allowance));
+    bulk->limited |= room < wanted && room < size + SEGMENT_LEAST;
     if (size >= least(wanted, SEGMENT_LEAST))
         return size;
     return in_flight(bulk) ? 0 : least(wanted, SEGMENT_LEAST);
