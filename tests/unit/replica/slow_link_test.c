@@ -281,6 +281,16 @@ static void other_traffic_does_not_keep_a_lease(void **state)
     assert_int_equal(session_state(m), ERR_SESSION);
 }
 
+/* It owes nothing, but its answer to the recall is queued behind a write. */
+static void client_is_heard_while_a_write_arrives(void **state)
+{
+    struct manager *m = *state;
+    recall(m);
+    trickle(m, &flows[AGENT].received, 4096, FAILOVER);
+    renew_for(m, 0, 0, HEARTBEAT);
+    assert_int_equal(session_state(m), OK);
+}
+
 /* Its own link is idle: the change waits for the link to a backup. */
 static void session_lasts_while_the_replicas_are_slow(void **state)
 {
@@ -318,6 +328,7 @@ int main(void)
                                         set_up_voting, tear_down),
         TEST(session_lasts_while_its_data_comes),
         TEST(other_traffic_does_not_keep_a_lease),
+        TEST(client_is_heard_while_a_write_arrives),
         TEST(session_lasts_while_the_replicas_are_slow),
     };
     return cmocka_run_group_tests_name("slow links", tests, NULL, NULL);

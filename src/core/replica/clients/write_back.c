@@ -27,9 +27,11 @@
  *       that was answered behind it. So nothing behind it is made here.
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
  *       change that it has answered is made, or waits for the replicas, and, while it owes changes,
- *       when data moves on its connection, which also counts as being heard. That ends: it is
- *       promised nothing meanwhile (H4).
+ *       when data moves on its connection. That ends: it is promised nothing meanwhile (H4). Moving
+ *       data counts as being heard even if it owes nothing: its answer may be queued behind it.
  */
+#include <inttypes.h>
+
 #include "core/replica/clients/private.h"
 
 /* --- what is recorded --- */
@@ -74,7 +76,9 @@ bool write_back_end(struct clients *c, struct session *session)
     uint64_t id = session->id;
     if (!session->write_back.cut_off)
         tell(c->group,
-             "an agent that had not written back is cut off: what it had answered is lost");
+             "the session of a client that was silent for %" PRIu64
+             " ms is ended: changes that it has not written back are lost",
+             (now_ns(c) - session->heard) / 1000000);
     MARK(session_fenced);
     session->write_back.cut_off = true;
     for (uint32_t i = 0; i < 4 && session_find(c, id); i++)
@@ -171,7 +175,7 @@ static void note_link(struct clients *c, struct session *session)
 {
     struct write_back *w = &session->write_back;
     struct net_flow flow = net_flow_of(c->group->net, session->from);
-    if (w->moved != flow.arrived + flow.received)
+    if (w->owes && w->moved != flow.arrived + flow.received)
         w->progressed = now_ns(c);
     /* One large write can take longer than the timeout, and no whole message arrives meanwhile. */
     if (w->moved < flow.arrived + flow.received)
@@ -195,7 +199,7 @@ static void note_progress(struct clients *c)
     if (!c->away_count && !c->leases.grants.recalled)
         return; /* nobody is waited for */
     RB_FOREACH(session, sessions, &c->sessions)
-    if (session->write_back.owes)
+    if (session->write_back.owes || (session->write_back.ahead && session->recalled_grants.oldest))
         note_link(c, session);
     note_calls(c, &c->held);
     note_calls(c, &c->waiting);
