@@ -3,11 +3,11 @@
  * crowd.c: many clients of one volume in one process, each with a connection and a session of its
  * own.
  *
- *   crowd HOME CERTIFICATE UUID COUNT SECONDS NODE=ADDRESS...
+ *   crowd HOME CERTIFICATE UUID COUNT OPERATIONS NODE=ADDRESS...
  *
  * All arrive at once. Each looks at the root directory once a second, and makes an empty file every
- * fourth time. One line of JSON at the end: how many had a session, operations, errors, latencies
- * in microseconds.
+ * fourth time, until it has done OPERATIONS. One line of JSON at the end: how many had a session,
+ * operations, errors, latencies in microseconds.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,9 +40,11 @@ struct client {
 static struct {
     uv_loop_t loop;
     struct env *env;
-    uint32_t sessions, errors, count, samples;
+    uint32_t sessions, errors, count, samples, each, ended;
     uint32_t *took; /* microseconds */
 } crowd;
+
+static void client_end(void);
 
 static void finished(struct client *client)
 {
@@ -51,8 +53,10 @@ static void finished(struct client *client)
     if (crowd.samples < SAMPLES_MAX)
         crowd.took[crowd.samples++] = (uint32_t)((uv_hrtime() - client->began) / 1000);
     request_end(&client->request);
-    client->done++;
-    crowd.env->ops->timer_start(crowd.env, &client->timer, THINK_MS * MS);
+    if (++client->done == crowd.each)
+        client_end();
+    else
+        crowd.env->ops->timer_start(crowd.env, &client->timer, THINK_MS * MS);
 }
 
 static void request_done(struct request *request)
@@ -85,6 +89,7 @@ static void begun(void *ctx, enum err err)
     struct client *client = ctx;
     if (err != OK) {
         crowd.errors++;
+        client_end();
         return;
     }
     crowd.sessions++;
@@ -132,7 +137,7 @@ static void client_begin(struct client *client, char **words, char **places, uin
     INVARIANT(record_uuid(words[2], remote.volume));
     INVARIANT(remote_new(&remote, &client->remote) == OK);
     client->executor = remote_executor(client->remote);
-    remote_begin(client->remote, 30000 * MS, begun, client);
+    remote_begin(client->remote, 120000 * MS, begun, client);
 }
 
 static int compare(const void *a, const void *b)
@@ -146,9 +151,10 @@ static uint32_t percentile(unsigned share)
     return crowd.samples ? crowd.took[(uint64_t)(crowd.samples - 1) * share / 100] : 0;
 }
 
-static void over(uv_timer_t *timer)
+static void client_end(void)
 {
-    (void)timer;
+    if (++crowd.ended < crowd.count)
+        return;
     qsort(crowd.took, crowd.samples, sizeof *crowd.took, compare);
     printf("{\"sessions\": %u, \"operations\": %u, \"errors\": %u, \"p50\": %u, \"p99\": %u, "
            "\"longest\": %u}\n",
@@ -160,12 +166,12 @@ static void over(uv_timer_t *timer)
 
 int main(int count, char **words)
 {
-    uv_timer_t end;
     if (count < 7) {
         fprintf(stderr, "crowd: not understood\n");
         return 2;
     }
     crowd.count = (uint32_t)strtoul(words[4], NULL, 10);
+    crowd.each = (uint32_t)strtoul(words[5], NULL, 10);
     crowd.took = calloc(SAMPLES_MAX, sizeof *crowd.took);
     struct client *clients = calloc(crowd.count, sizeof *clients);
     INVARIANT(crowd.took && clients && uv_loop_init(&crowd.loop) == 0);
@@ -174,7 +180,5 @@ int main(int count, char **words)
         clients[i].number = i;
         client_begin(&clients[i], words + 1, words + 6, (uint32_t)count - 6);
     }
-    uv_timer_init(&crowd.loop, &end);
-    uv_timer_start(&end, over, strtoull(words[5], NULL, 10) * 1000, 0);
     return uv_run(&crowd.loop, UV_RUN_DEFAULT);
 }

@@ -8,7 +8,7 @@ import subprocess
 import cell
 
 CLIENTS = int(os.environ.get('CROWD_CLIENTS', '1000'))
-SECONDS = int(os.environ.get('CROWD_SECONDS', '12'))
+OPERATIONS = int(os.environ.get('CROWD_OPERATIONS', '3'))  # of each client
 MOST_MIB = 256
 
 
@@ -28,13 +28,13 @@ class Crowd(cell.Case):
         node = next(node for node in self.nodes if node.number == primary)
         before = resident(node)
         places = [f'{one.number}={one.address}' for one in self.nodes]
-        done = subprocess.run([os.environ['CROWD_TOOL'], node.home, 'client', made['uuid'], str(CLIENTS), str(SECONDS), *places],
-                              stdout=subprocess.PIPE, text=True, timeout=SECONDS + cell.PATIENCE_S, check=False)
+        done = subprocess.run([os.environ['CROWD_TOOL'], node.home, 'client', made['uuid'], str(CLIENTS), str(OPERATIONS), *places],
+                              stdout=subprocess.PIPE, text=True, timeout=240, check=False)
         after, said = resident(node), done.stdout.strip()
         print(f'{said} resident MiB before {before:.0f}, after {after:.0f}; load {os.getloadavg()[0]:.1f}', end=' ')
         told = json.loads(said)
         self.assertEqual((done.returncode, told['sessions'], told['errors']), (0, CLIENTS, 0))
-        self.assertGreater(told['operations'], CLIENTS)
+        self.assertEqual(told['operations'], CLIENTS * OPERATIONS)
         shown = self.good(node, 'volume-show', volume='v')
         self.assertEqual((shown['sessions'], shown['view']), (CLIENTS, view))  # heartbeats did not wait for handshakes
         self.assertLess(after, MOST_MIB)
