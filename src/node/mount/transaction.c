@@ -204,7 +204,7 @@ static void begun(void *ctx, enum err err)
         return;
     }
     if (err != OK) {
-        if (err == ERR_ABORTED) /* while it waited to run alone; --retry covers both */
+        if (err == ERR_ABORTED) /* another transaction is in doubt; --retry covers both */
             end_of(mounting)->outcome = TRANSACTION_OVERTAKEN;
         else if (err == ERR_SNAPSHOT_GONE || err == ERR_SESSION)
             end_of(mounting)->outcome = TRANSACTION_GONE;
