@@ -13,17 +13,11 @@ import sys
 from lint import tracked
 
 DIVIDED = ('core', 'io', 'node', 'core/replica')
-# These files lie with their scheme, but share the state of replica/clients, which calls them directly. They count as a part of it.
-PART_OF_CLIENTS = re.compile(r'core/replica/(primary_backup/active/|reconcile/serving/|gossip/optimistic/deeds\.)')
 DISPATCH = 'core/replica/manager.c'  # chooses the engine
 
 
-def folder_of(path):
-    return 'core/replica/clients' if PART_OF_CLIENTS.match(path) else os.path.dirname(path)
-
-
 def module_of(path):
-    parts, depth = folder_of(path).split('/'), 1
+    parts, depth = os.path.dirname(path).split('/'), 1
     while '/'.join(parts[:depth]) in DIVIDED and depth < len(parts):
         depth += 1
     return '/'.join(parts[:depth])
@@ -33,7 +27,7 @@ def problems(includes):
     """`includes` are pairs of paths below src: a file, and a header that it includes."""
     needs, example = {}, {}
     for path, header in includes:
-        if 'private' in os.path.basename(header) and not (folder_of(path) + '/').startswith(folder_of(header) + '/'):
+        if 'private' in os.path.basename(header) and not (os.path.dirname(path) + '/').startswith(os.path.dirname(header) + '/'):
             yield f'src/{path}: {header} is private to its folder'
         if module_of(path) != module_of(header) and path != DISPATCH:
             needs.setdefault(module_of(path), set()).add(module_of(header))

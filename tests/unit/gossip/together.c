@@ -10,25 +10,13 @@
 #include <cmocka.h>
 
 #include "core/base/grow.h"
-#include "core/replica/clients/private.h"
 #include "core/replica/gossip/optimistic/deeds.h"
 #include "world.h"
-
-/* What deeds.c asks of them. */
-static struct clients *hosts(void)
-{
-    static struct clients clients;
-    clients.contract = contract_of(PRESET_STRONG);
-    clients.contract.replicate = REPLICATE_OPTIMIST;
-    assert_true(deeds_are_kept(&clients));
-    return &clients;
-}
 
 void together_begin(struct replica *r)
 {
     struct transaction *t = calloc(1, sizeof *t);
     assert_non_null(t);
-    t->clients = hosts();
     ws_init(&t->ws);
     t->numbers = APART_INO | (chance_next(&r->w->chance) & 0x7ffffff) << 16;
     r->open = t;
@@ -46,14 +34,14 @@ enum err together_do(struct replica *r, struct fs_op *op)
     struct request request = {.op = *op};
     enum err err;
     request.op.new_ino = fs_takes_number(op) ? t->numbers++ : 0;
-    if (deeds_refuse(t->clients, op))
+    if (deeds_ops.refuses(op))
         return ERR_NOTSUP;
     do {
         while ((err = fs_apply(&t->ws, &r->volume.volume, &request.op, &request.result)) ==
                ERR_NEED)
             fixture_supply(&r->volume, &t->ws);
         if (err == OK)
-            err = deeds_note(t, &request);
+            err = deeds_ops.note(t, &request);
     } while (err == OK && request.result.again);
     if (err == OK && fs_makes_inode(op->code) && request.result.attr.ino == request.op.new_ino)
         note_made(t, request.op.new_ino);

@@ -19,7 +19,7 @@
  *        changes are seen that late at most.
  *   ME4  An answer of an older state is right when nobody but this machine has changed anything
  *        since, and none of its changes wrote an inode that the answer is about. The primary says
- *        behind which record each of them was made (replica/reconcile/serving/aftermath.c).
+ *        behind which record each of them was made (primary_backup/active/aftermath.c).
  *   ME5  What an answer says of an inode's attributes is also the answer to a question for these.
  *
  * Where programs say when they want to see what others did (options.sync), acquired.c has the law.

@@ -11,6 +11,26 @@
 
 /* --- making and ending --- */
 
+static void extend(struct clients *c, const struct clients_options *options)
+{
+    c->host = options->host;
+    c->replay = options->replay;
+    c->cache_hints = options->cache_hints;
+    if (c->host)
+        c->hosting =
+            c->host->make(&(struct clients_context){.clients = c,
+                                                    .group = c->group,
+                                                    .env = c->env,
+                                                    .store = c->store,
+                                                    .replica = c->replica,
+                                                    .timing = &c->timing,
+                                                    .replay = c->replay,
+                                                    .transactions = &c->transactions,
+                                                    .parked = &c->parked,
+                                                    .record_bytes = c->record_bytes,
+                                                    .transaction_bytes = c->transaction_bytes});
+}
+
 struct clients *clients_new(const struct clients_options *options)
 {
     const struct rm_options *manager = options->manager;
@@ -35,6 +55,7 @@ struct clients *clients_new(const struct clients_options *options)
     c->leases.most = manager->leases ? manager->leases : GRANTS_MAX;
     answers_free(c);
     arena_init(&c->replies);
+    extend(c, options);
     return c;
 }
 
@@ -43,7 +64,7 @@ static void forget_all(struct clients *c)
 {
     session_forget_all(c);
     snapshot_reads_end(c, 0);
-    hosted_end_all(c);
+    clients_let_go(c);
     INVARIANT(!c->away_count && !c->leases.due && !c->leases.grants.count); /* J4, H1 */
     INVARIANT(!c->transactions.count && !c->snapshot_reads.count);          /* T4, A3 */
     answers_free(c);
@@ -61,6 +82,8 @@ void clients_free(struct clients *c)
 {
     calls_abandon(c);
     forget_all(c);
+    if (c->host)
+        c->host->destroy(c->hosting);
     schedule_free(c);
     grants_free(&c->leases.grants);
     arena_free(&c->replies);
@@ -92,6 +115,16 @@ void clients_dethrone(struct clients *c)
     forget_all(c);
 }
 
+/* Removes traces that no offline client needs any more, one step with each tick. */
+static void trimming_tick(struct clients *c)
+{
+    if (!c->contract.apart || !serves(c) || !has_least(c) || c->group->yields ||
+        !store_has_room(c->store) || !c->group->ops->has_room(c->group))
+        return;
+    if (trim_step(&c->trim, c->replica, c->contract.away_ns))
+        c->group->ops->recorded(c->group);
+}
+
 void clients_tick(struct clients *c)
 {
     clients_release(c);
@@ -111,12 +144,14 @@ void clients_tick(struct clients *c)
 
 void clients_keep(struct clients *c)
 {
-    hosted_tick(c);
+    if (c->host)
+        c->host->tick(c->hosting);
 }
 
 void clients_let_go(struct clients *c)
 {
-    hosted_end_all(c);
+    if (c->host)
+        c->host->end_all(c->hosting);
 }
 
 /* --- what clients say --- */
@@ -156,10 +191,6 @@ static void (*const handlers[])(struct clients *c, uint32_t from, const struct m
     [MESSAGE_INQUIRE] = prepared_asked,
     [MESSAGE_INFORM] = prepared_told,
     [MESSAGE_PROBE] = deadlock_arrived,
-    [MESSAGE_NUMBERS] = numbers_asked,
-    [MESSAGE_NUMBERED] = numbers_given,
-    [MESSAGE_WORK] = work_arrived,
-    [MESSAGE_WANTED] = work_wanted,
 };
 
 void clients_deliver(struct clients *c, uint32_t from, const struct message *m)
@@ -170,7 +201,7 @@ void clients_deliver(struct clients *c, uint32_t from, const struct message *m)
     }
     if (says_who(m->kind) && !c->server->hears(c, from, m))
         return;
-    if (!MESSAGE_TAKEN(handlers, c, from, m))
+    if (!MESSAGE_TAKEN(handlers, c, from, m) && !(c->host && c->host->deliver(c->hosting, from, m)))
         c->ignored++;
 }
 

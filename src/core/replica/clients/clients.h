@@ -15,6 +15,9 @@
 #include "core/replica/manager.h"
 
 struct clients;
+struct hosting_ops;
+struct replay_ops;
+struct cache_hint_ops;
 
 struct clients_options {
     struct group *group; /* all of these outlive it */
@@ -22,6 +25,10 @@ struct clients_options {
     struct replica *replica; /* the executor */
     const struct timing *timing;
     const struct rm_options *manager; /* env, registry, contract and limits are copied */
+    /* What the scheme adds (extension.h); each may be NULL. */
+    const struct hosting_ops *host;
+    const struct replay_ops *replay;
+    const struct cache_hint_ops *cache_hints;
 };
 
 /* Never NULL. */

@@ -11,9 +11,9 @@
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c
  *   locks, open files  locks.c, orphans.c
  *   limits             counting.c
- *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c;
- *                      hosted.c, work.c: at any replica
+ *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
  *   several volumes    prepared.c: commit; deadlock.c; elsewhere.c: messages to other volumes
+ *   what schemes add   extension.h
  */
 #ifndef PACTFS_REPLICA_CLIENTS_PRIVATE_H
 #define PACTFS_REPLICA_CLIENTS_PRIVATE_H
@@ -27,6 +27,7 @@
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/clients/elsewhere.h"
+#include "core/replica/clients/extension.h"
 #include "core/replica/clients/guests.h"
 #include "core/replica/clients/locks.h"
 #include "core/replica/clients/paths.h"
@@ -35,7 +36,6 @@
 #include "core/replica/clients/server.h"
 #include "core/replica/clients/snapshot_read.h"
 #include "core/replica/clients/transaction.h"
-#include "core/replica/primary_backup/active/hosted.h"
 #include "core/replica/trim.h"
 #include "core/store/snapshots.h"
 
@@ -68,7 +68,10 @@ struct clients {
     struct answers answers;
     struct sealing sealing;
     struct transactions transactions;
-    struct hosting hosting;
+    const struct hosting_ops *host; /* the extensions; each may be NULL */
+    struct hosting *hosting;
+    const struct replay_ops *replay;
+    const struct cache_hint_ops *cache_hints;
     struct snapshot_reads snapshot_reads;
     struct keeping {
         uint64_t next; /* look whether a snapshot is due */
@@ -88,12 +91,9 @@ struct clients {
     void *served_ctx;
 };
 
-void keeping_tick(struct clients *c);  /* keeping.c: snapshots that the contract asks for */
-void trimming_tick(struct clients *c); /* trimming.c: what is remembered for machines away */
+void keeping_tick(struct clients *c); /* keeping.c: snapshots that the contract asks for */
 /* trash.c: answers a question for what was removed; false: it is another. */
 bool trash_takes(struct call *call);
-/* told.c: likewise, for what somebody should know of changes that machines made apart. */
-bool told_takes(struct call *call);
 /* closed_list.c: likewise, for what a file held before. */
 bool closed_list_takes(struct call *call);
 

@@ -40,7 +40,8 @@ bool clients_pass_answer(struct clients *c, const struct message *m)
 {
     if (!m->visit.asker || !is_answer(m->kind))
         return false;
-    hosted_answered(c, m);
+    if (c->host)
+        c->host->answered(c->hosting, m);
     struct message copy = *m;
     copy.visit.asker = 0;
     pass(c, m->visit.asker, &copy, m->payload);

@@ -17,6 +17,7 @@
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/reconcile/serving/told.h"
 
 /* --- response: when what it rests on cannot be lost any more --- */
 
@@ -74,8 +75,8 @@ static void response(struct call *call)
         m.life = call->transaction->life; /* hosted.c, HO5 */
     if (serve_tells(call))
         m.result = request->result;
-    if (call->change)
-        aftermath_tell(call, &m);
+    if (call->change && c->cache_hints)
+        c->cache_hints->tell(call, &m);
     if (c->group->ops->past)
         m.body = c->group->ops->past(c->group);
     m.parted = may_be_undone(call);
@@ -101,8 +102,8 @@ static bool near_counts(const struct call *call)
     const struct clients *c = call->clients;
     if (call->guest)
         return guests_may_read(c);
-    if (hosted_answers(call))
-        return true;
+    if (call->request.op.code == FS_BEGIN ? leads(c) && serves(c) : call->transaction != NULL)
+        return true; /* of a transaction that this replica hosts */
     return !contract_reads_here(&c->contract) || c->group->ops->answers_reads(c->group);
 }
 
@@ -411,7 +412,8 @@ static enum err record(struct request *request)
     if (call->finished || reads || request->result.again || MUTANT(reply_not_kept))
         return OK;
     name_author(call);
-    aftermath_note(call);
+    if (c->cache_hints)
+        c->cache_hints->note(call, store_last_stamp(c->store));
     call->undone = c->group->ops->undone ? c->group->ops->undone(c->group) : 0;
     arena_reset(&c->replies);
     return c->server->keep(call);
@@ -554,6 +556,22 @@ static void execution_done(struct request *request)
         guests_go_on(c);
 }
 
+static bool conflicts_takes(struct call *call)
+{
+    struct clients *c = call->clients;
+    struct request *request = &call->request;
+    if (request->op.ino != FS_TOLD_INO || request->op.code != FS_READDIR)
+        return false;
+    enum err err = ERR_NOTSUP;
+    if (!call->guest && (c->contract.apart || contract_is_lazy(&c->contract))) {
+        err = told_list(c->store, replica_volume(c->replica), &request->op, &request->ws.arena,
+                        &request->result);
+        request->seen = store_last_stamp(c->store);
+    }
+    call_answer_now(call, err);
+    return true;
+}
+
 void call_execute(struct call *call)
 {
     struct clients *c = call->clients;
@@ -574,7 +592,7 @@ void call_execute(struct call *call)
     request->done = execution_done;
     request->ctx = call;
     if (request->op.ino >= FS_VERSIONS_INO &&
-        (trash_takes(call) || told_takes(call) || closed_list_takes(call)))
+        (trash_takes(call) || conflicts_takes(call) || closed_list_takes(call)))
         return;
     bool committed = request->op.txn == FS_TXN_COMMITTED && contract_is_lazy(&c->contract);
     if (request->op.txn && !committed && (snapshot_read_takes(call) || c->server->transact(call)))
@@ -713,7 +731,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
-    if (hosted_takes(c, from, m))
+    if (c->host && c->host->takes(c->hosting, from, m))
         return;
     enum err kept = OK;
     if (m->op.code == FS_MKDIR && m->op.ino == FS_SNAPSHOTS_INO && leads(c))

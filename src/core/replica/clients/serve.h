@@ -121,7 +121,7 @@ struct call {
     struct answer *answer;           /* answers.c: who asked, or NULL */
     uint64_t fence;                  /* stateless.c */
     uint32_t asker;                  /* relay.c */
-    struct stamp before;             /* aftermath.c: the record before its own, */
+    struct stamp before;             /* cache hints: the record before its own, */
     struct fs_attr directory;        /* and where it has made or removed a name */
     uint64_t undone;                 /* group_ops.undone, before its change was made */
     struct shared *payload;
@@ -201,10 +201,6 @@ void call_leave(struct call *call); /* the list that it is in, if any */
 void call_park(struct call *call);
 void calls_go_on(struct clients *c);   /* those that are parked, as far as their way is free */
 void calls_abandon(struct clients *c); /* also those under way: the process dies */
-
-/* aftermath.c: a change is about to be committed / is answered. */
-void aftermath_note(struct call *call);
-void aftermath_tell(const struct call *call, struct message *answer);
 
 /* orphans.c */
 void orphans_tick(struct clients *c);

@@ -32,7 +32,6 @@
 #include <string.h>
 
 #include "core/replica/clients/private.h"
-#include "core/replica/gossip/optimistic/deeds.h"
 
 /* --- seals: Z1 --- */
 
@@ -277,15 +276,23 @@ static void astray(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
 }
 
+/* The transaction that the message names, if this replica hosts it. */
+static struct transaction *hosted(const struct clients *c, const struct message *m)
+{
+    return c->host ? c->host->find(c->hosting, m) : NULL;
+}
+
 static bool hears(struct clients *c, uint32_t from, const struct message *m)
 {
     if (!knows(c, from, m))
         return false;
     if (m->kind == MESSAGE_REQUEST)
         return true;
-    bool elsewhere = deeds_are_kept(c) && !leads(c);
+    bool elsewhere = c->replay && !leads(c);
     if (m->kind == MESSAGE_RENEW && m->life && !elsewhere) { /* of a transaction here */
-        hosted_heard(c, m->session, m->life);
+        struct transaction *t = hosted(c, m);
+        if (t)
+            t->heard_ns = now_ns(c);
         return false;
     }
     if (relay_passes(c, from, m))
@@ -295,7 +302,10 @@ static bool hears(struct clients *c, uint32_t from, const struct message *m)
 
 static struct slot *slot_of(const struct call *call)
 {
-    return call->answer ? &call->answer->slot : hosted_slot(call);
+    const struct transaction *t = call->near ? call->transaction : NULL;
+    if (call->answer)
+        return &call->answer->slot;
+    return t && t->slots ? &t->slots[call->slot] : NULL;
 }
 
 /* answers.c, N1 */
@@ -352,7 +362,9 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     struct call *call = call_of(c, from, m);
     call->fence = m->visit.fence;
     call->answer = once ? answers_take(c, m) : NULL;
-    hosted_attach(call, m);
+    call->transaction = fs_settles(m->op.code) ? hosted(c, m) : NULL;
+    if (call->transaction)
+        call->transaction->refs++;
     serve_new(call, slot_of(call), m);
 }
 

@@ -41,7 +41,6 @@
 #include "core/base/grow.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/fetch.h"
-#include "core/replica/gossip/optimistic/deeds.h"
 #include "core/replica/reconcile/replay.h"
 #include "core/replica/reconcile/trace.h"
 
@@ -67,7 +66,10 @@ static void destroy(struct transaction *t)
         store_unpin(c->store, &t->pin);
     INVARIANT(c->transactions.bytes >= t->bytes); /* T6 */
     c->transactions.bytes -= t->bytes;
-    hosted_forget(t);
+    for (uint32_t i = 0; i < SLOTS_MAX && t->slots; i++)
+        free((void *)(uintptr_t)t->slots[i].quiet.value.data);
+    free(t->slots);
+    free((void *)(uintptr_t)t->carried.data);
     free(t->made);
     free(t->locks);
     free(t->place_of.volumes);
@@ -229,7 +231,8 @@ static enum err begin(struct clients *c, struct call *call)
         all->alone_live = t->live;
         all->alone_until = now_ns(c) + c->timing.failover;
     }
-    hosted_begun(call, t);
+    if (c->host)
+        c->host->begun(c->hosting, call, t);
     call->request.seen = t->at;
     return OK;
 }
@@ -266,7 +269,7 @@ static bool begins_later(struct call *call)
     const struct fs_op *op = &call->request.op;
     if (op->code != FS_BEGIN || transaction_of(c, call->session, op->txn))
         return false;
-    if (hosted_waits(call))
+    if (c->host && c->host->waits(c->hosting, call))
         return true;
     if (must_doubt(c)) {
         call->doubt_since = call->doubt_since ? call->doubt_since : now_ns(c);
@@ -319,9 +322,10 @@ static void note_made(struct transaction *t, const struct request *request)
 static bool is_decided(const struct transaction *t, struct request *request)
 {
     const struct fs_op *op = &request->op;
-    request->err = t->closing                     ? ERR_SNAPSHOT_GONE
-                   : deeds_refuse(t->clients, op) ? ERR_NOTSUP
-                                                  : t->broken;
+    const struct replay_ops *replay = t->clients->replay;
+    request->err = t->closing                      ? ERR_SNAPSHOT_GONE
+                   : replay && replay->refuses(op) ? ERR_NOTSUP
+                                                   : t->broken;
     /* What others may have open is reclaimed after the commit, by the primary. */
     return request->err != OK || (op->code == FS_RECLAIM && !transaction_made(t, op->ino));
 }
@@ -359,8 +363,8 @@ static enum schedule_answer attempt(struct transaction *t, struct request *reque
     request->err = fs_apply(&t->ws, volume, &request->op, &request->result);
     if (request->err == OK)
         leave_traces(t, request);
-    if (request->err == OK)
-        request->err = deeds_note(t, request);
+    if (request->err == OK && t->clients->replay)
+        request->err = t->clients->replay->note(t, request);
     if (request->err == OK)
         answer = schedule_writes(t, mark);
     else if (request->err == ERR_NEED)
@@ -594,7 +598,7 @@ static void enqueue(struct transaction *t, struct call *call)
 static enum err fate(const struct transaction *t)
 {
     const struct clients *c = t->clients;
-    if (t->broken == OK && !hosted_counts(t))
+    if (t->broken == OK && c->host && !c->host->may_commit(c->hosting, t))
         return ERR_ABORTED;
     bool validates = contract_ends_with_view(&c->contract) && !MUTANT(view_not_validated);
     bool same = t->closing || t->view == c->group->view.number;

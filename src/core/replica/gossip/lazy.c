@@ -22,7 +22,9 @@
 
 #include "core/contract/traits.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/optimistic/deeds.h"
 #include "core/replica/gossip/optimistic/orderer.h"
+#include "core/replica/primary_backup/active/hosted.h"
 #include "core/store/replicate.h"
 
 #define COMMIT_MOST (3u << 20)
@@ -406,13 +408,17 @@ static enum err make(const struct rm_options *options, struct store *store,
         return err;
     }
     work_begin(l);
-    if (contract_traits(&l->contract)->optimistic)
+    struct clients_options clients = {.group = &l->group,
+                                      .store = store,
+                                      .replica = l->replica,
+                                      .timing = &l->timing,
+                                      .manager = options};
+    if (contract_traits(&l->contract)->optimistic) {
         l->orderer = orderer_new(l);
-    l->clients = clients_new(&(struct clients_options){.group = &l->group,
-                                                       .store = store,
-                                                       .replica = l->replica,
-                                                       .timing = &l->timing,
-                                                       .manager = options});
+        clients.host = &hosted_ops; /* it certifies transactions as active replication does */
+        clients.replay = &deeds_ops;
+    }
+    l->clients = clients_new(&clients);
     l->repair = repair_new(&(struct repair_options){.ops = &lazy_repair,
                                                     .group = &l->group,
                                                     .env = l->env,

@@ -51,6 +51,8 @@
 #include <string.h>
 
 #include "core/contract/traits.h"
+#include "core/replica/primary_backup/active/aftermath.h"
+#include "core/replica/primary_backup/active/hosted.h"
 #include "core/replica/primary_backup/private.h"
 
 /* --- what all parts use --- */
@@ -377,6 +379,18 @@ static void lost(struct replica_manager *rm, uint32_t node)
 
 /* --- making and ending --- */
 
+static struct clients *make_clients(struct primary *p, const struct rm_options *options)
+{
+    return clients_new(&(struct clients_options){
+        .group = &p->group,
+        .store = p->store,
+        .replica = p->replica,
+        .timing = &p->timing,
+        .manager = options,
+        .host = contract_certifies(&p->contract) ? &hosted_ops : NULL,
+        .cache_hints = contract_reads_alone(&p->contract) ? &aftermath_ops : NULL});
+}
+
 static enum err make(const struct rm_options *options, struct store *store,
                      struct replica_manager **out)
 {
@@ -414,11 +428,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     }
     if (p->contract.apart)
         replica_allow_apart(p->replica);
-    p->clients = clients_new(&(struct clients_options){.group = &p->group,
-                                                       .store = store,
-                                                       .replica = p->replica,
-                                                       .timing = &p->timing,
-                                                       .manager = options});
+    p->clients = make_clients(p, options);
     p->repair = repair_new(&(struct repair_options){.ops = &primary_repair,
                                                     .group = &p->group,
                                                     .env = p->env,

@@ -8,8 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/contract/traits.h"
-#include "core/replica/clients/private.h"
+#include "core/base/assert.h"
 #include "core/replica/reconcile/log.h"
 
 #define DEEDS_MOST  (1u << 20) /* bytes: with what they replace they are one record */
@@ -17,26 +16,19 @@
 #define LANE_BITS   27u
 #define LANE        (UINT64_C(1) << 16)
 
-bool deeds_are_kept(const struct clients *c)
+static bool refuses(const struct fs_op *op)
 {
-    return contract_traits(&c->contract)->optimistic;
+    return op->code == FS_TMPFILE || op->code == FS_COPY ||
+           (op->code == FS_FALLOCATE && op->flags > 1); /* KEEP_SIZE */
 }
 
-bool deeds_refuse(const struct clients *c, const struct fs_op *op)
+static uint64_t number(struct env *env, struct numbers *spare)
 {
-    return deeds_are_kept(c) && (op->code == FS_TMPFILE || op->code == FS_COPY ||
-                                 (op->code == FS_FALLOCATE && op->flags > 1)); /* KEEP_SIZE */
-}
-
-uint64_t deeds_number(struct clients *c)
-{
-    struct numbers *now = &c->hosting.now;
-    if (now->from == now->to) {
-        now->from =
-            APART_INO | (c->env->ops->random(c->env) & ((UINT64_C(1) << LANE_BITS) - 1)) * LANE;
-        now->to = now->from + LANE;
+    if (spare->from == spare->to) {
+        spare->from = APART_INO | (env->ops->random(env) & ((UINT64_C(1) << LANE_BITS) - 1)) * LANE;
+        spare->to = spare->from + LANE;
     }
-    return now->from++;
+    return spare->from++;
 }
 
 static uint32_t room_for(size_t bytes)
@@ -62,14 +54,14 @@ static enum err append(struct transaction *t, struct bytes one)
     return OK;
 }
 
-enum err deeds_note(struct transaction *t, const struct request *request)
+static enum err note(struct transaction *t, const struct request *request)
 {
     const struct fs_op *op = &request->op;
     struct apart_contents contents = {.size = request->result.attr.size};
     struct apart_piece piece = {op->offset, op->value};
     struct apart_change change;
     struct arena arena;
-    if (!deeds_are_kept(t->clients) || fs_only_reads(op) || request->result.again ||
+    if (fs_only_reads(op) || request->result.again ||
         !change_of(&t->ws, op, &request->result, &change))
         return OK;
     if (change.op.code == FS_WRITE)
@@ -87,3 +79,5 @@ enum err deeds_note(struct transaction *t, const struct request *request)
     arena_free(&arena);
     return err;
 }
+
+const struct replay_ops deeds_ops = {.refuses = refuses, .note = note, .number = number};

@@ -34,24 +34,21 @@
 
 #include <stdlib.h>
 
-#include "core/replica/clients/private.h"
-#include "core/replica/gossip/optimistic/deeds.h"
+#include "core/base/mark.h"
+#include "core/fs/snapshots.h"
+#include "core/replica/clients/prepared.h"
+#include "core/replica/primary_backup/active/private.h"
 
 #define NUMBERS  64u /* in one answer */
 #define PATIENCE 10u /* times timing.visit */
 
 /* HO5 */
-static struct transaction *find(const struct clients *c, uint64_t session, uint64_t life)
+struct transaction *hosted_find(const struct hosting *h, const struct message *m)
 {
-    struct transaction *t = c->transactions.first;
-    while (t && (t->session != session || t->life != life))
+    struct transaction *t = m->life ? h->in.transactions->first : NULL;
+    while (t && (t->session != m->session || t->life != m->life))
         t = t->next;
     return t;
-}
-
-struct transaction *hosted_find(const struct clients *c, const struct message *m)
-{
-    return m->life ? find(c, m->session, m->life) : NULL;
 }
 
 /* --- numbers: HO4 --- */
@@ -61,46 +58,43 @@ static bool has_numbers(const struct hosting *h)
     return h->now.from < h->now.to;
 }
 
-static void ask_numbers(struct clients *c)
+static void ask_numbers(struct hosting *h)
 {
-    struct hosting *h = &c->hosting;
-    uint64_t now = now_ns(c);
-    if (now - h->asked_ns < c->timing.retry || !c->group->ops->knows_leader(c->group))
+    uint64_t now = now_ns(h);
+    if (now - h->asked_ns < h->in.timing->retry || !h->in.group->ops->knows_leader(h->in.group))
         return;
-    struct message m = message_new(c->group, MESSAGE_NUMBERS);
+    struct message m = message_new(h->in.group, MESSAGE_NUMBERS);
     h->asked_ns = now;
-    send_message(c->group, c->group->view.primary, &m);
+    send_message(h->in.group, h->in.group->view.primary, &m);
 }
 
-void numbers_asked(struct clients *c, uint32_t from, const struct message *m)
+static void numbers_asked(struct hosting *h, uint32_t from, const struct message *m)
 {
     (void)m;
-    if (!serves(c) || !contract_certifies(&c->contract))
+    if (!serves(h))
         return;
-    struct message answer = message_new(c->group, MESSAGE_NUMBERED);
-    answer.serial = c->group->reign_from;
-    answer.behind.from = replica_new_ino(c->replica);
+    struct message answer = message_new(h->in.group, MESSAGE_NUMBERED);
+    answer.serial = h->in.group->reign_from;
+    answer.behind.from = replica_new_ino(h->in.replica);
     answer.behind.to = answer.behind.from + NUMBERS;
-    replica_keep_off(c->replica, answer.behind.to);
-    send_message(c->group, from, &answer);
+    replica_keep_off(h->in.replica, answer.behind.to);
+    send_message(h->in.group, from, &answer);
 }
 
 /* Those of another giver may be somebody else's by now. */
-static void look_at_giver(struct clients *c)
+static void look_at_giver(struct hosting *h)
 {
-    struct hosting *h = &c->hosting;
-    if (h->giver != c->group->view.primary && !MUTANT(numbers_of_old_reign))
+    if (h->giver != h->in.group->view.primary && !MUTANT(numbers_of_old_reign))
         h->now = h->next = (struct numbers){.to = 0};
 }
 
-void numbers_given(struct clients *c, uint32_t from, const struct message *m)
+static void numbers_given(struct hosting *h, uint32_t from, const struct message *m)
 {
-    struct hosting *h = &c->hosting;
     const struct numbers given = {m->behind.from, m->behind.to, m->serial};
     bool again = given.reign == h->last.reign && given.from < h->last.to;
-    if (leads(c) || from != c->group->view.primary || again || given.reign < h->last.reign)
+    if (leads(h) || from != h->in.group->view.primary || again || given.reign < h->last.reign)
         return; /* what comes late, or twice, may be in use */
-    look_at_giver(c);
+    look_at_giver(h);
     h->giver = from;
     h->asked_ns = 0;
     h->next = h->last = given;
@@ -108,63 +102,57 @@ void numbers_given(struct clients *c, uint32_t from, const struct message *m)
         h->now = h->next;
         h->next = (struct numbers){.to = 0};
     }
-    calls_go_on(c); /* beginnings */
+    calls_go_on(h->in.clients); /* beginnings */
 }
 
-static struct numbers take_number(struct clients *c)
+static struct numbers take_number(struct hosting *h)
 {
-    struct hosting *h = &c->hosting;
-    if (leads(c))
-        return (struct numbers){.from = deeds_are_kept(c) ? deeds_number(c)
-                                                          : replica_new_ino(c->replica),
-                                .reign = c->group->reign_from};
-    look_at_giver(c);
+    if (leads(h))
+        return (struct numbers){.from = h->in.replay ? h->in.replay->number(h->in.env, &h->now)
+                                                     : replica_new_ino(h->in.replica),
+                                .reign = h->in.group->reign_from};
+    look_at_giver(h);
     struct numbers taken = {.from = has_numbers(h) ? h->now.from++ : 0, .reign = h->now.reign};
     if (!has_numbers(h)) {
         h->now = h->next;
         h->next = (struct numbers){.to = 0};
     }
     if (h->next.to == 0)
-        ask_numbers(c);
+        ask_numbers(h);
     return taken;
 }
 
-bool hosted_counts(const struct transaction *t)
+static bool may_commit(const struct hosting *h, const struct transaction *t)
 {
-    return !t->numbers || t->numbers == t->clients->group->reign_from ||
-           MUTANT(numbers_of_old_reign);
+    return !t->numbers || t->numbers == h->in.group->reign_from || MUTANT(numbers_of_old_reign);
 }
 
 /* --- beginning: HO1 --- */
 
-static bool may_begin(const struct clients *c)
+static bool may_begin(const struct hosting *h)
 {
-    return leads(c) ? serves(c) : c->group->ops->answers_reads(c->group);
+    return leads(h) ? serves(h) : h->in.group->ops->answers_reads(h->in.group);
 }
 
 /* The first that runs here finds out, too, whether who leads knows of all this. */
-bool hosted_waits(struct call *call)
+static bool waits(struct hosting *h, struct call *call)
 {
-    struct clients *c = call->clients;
-    if (!call->near || leads(c))
+    if (!call->near || leads(h))
         return false;
-    look_at_giver(c);
-    if (has_numbers(&c->hosting))
+    look_at_giver(h);
+    if (has_numbers(h))
         return false;
-    call->read_at = call->read_at ? call->read_at : now_ns(c);
-    ask_numbers(c);
+    call->read_at = call->read_at ? call->read_at : now_ns(h);
+    ask_numbers(h);
     return true;
 }
 
-void hosted_begun(struct call *call, struct transaction *t)
+static void begun(struct hosting *h, struct call *call, struct transaction *t)
 {
-    struct clients *c = t->clients;
-    struct env *env = c->env;
-    t->heard_ns = now_ns(c);
-    if (!contract_certifies(&c->contract))
-        return;
-    if (MUTANT(host_behind) && !t->slots && store_readable(c->store, c->group->committed))
-        t->at = c->group->committed;
+    struct env *env = h->in.env;
+    t->heard_ns = now_ns(h);
+    if (MUTANT(host_behind) && !t->slots && store_readable(h->in.store, h->in.group->committed))
+        t->at = h->in.group->committed;
     call->transaction = t; /* the answer says its life */
     t->refs++;
     if (t->slots)
@@ -173,35 +161,23 @@ void hosted_begun(struct call *call, struct transaction *t)
     t->life = env->ops->random(env) | 1;
 }
 
-static void begin(struct clients *c, uint32_t from, const struct message *m)
+static void begin(struct hosting *h, uint32_t from, const struct message *m)
 {
-    bool behind = stamp_less(store_last_stamp(c->store), m->last);
+    bool behind = stamp_less(store_last_stamp(h->in.store), m->last);
     if (m->op.flags & FS_BEGIN_JOINT) {
-        serve_refuse(c, from, m, ERR_NOTSUP);
+        serve_refuse(h->in.clients, from, m, ERR_NOTSUP);
         return;
     }
-    if (!may_begin(c) || (!leads(c) && (behind || prepared_hides(c)))) {
-        clients_moved(c, from, m);
+    if (!may_begin(h) || (!leads(h) && (behind || prepared_hides(h->in.clients)))) {
+        clients_moved(h->in.clients, from, m);
         return;
     }
-    struct call *call = call_of(c, from, m);
+    struct call *call = call_of(h->in.clients, from, m);
     call->near = true;
     serve_new(call, NULL, m);
 }
 
 /* --- operations --- */
-
-struct slot *hosted_slot(const struct call *call)
-{
-    const struct transaction *t = call->near ? call->transaction : NULL;
-    return t && t->slots ? &t->slots[call->slot] : NULL;
-}
-
-bool hosted_answers(const struct call *call)
-{
-    bool begins = call->request.op.code == FS_BEGIN;
-    return begins ? leads(call->clients) && serves(call->clients) : call->transaction != NULL;
-}
 
 static struct call *call_in(struct transaction *t, uint32_t from, const struct message *m)
 {
@@ -225,12 +201,12 @@ static void answer_again(struct transaction *t, uint32_t from, const struct mess
     call_wait(call, kept->stamp);
 }
 
-static void operate(struct transaction *t, uint32_t from, const struct message *m)
+static void operate(struct hosting *h, struct transaction *t, uint32_t from,
+                    const struct message *m)
 {
-    struct clients *c = t->clients;
     struct message mine = *m;
     if (!t->slots || m->slot >= SLOTS_MAX || m->op.new_ino) {
-        serve_refuse(c, from, m, t->slots ? ERR_PERM : ERR_SNAPSHOT_GONE);
+        serve_refuse(h->in.clients, from, m, t->slots ? ERR_PERM : ERR_SNAPSHOT_GONE);
         return;
     }
     struct slot *slot = &t->slots[m->slot];
@@ -246,7 +222,7 @@ static void operate(struct transaction *t, uint32_t from, const struct message *
         return;
     }
     if (fs_takes_number(&m->op)) {
-        struct numbers taken = take_number(c);
+        struct numbers taken = take_number(h);
         mine.op.new_ino = taken.from;
         if (taken.from == 0)
             return; /* it comes again */
@@ -261,17 +237,17 @@ static void operate(struct transaction *t, uint32_t from, const struct message *
 /* --- the end --- */
 
 /* HO2. What is left of its operations are requests that came twice. */
-static void hand_on(struct transaction *t, uint32_t from, const struct message *m)
+static void hand_on(struct hosting *h, struct transaction *t, uint32_t from,
+                    const struct message *m)
 {
-    struct clients *c = t->clients;
     if (t->first)
         return;
     if (t->broken) {
-        serve_refuse(c, from, m, t->broken);
+        serve_refuse(h->in.clients, from, m, t->broken);
         return;
     }
-    if (!c->group->ops->knows_leader(c->group)) {
-        clients_moved(c, from, m);
+    if (!h->in.group->ops->knows_leader(h->in.group)) {
+        clients_moved(h->in.clients, from, m);
         return;
     }
     t->closing = true;
@@ -281,116 +257,130 @@ static void hand_on(struct transaction *t, uint32_t from, const struct message *
                                      .serial = m->serial,
                                      .number = m->number,
                                      .noted = m->visit.noted};
-    work_tell(t, 0);
+    work_tell(h, t, 0);
 }
 
-void hosted_answered(struct clients *c, const struct message *m)
+static void answered(struct hosting *h, const struct message *m)
 {
-    struct transaction *t = c->transactions.first;
+    struct transaction *t = h->in.transactions->first;
     while (t && !(t->closing && t->session == m->session && t->asked.slot == m->slot &&
                   t->asked.serial == m->serial))
         t = t->next;
     if (!t || m->kind != MESSAGE_REPLY || m->err == ERR_AGAIN)
         return;
     if (m->err == ERR_ABORTED) /* it may have been for its numbers */
-        c->hosting.now = c->hosting.next = (struct numbers){.to = 0};
+        h->now = h->next = (struct numbers){.to = 0};
     transaction_end(t);
 }
 
-void hosted_attach(struct call *call, const struct message *m)
-{
-    struct transaction *t = hosted_find(call->clients, m);
-    if (!t || !fs_settles(m->op.code))
-        return;
-    call->transaction = t;
-    t->refs++;
-}
-
 /* Those that only read an earlier state are snapshot_read.c's. */
-static bool is_about_one(const struct clients *c, const struct fs_op *op)
+static bool is_about_one(const struct fs_op *op)
 {
     bool earlier =
         (op->txn & FS_TXN_SNAPSHOT) || (op->code == FS_BEGIN && (op->flags & FS_BEGIN_AT));
-    return contract_certifies(&c->contract) && op->txn && !earlier;
+    return op->txn && !earlier;
 }
 
-bool hosted_takes(struct clients *c, uint32_t from, const struct message *m)
+static bool takes(struct hosting *h, uint32_t from, const struct message *m)
 {
     const struct fs_op *op = &m->op;
-    if (!is_about_one(c, op) || (deeds_are_kept(c) && !leads(c)))
+    if (!is_about_one(op) || (h->in.replay && !leads(h)))
         return false;
     if (op->code == FS_BEGIN) {
-        begin(c, from, m);
+        begin(h, from, m);
         return true;
     }
-    struct transaction *t = hosted_find(c, m);
+    struct transaction *t = hosted_find(h, m);
     if (t)
-        t->heard_ns = now_ns(c);
+        t->heard_ns = now_ns(h);
     if (op->code == FS_PREPARE || op->code == FS_DECIDE) {
-        serve_refuse(c, from, m, ERR_NOTSUP);
+        serve_refuse(h->in.clients, from, m, ERR_NOTSUP);
         return true;
     }
-    if (!t && op->code == FS_COMMIT && work_comes(c, m))
+    if (!t && op->code == FS_COMMIT && work_comes(h, m))
         return true; /* it is asked for again */
-    if (!t || (op->code == FS_COMMIT && leads(c)))
+    if (!t || (op->code == FS_COMMIT && leads(h)))
         return false; /* who leads says what became of it: HO3 */
     if (op->code == FS_COMMIT)
-        hand_on(t, from, m);
+        hand_on(h, t, from, m);
     else
-        operate(t, from, m);
+        operate(h, t, from, m);
     return true;
-}
-
-void hosted_forget(struct transaction *t)
-{
-    for (uint32_t i = 0; i < SLOTS_MAX && t->slots; i++)
-        free((void *)(uintptr_t)t->slots[i].quiet.value.data);
-    free(t->slots);
-    free((void *)(uintptr_t)t->carried.data);
 }
 
 /* --- time: HO6 --- */
 
-void hosted_heard(struct clients *c, uint64_t session, uint64_t life)
-{
-    struct transaction *t = find(c, session, life);
-    if (t)
-        t->heard_ns = now_ns(c);
-}
-
 /* Beginnings that waited for numbers in vain are tried elsewhere. */
-static void tire(struct clients *c)
+static void tire(struct hosting *h)
 {
-    for (struct call *call = c->parked.first, *next; call; call = next) {
+    for (struct call *call = h->in.parked->first, *next; call; call = next) {
         next = call->wait_next;
-        if (!call->near || !call->read_at || now_ns(c) - call->read_at < c->timing.failover)
+        if (!call->near || !call->read_at || now_ns(h) - call->read_at < h->in.timing->failover)
             continue;
         call->dropped = true; /* its client has asked somebody else by now */
         call_free(call);
     }
 }
 
-void hosted_tick(struct clients *c)
+static void tick(struct hosting *h)
 {
-    uint64_t now = now_ns(c), gap = now - c->hosting.looked_ns;
-    if (!contract_certifies(&c->contract))
-        return;
-    for (struct transaction *t = c->transactions.first, *next; t; t = next) {
+    uint64_t now = now_ns(h), gap = now - h->looked_ns;
+    for (struct transaction *t = h->in.transactions->first, *next; t; t = next) {
         next = t->next;
-        if (gap > c->timing.failover) /* who stood still himself has heard nobody */
+        if (gap > h->in.timing->failover) /* who stood still himself has heard nobody */
             t->heard_ns = now;
-        if (t->refs == 1 && now - t->heard_ns > PATIENCE * c->timing.visit)
+        if (t->refs == 1 && now - t->heard_ns > PATIENCE * h->in.timing->visit)
             transaction_end(t);
     }
-    c->hosting.looked_ns = now;
-    if (!leads(c) && c->parked.first)
-        tire(c);
-    work_tick(c);
+    h->looked_ns = now;
+    if (!leads(h) && h->in.parked->first)
+        tire(h);
+    work_tick(h);
 }
 
-void hosted_end_all(struct clients *c)
+static void end_all(struct hosting *h)
 {
-    if (contract_certifies(&c->contract))
-        transactions_end(c, 0);
-    work_forget_all(c);
+    transactions_end(h->in.clients, 0);
+    work_forget_all(h);
 }
+
+/* --- the interface --- */
+
+static void (*const handlers[])(struct hosting *h, uint32_t from, const struct message *m) = {
+    [MESSAGE_NUMBERS] = numbers_asked,
+    [MESSAGE_NUMBERED] = numbers_given,
+    [MESSAGE_WORK] = work_arrived,
+    [MESSAGE_WANTED] = work_wanted,
+};
+
+static bool deliver(struct hosting *h, uint32_t from, const struct message *m)
+{
+    return MESSAGE_TAKEN(handlers, h, from, m);
+}
+
+static struct hosting *make(const struct clients_context *context)
+{
+    struct hosting *h = zalloc(sizeof *h);
+    h->in = *context;
+    return h;
+}
+
+static void destroy(struct hosting *h)
+{
+    INVARIANT(!h->coming);
+    free(h);
+}
+
+const struct hosting_ops hosted_ops = {
+    .make = make,
+    .destroy = destroy,
+    .tick = tick,
+    .end_all = end_all,
+    .deliver = deliver,
+    .takes = takes,
+    .find = hosted_find,
+    .answered = answered,
+    .waits = waits,
+    .begun = begun,
+    .may_commit = may_commit,
+};

@@ -1,4 +1,5 @@
 core_sources += files(
+  'aftermath.c',
   'hosted.c',
   'work.c',
 )

@@ -17,8 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/replica/clients/private.h"
-#include "core/replica/primary_backup/active/hosted.h"
+#include "core/replica/primary_backup/active/private.h"
 #include "core/txn/carried.h"
 
 #define PIECE 1048576u /* bytes, at most */
@@ -60,18 +59,18 @@ static bool get_head(struct bytes body, struct work_head *out)
 
 /* --- at the host --- */
 
-void work_tell(struct transaction *t, uint64_t at)
+void work_tell(struct hosting *h, struct transaction *t, uint64_t at)
 {
-    struct clients *c = t->clients;
     const struct carried what = {
         .numbers = t->numbers, .made = t->made, .made_count = t->made_count};
     uint8_t bytes[HEAD_BYTES];
     if (!t->carried.data)
         t->carried = carried_pack(&what, &t->ws);
-    uint64_t left = t->carried.len - at, most = c->record_bytes < PIECE ? c->record_bytes : PIECE;
+    uint64_t left = t->carried.len - at,
+             most = h->in.record_bytes < PIECE ? h->in.record_bytes : PIECE;
     struct work_head head = {t->id, t->carried.len, at, t->asked.flags};
     struct env_iov piece = {(void *)(uintptr_t)(t->carried.data + at), left < most ? left : most};
-    struct message m = message_new(c->group, MESSAGE_WORK);
+    struct message m = message_new(h->in.group, MESSAGE_WORK);
     m.session = t->session;
     m.life = t->life;
     m.slot = t->asked.slot;
@@ -79,68 +78,68 @@ void work_tell(struct transaction *t, uint64_t at)
     m.number = t->asked.number; /* as its client said it: I3 of session.c */
     m.visit = (struct message_visit){.noted = t->asked.noted, .asker = t->asked.from};
     m.body = put_head(&head, bytes);
-    arena_reset(&c->group->arena);
-    wire_send(c->group->net, c->group->view.primary, &m, &piece, 1, &c->group->arena);
+    arena_reset(&h->in.group->arena);
+    wire_send(h->in.group->net, h->in.group->view.primary, &m, &piece, 1, &h->in.group->arena);
 }
 
-void work_wanted(struct clients *c, uint32_t from, const struct message *m)
+void work_wanted(struct hosting *h, uint32_t from, const struct message *m)
 {
     struct work_head head;
-    if (from != c->group->view.primary || !get_head(m->body, &head))
+    if (from != h->in.group->view.primary || !get_head(m->body, &head))
         return;
-    struct transaction *t = hosted_find(c, m);
+    struct transaction *t = hosted_find(h, m);
     if (t && t->closing && t->asked.serial == m->serial && head.total == t->carried.len)
-        work_tell(t, head.at);
+        work_tell(h, t, head.at);
 }
 
 /* --- at who leads --- */
 
-static struct work_coming **find(struct clients *c, const struct message *m)
+static struct work_coming **find(struct hosting *h, const struct message *m)
 {
-    struct work_coming **at = &c->hosting.coming;
+    struct work_coming **at = &h->coming;
     while (*at && ((*at)->session != m->session || (*at)->life != m->life))
         at = &(*at)->next;
     return at;
 }
 
-bool work_comes(struct clients *c, const struct message *m)
+bool work_comes(struct hosting *h, const struct message *m)
 {
-    return m->life && *find(c, m) != NULL;
+    return m->life && *find(h, m) != NULL;
 }
 
 /* Its bytes are the caller's then. */
-static void take_away(struct clients *c, struct work_coming **at)
+static void take_away(struct hosting *h, struct work_coming **at)
 {
     struct work_coming *one = *at;
     *at = one->next;
-    c->transactions.bytes -= one->total;
+    h->in.transactions->bytes -= one->total;
     free(one);
 }
 
-static struct work_coming **expect(struct clients *c, const struct message *m,
+static struct work_coming **expect(struct hosting *h, const struct message *m,
                                    const struct work_head *head)
 {
-    uint64_t taken = c->transactions.bytes;
-    if (taken > c->transaction_bytes || head->total > c->transaction_bytes - taken)
+    uint64_t taken = h->in.transactions->bytes;
+    if (taken > h->in.transaction_bytes || head->total > h->in.transaction_bytes - taken)
         return NULL;
     struct work_coming *one = zalloc(sizeof *one);
-    *one = (struct work_coming){.next = c->hosting.coming,
+    *one = (struct work_coming){.next = h->coming,
                                 .session = m->session,
                                 .life = m->life,
                                 .bytes = allocated(malloc(head->total)),
                                 .total = head->total};
-    c->hosting.coming = one;
-    c->transactions.bytes += one->total;
-    return &c->hosting.coming;
+    h->coming = one;
+    h->in.transactions->bytes += one->total;
+    return &h->coming;
 }
 
 /* False: it cannot be. */
-static bool unpack(struct transaction *t, struct bytes bytes)
+static bool unpack(struct hosting *h, struct transaction *t, struct bytes bytes)
 {
     struct carried what;
     t->carried = bytes;
     t->bytes = bytes.len; /* WO3 */
-    t->clients->transactions.bytes += bytes.len;
+    h->in.transactions->bytes += bytes.len;
     enum err err = carried_unpack(bytes, &t->ws, &what);
     t->numbers = what.numbers;
     t->made = what.made;
@@ -149,7 +148,7 @@ static bool unpack(struct transaction *t, struct bytes bytes)
 }
 
 /* WO1 */
-static void commit(struct clients *c, uint32_t from, const struct message *m,
+static void commit(struct hosting *h, uint32_t from, const struct message *m,
                    const struct work_head *head, struct bytes bytes)
 {
     struct message request = *m;
@@ -157,92 +156,92 @@ static void commit(struct clients *c, uint32_t from, const struct message *m,
     request.op = (struct fs_op){
         .code = FS_COMMIT, .txn = head->txn, .flags = head->flags, .cred = {.checked = true}};
     request.body = request.payload = (struct bytes){NULL, 0};
-    if (hosted_find(c, m)) { /* its commit is under way */
+    if (hosted_find(h, m)) { /* its commit is under way */
         free((void *)(uintptr_t)bytes.data);
-        serve_request(c, from, &request);
+        serve_request(h->in.clients, from, &request);
         return;
     }
-    struct transaction *t = transaction_make(c, m->session, &request.op);
-    t->heard_ns = now_ns(c);
+    struct transaction *t = transaction_make(h->in.clients, m->session, &request.op);
+    t->heard_ns = now_ns(h);
     t->life = m->life;
     t->refs++;
-    if (unpack(t, bytes))
-        serve_request(c, from, &request);
+    if (unpack(h, t, bytes))
+        serve_request(h->in.clients, from, &request);
     else
-        serve_refuse(c, from, &request, ERR_INVAL);
+        serve_refuse(h->in.clients, from, &request, ERR_INVAL);
     if (t->refs == 2 && !t->ended) /* nobody has taken it up */
         transaction_end(t);
     transaction_unref(t);
 }
 
-static void want_more(struct clients *c, uint32_t from, const struct message *m,
+static void want_more(struct hosting *h, uint32_t from, const struct message *m,
                       const struct work_coming *one, uint64_t txn)
 {
     uint8_t bytes[HEAD_BYTES];
     struct work_head head = {txn, one->total, one->have, 0};
-    struct message wanted = message_new(c->group, MESSAGE_WANTED);
+    struct message wanted = message_new(h->in.group, MESSAGE_WANTED);
     wanted.session = m->session;
     wanted.serial = m->serial;
     wanted.life = m->life;
     wanted.body = put_head(&head, bytes);
-    send_message(c->group, from, &wanted);
+    send_message(h->in.group, from, &wanted);
 }
 
-void work_arrived(struct clients *c, uint32_t from, const struct message *m)
+void work_arrived(struct hosting *h, uint32_t from, const struct message *m)
 {
     struct work_head head;
     if (!m->life || !get_head(m->body, &head) || m->payload.len == 0 ||
-        m->payload.len > head.total - head.at || !contract_certifies(&c->contract))
+        m->payload.len > head.total - head.at)
         return;
-    if (!serves(c)) {
-        clients_moved(c, from, m);
+    if (!serves(h)) {
+        clients_moved(h->in.clients, from, m);
         return;
     }
-    struct work_coming **at = find(c, m);
+    struct work_coming **at = find(h, m);
     if (*at && (*at)->total != head.total) {
         free((*at)->bytes);
-        take_away(c, at);
+        take_away(h, at);
     }
-    at = find(c, m);
+    at = find(h, m);
     if (!*at && head.at == 0)
-        at = expect(c, m, &head);
+        at = expect(h, m, &head);
     if (!at) {
-        serve_refuse(c, from, m, ERR_LIMIT);
+        serve_refuse(h->in.clients, from, m, ERR_LIMIT);
         return;
     }
     struct work_coming *one = *at;
     if (!one || (one->have != head.at && head.at != 0)) /* WO2 */
         return;
-    one->since = now_ns(c);
+    one->since = now_ns(h);
     if (one->have == head.at) {
         memcpy(one->bytes + one->have, m->payload.data, m->payload.len);
         one->have += m->payload.len;
     }
     if (one->have < one->total) {
-        want_more(c, from, m, one, head.txn);
+        want_more(h, from, m, one, head.txn);
         return;
     }
     struct bytes bytes = {one->bytes, one->total};
-    take_away(c, at);
-    commit(c, from, m, &head, bytes);
+    take_away(h, at);
+    commit(h, from, m, &head, bytes);
 }
 
-void work_tick(struct clients *c)
+void work_tick(struct hosting *h)
 {
-    struct work_coming **at = &c->hosting.coming;
+    struct work_coming **at = &h->coming;
     while (*at)
-        if (now_ns(c) - (*at)->since > 2 * c->timing.failover) {
+        if (now_ns(h) - (*at)->since > 2 * h->in.timing->failover) {
             free((*at)->bytes);
-            take_away(c, at);
+            take_away(h, at);
         } else {
             at = &(*at)->next;
         }
 }
 
-void work_forget_all(struct clients *c)
+void work_forget_all(struct hosting *h)
 {
-    while (c->hosting.coming) {
-        free(c->hosting.coming->bytes);
-        take_away(c, &c->hosting.coming);
+    while (h->coming) {
+        free(h->coming->bytes);
+        take_away(h, &h->coming);
     }
 }

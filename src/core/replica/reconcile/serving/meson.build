@@ -1,5 +1,1 @@
-core_sources += files(
-  'aftermath.c',
-  'told.c',
-  'trimming.c',
-)
+core_sources += files('told.c')

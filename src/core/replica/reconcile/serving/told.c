@@ -11,14 +11,18 @@
  * flags 1 the machines are listed: the name, and the number as `ino`. `flags` 1: what the entry is
  * about was removed, or has another name.
  */
+#include "core/replica/reconcile/serving/told.h"
+
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
-#include "core/replica/clients/private.h"
 #include "core/replica/reconcile/trace.h"
 
 #define MOST 1024u /* entries in one answer */
 
 struct listing {
+    struct store *store;
+    const struct fs_volume *volume;
+    uint32_t uid; /* of the caller */
     struct arena *arena;
     struct fs_entry *entries;
     uint32_t *askers; /* of each */
@@ -57,28 +61,26 @@ static bool add(void *ctx, const struct object_key *key, const struct object_ver
 
 /* Of files that are there, their owner may know; of the others, root; of a rule, who asked for it.
  * *gone: it has no name. */
-static bool may_know(struct call *call, uint64_t ino, uint32_t asker, bool *gone)
+static bool may_know(const struct listing *l, uint64_t ino, uint32_t asker, bool *gone)
 {
     struct object_version version;
     struct inode inode;
-    uint32_t uid = call->request.op.cred.uid;
-    bool there = store_get(call->clients->store, key_inode(ino), STAMP_MAX, &version) == OK &&
-                 version.present &&
-                 inode_decode(&call->request.ws.arena, ino, version.value, &inode) == OK;
+    uint32_t uid = l->uid;
+    bool there = store_get(l->store, key_inode(ino), STAMP_MAX, &version) == OK &&
+                 version.present && inode_decode(l->arena, ino, version.value, &inode) == OK;
     *gone = !there || inode.nlink == 0;
     return uid == 0 || trace_asked_by(asker, uid) || (there && inode.uid == uid);
 }
 
 /* Somebody has given it another name, or put it in the place of the other version. */
-static bool has_moved(struct call *call, const struct fs_entry *entry)
+static bool has_moved(const struct listing *l, const struct fs_entry *entry)
 {
-    const struct fs_volume *volume = replica_volume(call->clients->replica);
     struct object_version version;
     struct dir_bucket bucket = {
-        .key = {OBJECT_DIRENT, entry->attr.rdev, name_hash(volume, entry->name)}};
-    if (store_get(call->clients->store, bucket.key, STAMP_MAX, &version) != OK)
+        .key = {OBJECT_DIRENT, entry->attr.rdev, name_hash(l->volume, entry->name)}};
+    if (store_get(l->store, bucket.key, STAMP_MAX, &version) != OK)
         return false;
-    if (version.present && bucket_decode(&call->request.ws.arena, version.value, &bucket) != OK)
+    if (version.present && bucket_decode(l->arena, version.value, &bucket) != OK)
         return false;
     for (uint32_t i = 0; i < bucket.count; i++)
         if (bucket.entries[i].ino == entry->attr.ino)
@@ -87,61 +89,53 @@ static bool has_moved(struct call *call, const struct fs_entry *entry)
 }
 
 /* A change of attributes names nothing: where the file was put last, as far as is known. */
-static void name_it(struct call *call, struct fs_entry *entry)
+static void name_it(const struct listing *l, struct fs_entry *entry)
 {
     struct object_version version;
     struct trace place;
-    struct arena *arena = &call->request.ws.arena;
     entry->name = bytes_from("?");
     entry->attr.rdev = 0;
-    if (store_get(call->clients->store, trace_key(entry->attr.ino, TRACE_PLACE), STAMP_MAX,
-                  &version) != OK ||
+    if (store_get(l->store, trace_key(entry->attr.ino, TRACE_PLACE), STAMP_MAX, &version) != OK ||
         !version.present || trace_decode(version.value, &place) != OK || !place.name.len)
         return;
     entry->name =
-        (struct bytes){arena_copy(arena, place.name.data, place.name.len), place.name.len};
+        (struct bytes){arena_copy(l->arena, place.name.data, place.name.len), place.name.len};
     entry->attr.rdev = place.dir;
 }
 
-static void leave_out(struct call *call, struct listing *l)
+static void leave_out(struct listing *l)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < l->count; i++) {
         bool gone;
-        if (!may_know(call, l->entries[i].attr.ino, l->askers[i], &gone))
+        if (!may_know(l, l->entries[i].attr.ino, l->askers[i], &gone))
             continue;
         l->entries[kept] = l->entries[i];
-        l->entries[kept].attr.flags = gone || has_moved(call, &l->entries[i]);
+        l->entries[kept].attr.flags = gone || has_moved(l, &l->entries[i]);
         if (!l->entries[kept].name.len)
-            name_it(call, &l->entries[kept]);
+            name_it(l, &l->entries[kept]);
         kept++;
     }
     l->count = kept;
 }
 
-bool told_takes(struct call *call)
+enum err told_list(struct store *store, const struct fs_volume *volume, const struct fs_op *op,
+                   struct arena *arena, struct fs_result *result)
 {
-    struct request *request = &call->request;
-    const struct fs_op *op = &request->op;
-    if (op->ino != FS_TOLD_INO || op->code != FS_READDIR)
-        return false;
-    const struct contract *contract = &call->clients->contract;
-    if (call->guest || (!contract->apart && !contract_is_lazy(contract))) {
-        call_answer_now(call, ERR_NOTSUP);
-        return true;
-    }
-    struct listing l = {.arena = &request->ws.arena, .machines = op->flags & 1};
+    struct listing l = {.store = store,
+                        .volume = volume,
+                        .arena = arena,
+                        .uid = op->cred.uid,
+                        .machines = op->flags & 1};
     uint64_t kind = l.machines ? TRACE_MACHINE : TRACE_TOLD;
     struct object_key from = trace_key(0, op->offset2 > kind ? op->offset2 : kind);
     l.entries = ARENA_ARRAY(l.arena, struct fs_entry, MOST);
     l.askers = ARENA_ARRAY(l.arena, uint32_t, MOST);
-    enum err err = store_scan(call->clients->store, from.kind, from.ino, from.sub,
-                              kind | TRACE_HASH, STAMP_MAX, add, &l);
+    enum err err =
+        store_scan(store, from.kind, from.ino, from.sub, kind | TRACE_HASH, STAMP_MAX, add, &l);
     if (!l.machines)
-        leave_out(call, &l);
-    request->result = (struct fs_result){
+        leave_out(&l);
+    *result = (struct fs_result){
         .entries = l.entries, .entry_count = l.count, .length = l.next, .end = !l.more};
-    request->seen = store_last_stamp(call->clients->store);
-    call_answer_now(call, err);
-    return true;
+    return err;
 }

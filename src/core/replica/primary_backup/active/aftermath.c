@@ -9,8 +9,9 @@
  *        result name.
  *   AM2  result.attr2 is the directory behind the change, where an operation has no use for that.
  */
+#include "core/replica/primary_backup/active/aftermath.h"
+
 #include "core/fs/inode.h"
-#include "core/replica/clients/private.h"
 
 /* The directory in which the operation changes one name; 0: it does not. */
 static uint64_t directory_of(const struct fs_op *op)
@@ -39,26 +40,24 @@ static bool is_named(void *ctx, const struct ws_found *object)
            ino == result->attr.ino || ino == result->attr2.ino;
 }
 
-void aftermath_note(struct call *call)
+static void note(struct call *call, struct stamp last)
 {
-    struct clients *c = call->clients;
     struct request *request = &call->request;
     uint64_t directory = directory_of(&request->op);
     struct object_version version;
     struct inode inode;
     call->before = STAMP_ZERO;
     call->directory.ino = 0;
-    if (!contract_reads_alone(&c->contract) || request->op.txn || call->stepped ||
-        !ws_each_object(&request->ws, true, is_named, request))
+    if (request->op.txn || call->stepped || !ws_each_object(&request->ws, true, is_named, request))
         return;
-    call->before = store_last_stamp(c->store);
+    call->before = last;
     if (directory &&
         ws_get(&request->ws, (struct object_key){OBJECT_INODE, directory, 0}, &version) == OK &&
         version.present && inode_decode(&request->ws.arena, directory, version.value, &inode) == OK)
         call->directory = inode_attr(&inode);
 }
 
-void aftermath_tell(const struct call *call, struct message *answer)
+static void add_to_reply(const struct call *call, struct message *answer)
 {
     if (answer->err != OK || !stamp_equal(answer->stamp, call->request.stamp) ||
         !stamp_less(STAMP_ZERO, call->before))
@@ -67,3 +66,5 @@ void aftermath_tell(const struct call *call, struct message *answer)
     if (call->directory.ino)
         answer->result.attr2 = call->directory;
 }
+
+const struct cache_hint_ops aftermath_ops = {.note = note, .tell = add_to_reply};
