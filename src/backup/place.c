@@ -14,27 +14,13 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "backup/backup.h"
+#include "core/base/hex.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 
 #define START_MS 60000
 
 /* --- a local volume --- */
-
-static bool read_uuid(const char *text, uint8_t out[16])
-{
-    unsigned count = 0;
-    for (; text && *text && count < 32; text++) {
-        const char *digits = "0123456789abcdef", *digit = strchr(digits, *text);
-        if (*text == '-')
-            continue;
-        if (!digit)
-            return false;
-        out[count / 2] = (uint8_t)(out[count / 2] << 4 | (digit - digits));
-        count++;
-    }
-    return count == 32;
-}
 
 static bool ask_status(struct place *place, json_t **status)
 {
@@ -76,7 +62,8 @@ static int find_local(struct place *place)
              slash && slash[1] ? slash + 1 : "volume");
     if (!ask_status(place, &status))
         code = start(place, &status);
-    if (code == EXIT_DONE && !read_uuid(json_get_string(status, "uuid"), place->uuid))
+    const char *uuid = json_get_string(status, "uuid");
+    if (code == EXIT_DONE && !(uuid && hex_read_uuid(uuid, place->uuid)))
         code = complain_answer(status);
     json_decref(status);
     return code;

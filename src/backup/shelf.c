@@ -16,6 +16,7 @@
 #include "admin/output.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/base/hex.h"
 
 #define ENDING    ".pactfs"
 #define SECOND_NS INT64_C(1000000000)
@@ -300,20 +301,10 @@ uint32_t shelf_last_number(const struct shelf *shelf)
 
 /* --- choosing --- */
 
-static void print_uuid(const uint8_t uuid[16], char out[37])
-{
-    for (unsigned i = 0, at = 0; i < 16; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10)
-            out[at++] = '-';
-        snprintf(out + at, 3, "%02x", uuid[i]);
-        at += 2;
-    }
-}
-
 static bool is_named(const struct shelved *one, const char *volume)
 {
-    char uuid[37];
-    print_uuid(one->begin.volume, uuid);
+    char uuid[UUID_TEXT];
+    hex_print_uuid(one->begin.volume, uuid);
     return !volume || strcmp(one->name, volume) == 0 ||
            (strlen(volume) >= 8 && strncmp(uuid, volume, strlen(volume)) == 0);
 }

@@ -18,6 +18,7 @@
 #include "admin/admin.h"
 #include "backup/shelf.h"
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "io/fuse/mount.h"
 #include "io/nofollow.h"
 
@@ -184,7 +185,7 @@ static enum err check_top(int top, const char *path, struct target *target,
 /* Names of volumes may differ in case alone, and hold what some file systems do not like. */
 static void name_folder(struct target *target, const char *volume, const uint8_t uuid[16])
 {
-    char name[64];
+    char name[64], digits[9];
     size_t len = 0;
     for (; volume[len] && len < sizeof name - 1; len++) {
         char c = volume[len];
@@ -193,15 +194,15 @@ static void name_folder(struct target *target, const char *volume, const uint8_t
         name[len] = plain ? c : '_';
     }
     name[len] = 0;
-    snprintf(target->dir, sizeof target->dir, "%.4000s/%s-%02x%02x%02x%02x", target->top, name,
-             uuid[0], uuid[1], uuid[2], uuid[3]);
+    snprintf(target->dir, sizeof target->dir, "%.4000s/%s-%s", target->top, name,
+             hex_print(uuid, 4, digits));
 }
 
 /* Of a volume that was renamed meanwhile, the folder keeps its name. */
 static void find_folder(struct target *target, int top, const uint8_t uuid[16])
 {
-    char end[10];
-    snprintf(end, sizeof end, "-%02x%02x%02x%02x", uuid[0], uuid[1], uuid[2], uuid[3]);
+    char end[10] = "-";
+    hex_print(uuid, 4, end + 1);
     DIR *folder = list(top);
     for (const struct dirent *entry; folder && (entry = readdir(folder));) {
         size_t len = strlen(entry->d_name);

@@ -42,49 +42,23 @@ struct print search_print(const struct search *s)
     return (struct print){s->placed.a + s->state_sum.a, s->placed.b + s->state_sum.b};
 }
 
-static size_t memo_place(const struct memo *memo, struct print print)
+static const struct hash_shape memo_shape = {sizeof(struct print), sizeof(struct memo_entry)};
+
+struct memo_entry *memo_find(const struct hash_table *memo, struct print print)
 {
-    size_t place = print.a & memo->mask;
-    while (memo->entries[place].a | memo->entries[place].b) {
-        if (memo->entries[place].a == print.a && (memo->entries[place].b | 1) == (print.b | 1))
-            break;
-        place = (place + 1) & memo->mask;
-    }
-    return place;
+    return hash_find(memo, memo_shape, &print);
 }
 
-struct memo_entry *memo_find(const struct memo *memo, struct print print)
+void memo_add(struct hash_table *memo, struct print print)
 {
-    if (!memo->entries)
-        return NULL;
-    struct memo_entry *entry = &memo->entries[memo_place(memo, print)];
-    return entry->a | entry->b ? entry : NULL;
+    hash_add(memo, memo_shape, &print, NULL);
 }
 
-static void memo_grow(struct memo *memo)
+void memo_set_reached(struct hash_table *memo, struct print print)
 {
-    struct memo old = *memo;
-    memo->mask = old.entries ? old.mask * 2 + 1 : 255;
-    memo->entries = allocated(calloc(memo->mask + 1, sizeof *memo->entries));
-    for (size_t i = 0; old.entries && i <= old.mask; i++)
-        if (old.entries[i].a | old.entries[i].b) {
-            struct print print = {old.entries[i].a, old.entries[i].b};
-            memo->entries[memo_place(memo, print)] = old.entries[i];
-        }
-    free(old.entries);
-}
-
-void memo_add(struct memo *memo, struct print print)
-{
-    if (!memo->entries || memo->count * 2 > memo->mask)
-        memo_grow(memo);
-    memo->entries[memo_place(memo, print)] = (struct memo_entry){print.a, print.b & ~UINT64_C(1)};
-    memo->count++;
-}
-
-void memo_set_reached(struct memo *memo, struct print print)
-{
-    memo->entries[memo_place(memo, print)].b |= 1;
+    struct memo_entry *entry = memo_find(memo, print);
+    if (entry)
+        entry->reached = true;
 }
 
 /* --- beginning and end --- */
@@ -147,16 +121,16 @@ void search_free(struct search *s)
     free(s->trail);
     free(s->changes);
     free(s->frames);
-    free(s->memo.entries);
+    hash_free(&s->memo);
     arena_free(&s->arena);
 }
 
 size_t search_bytes(const struct search *s)
 {
     return problem_bytes(s->p) + models_bytes(s->p->question->models) +
-           (s->memo.entries ? (s->memo.mask + 1) * sizeof *s->memo.entries : 0) +
-           s->trail_room * sizeof *s->trail + s->change_room * sizeof *s->changes +
-           s->frame_room * sizeof *s->frames + s->p->item_count * 2 * sizeof *s->next;
+           hash_memory(&s->memo, memo_shape) + s->trail_room * sizeof *s->trail +
+           s->change_room * sizeof *s->changes + s->frame_room * sizeof *s->frames +
+           s->p->item_count * 2 * sizeof *s->next;
 }
 
 /* --- forward and back --- */

@@ -7,28 +7,26 @@
 #define PACTFS_CHECK_SEARCH_H
 
 #include "check/search/problem.h"
+#include "core/base/hash_table.h"
 
 /* 128 bits that stand for a configuration. */
 struct print {
     uint64_t a, b;
 };
 
-/* A hash table of prints; the lowest bit of b says "the end of its era was reached". */
+/* A configuration that the search has visited. */
 struct memo_entry {
-    uint64_t a, b;
+    struct print print;
+    bool reached; /* the end of its era was reached from it */
 };
 
-struct memo {
-    struct memo_entry *entries;
-    size_t count, mask;
-};
-
-struct memo_entry *memo_find(const struct memo *memo, struct print print);
-void memo_add(struct memo *memo, struct print print);
-void memo_set_reached(struct memo *memo, struct print print);
+/* The result is valid until the next memo_add; NULL: it was not visited. */
+struct memo_entry *memo_find(const struct hash_table *memo, struct print print);
+void memo_add(struct hash_table *memo, struct print print);
+void memo_set_reached(struct hash_table *memo, struct print print);
 static inline bool memo_reached(const struct memo_entry *entry)
 {
-    return entry->b & 1;
+    return entry->reached;
 }
 
 enum frame_phase { PHASE_CRASH, PHASE_REQUIRED, PHASE_OPTIONAL, PHASE_DONE };
@@ -74,7 +72,7 @@ struct search {
     uint32_t change_count, change_room;
     struct frame *frames;
     uint32_t frame_count, frame_room;
-    struct memo memo;
+    struct hash_table memo;
     uint64_t steps, stuck_rank;
 };
 

@@ -9,8 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 
-#define ROOT_INO    1u
-#define TABLE_LEAST 1024u
+#define ROOT_INO 1u
 
 struct tree_part {
     struct tree_part *next;
@@ -28,7 +27,7 @@ void bt_init(struct tree *tree)
 void bt_free(struct tree *tree)
 {
     arena_free(&tree->arena);
-    free(tree->table);
+    hash_free(&tree->nodes);
     free(tree->dirs);
     free(tree->files);
     free(tree->links);
@@ -37,31 +36,16 @@ void bt_free(struct tree *tree)
 
 /* --- by inode --- */
 
-static struct tree_node **slot(const struct tree *tree, uint64_t ino)
-{
-    uint32_t mask = tree->table_size - 1;
-    uint32_t at = (uint32_t)(ino * UINT64_C(0x9e3779b97f4a7c15) >> 32) & mask;
-    while (tree->table[at] && tree->table[at]->item.attr.ino != ino)
-        at = (at + 1) & mask;
-    return &tree->table[at];
-}
-
-static void enlarge(struct tree *tree)
-{
-    struct tree_node **old = tree->table;
-    uint32_t size = tree->table_size;
-    INVARIANT(size < UINT32_MAX / 4);
-    tree->table_size = size ? size * 2 : TABLE_LEAST;
-    tree->table = zarray(tree->table_size, sizeof *tree->table);
-    for (uint32_t i = 0; i < size; i++)
-        if (old[i])
-            *slot(tree, old[i]->item.attr.ino) = old[i];
-    free(old);
-}
+struct by_ino {
+    uint64_t ino;
+    struct tree_node *node;
+};
+static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct by_ino)};
 
 struct tree_node *bt_find(const struct tree *tree, uint64_t ino)
 {
-    return tree->table_size ? *slot(tree, ino) : NULL;
+    const struct by_ino *entry = hash_find(&tree->nodes, by_ino, &ino);
+    return entry ? entry->node : NULL;
 }
 
 /* --- adding --- */
@@ -73,12 +57,10 @@ static struct bytes keep(struct tree *tree, struct bytes bytes)
 
 static void add_item(struct tree *tree, const struct backup_item *item)
 {
-    if (tree->node_count >= tree->table_size / 2)
-        enlarge(tree);
-    struct tree_node **at = slot(tree, item->attr.ino);
+    struct by_ino *entry = hash_add(&tree->nodes, by_ino, &item->attr.ino, NULL);
     tree->latest = NULL;
     tree->latest_ino = item->attr.ino;
-    if (*at) /* BT1 */
+    if (entry->node) /* BT1 */
         return;
     struct tree_node *node = ARENA_NEW(&tree->arena, struct tree_node);
     struct backup_attribute *list =
@@ -90,8 +72,7 @@ static void add_item(struct tree *tree, const struct backup_item *item)
         list[i] = (struct backup_attribute){keep(tree, item->attributes[i].name),
                                             keep(tree, item->attributes[i].value)};
     node->age = tree->age;
-    *at = tree->latest = node;
-    tree->node_count++;
+    entry->node = tree->latest = node;
 }
 
 static struct tree_part *add_part(struct tree *tree, uint32_t count)

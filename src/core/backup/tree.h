@@ -14,6 +14,7 @@
 
 #include "core/backup/record.h"
 #include "core/backup/spans.h"
+#include "core/base/hash_table.h"
 
 struct tree_part; /* names, or runs, as one record brought them */
 
@@ -36,8 +37,7 @@ struct tree_link {
 
 struct tree {
     struct arena arena;
-    struct tree_node **table; /* open hash table by inode */
-    uint32_t table_size, node_count;
+    struct hash_table nodes; /* by inode */
     uint32_t age;
     struct tree_node *latest; /* the ITEM that was added last; NULL: it does not count (BT1) */
     uint64_t latest_ino;

@@ -35,3 +35,28 @@ bool hex_read(const char *text, uint8_t *bytes, size_t len)
         bytes[i] = (uint8_t)(hex_digit(text[2 * i]) * 16 + hex_digit(text[2 * i + 1]));
     return true;
 }
+
+char *hex_print_uuid(const uint8_t uuid[16], char out[UUID_TEXT])
+{
+    char *at = out;
+    for (size_t i = 0; i < 16; i++, at += 2) {
+        if (i == 4 || i == 6 || i == 8 || i == 10)
+            *at++ = '-';
+        hex_print(&uuid[i], 1, at);
+    }
+    return out;
+}
+
+bool hex_read_uuid(const char *text, uint8_t uuid[16])
+{
+    char digits[33] = "";
+    size_t used = 0;
+    for (; *text; text++) {
+        if (*text == '-' && used > 0)
+            continue;
+        if (used == 32)
+            return false;
+        digits[used++] = *text;
+    }
+    return hex_read(digits, uuid, 16);
+}

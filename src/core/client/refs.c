@@ -4,7 +4,9 @@
  * tombstones, so a table that sees a million lookups and forgets stays as fast as it was.
  *
  * A table that grows is there twice for a moment. So there are many small ones, and an inode's
- * number says which has it: they grow one after another, and in small steps.
+ * number says which has it: they grow one after another, and in small steps. That, and giving
+ * memory back when the kernel forgets, is why this is no core/base/hash_table.h, which doubles and
+ * never shrinks: a mount has an entry for every inode that the kernel knows.
  *
  * Law
  *   T1  From an entry's home place to where it is there is no empty place.

@@ -74,6 +74,9 @@ void ws_free(struct workspace *ws)
 
 /* --- the table --- */
 
+/* Not core/base/hash_table.h: every operation looks here many times and then empties the table. So
+ * the key's comparison is inlined, and a slot is only a pointer to the object with the key. */
+
 static uint32_t key_hash(const struct object_key *key)
 {
     uint64_t h = key->ino * UINT64_C(0x9e3779b97f4a7c15) ^ key->sub * UINT64_C(0xc2b2ae3d27d4eb4f);

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "core/base/utf8.h"
 
 void scan_begin(struct scan *scan, struct bytes text)
@@ -148,14 +149,10 @@ static bool hex4(struct scan *scan, uint32_t *code)
     for (int i = 0; i < 4; i++) {
         if (scan->at == scan->end)
             return scan_problem(scan, scan->at, "the line ends in the middle");
-        uint8_t c = *scan->at;
-        uint8_t low = c | 0x20;
-        if (c >= '0' && c <= '9')
-            *code = *code << 4 | (uint32_t)(c - '0');
-        else if (low >= 'a' && low <= 'f')
-            *code = *code << 4 | (uint32_t)(low - 'a' + 10);
-        else
+        int digit = hex_digit(*scan->at);
+        if (digit < 0)
             return scan_problem(scan, scan->at, "\\u takes four hexadecimal digits");
+        *code = *code << 4 | (uint32_t)digit;
         scan->at++;
     }
     return true;

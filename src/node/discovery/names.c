@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/hex.h"
 #include "node/discovery/homes.h"
 
 #define TYPED_MAX 512u /* bytes of a name before it is plain */
@@ -22,18 +23,8 @@ static bool is_ascii(const char *text)
 /* 32 hexadecimal digits, with '-' wherever a writer puts them. */
 static bool plain_uuid(const char *text, char out[RECORD_NAME_MAX])
 {
-    char digits[33];
     uint8_t uuid[16];
-    size_t used = 0;
-    for (; *text; text++) {
-        if (*text == '-' && used > 0)
-            continue;
-        if (used == 32 || !isxdigit((unsigned char)*text))
-            return false;
-        digits[used++] = *text;
-    }
-    digits[used] = '\0';
-    if (!record_uuid(digits, uuid))
+    if (!hex_read_uuid(text, uuid))
         return false;
     record_uuid_print(uuid, out);
     return true;

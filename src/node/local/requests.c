@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "io/fuse/mounted.h"
 #include "node/local/order.h"
 #include "node/local/reading.h"
@@ -51,16 +52,6 @@ static void fail_work(struct node *node, struct control_peer *peer, enum err cod
 static void succeed(struct control_peer *peer)
 {
     control_finish(peer, "{\"ok\":true}");
-}
-
-static void uuid_text(const uint8_t uuid[16], char out[37])
-{
-    char *at = out;
-    for (unsigned i = 0; i < 16; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10)
-            *at++ = '-';
-        at += snprintf(at, 3, "%02x", uuid[i]);
-    }
 }
 
 static json_t *store_json(struct store *store)
@@ -105,7 +96,7 @@ static void request_status(struct node *node, struct control_peer *peer, const s
 {
     char uuid[37];
     (void)order;
-    uuid_text(store_identity(node->store)->uuid, uuid);
+    hex_print_uuid(store_identity(node->store)->uuid, uuid);
     uint64_t up_ns = node->env->ops->mono_ns(node->env) - node->started_ns;
     control_finish_json(
         peer,

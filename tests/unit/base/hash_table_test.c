@@ -78,6 +78,14 @@ static void hexadecimal(void **state)
     assert_false(hex_read("123", bytes, 2) || hex_read("12345", bytes, 2) ||
                  hex_read("12g4", bytes, 2));
     assert_string_equal(hex_print(bytes, 2, text), "0af9");
+
+    uint8_t uuid[16];
+    char printed[UUID_TEXT];
+    assert_true(hex_read_uuid("0011-2233445566778899AABBCCDDEEFF", uuid));
+    assert_false(hex_read_uuid("-00112233445566778899aabbccddeeff", uuid) ||
+                 hex_read_uuid("0011", uuid) ||
+                 hex_read_uuid("ff112233445566778899aabbccddeeff0", uuid));
+    assert_string_equal(hex_print_uuid(uuid, printed), "00112233-4455-6677-8899-aabbccddeeff");
 }
 
 int main(void)

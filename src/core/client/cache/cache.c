@@ -11,8 +11,6 @@
 #include "core/base/mark.h"
 #include "core/fs/inode.h"
 
-#define SIZE_FIRST 256u
-
 static int object_order(const struct cached_object *a, const struct cached_object *b)
 {
     if (a->kind != b->kind)
@@ -25,27 +23,11 @@ RB_GENERATE(cached_objects, cached_object, link, object_order)
 
 /* --- inodes --- */
 
-static struct cached **place_of(const struct cache *cache, uint64_t ino)
-{
-    uint64_t hash = ino * UINT64_C(0x9e3779b97f4a7c15);
-    return &cache->table[(uint32_t)(hash >> 32) & (cache->size - 1)];
-}
-
-static void table_grow(struct cache *cache)
-{
-    struct cache old = *cache;
-    cache->size = old.size ? old.size * 2 : SIZE_FIRST;
-    cache->table = calloc(cache->size, sizeof *cache->table);
-    INVARIANT(cache->table != NULL);
-    for (uint32_t i = 0; i < old.size; i++)
-        while (old.table[i]) {
-            struct cached *inode = old.table[i], **place = place_of(cache, inode->ino);
-            old.table[i] = inode->next;
-            inode->next = *place;
-            *place = inode;
-        }
-    free(old.table);
-}
+struct by_ino {
+    uint64_t ino;
+    struct cached *inode;
+};
+static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct by_ino)};
 
 static void list_add(struct cache *cache, struct cached *inode)
 {
@@ -80,31 +62,20 @@ static void use(struct cache *cache, struct cached *inode)
 
 static struct cached *find(const struct cache *cache, uint64_t ino)
 {
-    if (!cache->size)
-        return NULL;
-    struct cached *inode = *place_of(cache, ino);
-    while (inode && inode->ino != ino)
-        inode = inode->next;
-    return inode;
+    const struct by_ino *entry = hash_find(&cache->inodes, by_ino, &ino);
+    return entry ? entry->inode : NULL;
 }
 
 static struct cached *need(struct cache *cache, uint64_t ino)
 {
-    struct cached *inode = find(cache, ino);
-    if (inode)
-        return inode;
-    if (cache->count == cache->size)
-        table_grow(cache);
-    inode = calloc(1, sizeof *inode);
-    INVARIANT(inode != NULL);
-    struct cached **place = place_of(cache, ino);
+    struct by_ino *entry = hash_add(&cache->inodes, by_ino, &ino, NULL);
+    if (entry->inode)
+        return entry->inode;
+    struct cached *inode = entry->inode = zalloc(sizeof *inode);
     inode->ino = ino;
     inode->after = cache->after;
-    inode->next = *place;
-    *place = inode;
     inode->bytes = sizeof *inode;
     cache->bytes += inode->bytes;
-    cache->count++;
     list_add(cache, inode);
     return inode;
 }
@@ -126,14 +97,10 @@ static void empty(struct cache *cache, struct cached *inode)
 
 static void take_out(struct cache *cache, struct cached *inode)
 {
-    struct cached **place = place_of(cache, inode->ino);
     empty(cache, inode);
-    while (*place != inode)
-        place = &(*place)->next;
-    *place = inode->next;
+    hash_remove(&cache->inodes, by_ino, &inode->ino);
     list_remove(cache, inode);
     cache->bytes -= inode->bytes;
-    cache->count--;
     free(inode);
 }
 
@@ -146,7 +113,7 @@ void cache_free(struct cache *cache)
 {
     while (cache->oldest)
         take_out(cache, cache->oldest);
-    free(cache->table);
+    hash_free(&cache->inodes);
     *cache = (struct cache){0};
 }
 
@@ -580,5 +547,5 @@ void cache_check(const struct cache *cache)
         bytes += own;
         count++;
     }
-    INVARIANT(count == cache->count && bytes == cache->bytes);
+    INVARIANT(count == cache->inodes.count && bytes == cache->bytes);
 }

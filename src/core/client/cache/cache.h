@@ -27,6 +27,7 @@
 
 #include <bsd/sys/tree.h>
 
+#include "core/base/hash_table.h"
 #include "core/txn/workspace.h"
 
 #define CACHE_RANGES 4u /* of one inode */
@@ -55,7 +56,6 @@ struct led {
 };
 
 struct cached {
-    struct cached *next;          /* in its place of the table */
     struct cached *older, *newer; /* by use */
     uint64_t ino;
     uint64_t after;               /* K2: only answers to requests of a greater order count */
@@ -70,9 +70,7 @@ struct cached {
 };
 
 struct cache {
-    struct cached **table;
-    uint32_t size; /* a power of two, or 0 */
-    uint32_t count;
+    struct hash_table inodes; /* by number */
     struct cached *oldest, *newest;
     size_t bytes, limit;
     uint64_t after; /* K2, for inodes that are not here */

@@ -6,6 +6,7 @@
 #ifndef PACTFS_AGENT_MEMO_H
 #define PACTFS_AGENT_MEMO_H
 
+#include "core/base/hash_table.h"
 #include "core/base/stamp.h"
 #include "core/replica/request.h"
 
@@ -14,11 +15,10 @@ struct remembered;
 struct remote;
 struct slot;
 
-#define PROMISES_ROOM 32768u /* a power of two; half of it is used */
+#define PROMISES_MAX 16384u /* inodes */
 
 struct promises {
-    uint64_t *inos; /* that they are about, by hash; NULL: there never was one */
-    uint32_t count;
+    struct hash_table inos; /* of uint64_t: the inodes that they are about */
     struct stamp state;
     uint64_t until; /* when the last of them has run out */
     uint64_t token; /* of the recall under way; 0: none */

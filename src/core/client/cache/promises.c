@@ -52,15 +52,12 @@ static bool may_promise(const struct remote *remote, uint64_t now)
 /* False: there is no room for it. */
 static bool note(struct promises *promises, uint64_t ino)
 {
-    uint32_t at = (uint32_t)((ino * UINT64_C(0x9e3779b97f4a7c15)) >> 32) & (PROMISES_ROOM - 1);
-    while (promises->inos[at] && promises->inos[at] != ino)
-        at = (at + 1) & (PROMISES_ROOM - 1);
-    if (promises->inos[at] == ino || ino == 0)
+    const struct hash_shape shape = {sizeof ino, sizeof ino};
+    if (ino == 0)
         return true;
-    if (promises->count >= PROMISES_ROOM / 2)
-        return false;
-    promises->inos[at] = ino;
-    promises->count++;
+    if (promises->inos.count == PROMISES_MAX)
+        return hash_find(&promises->inos, shape, &ino) != NULL;
+    hash_add(&promises->inos, shape, &ino, NULL);
     return true;
 }
 
@@ -79,8 +76,6 @@ void promises_give(struct remote *remote, struct request *request)
     uint64_t now = remote_now(remote);
     if (request == &promises->request || request->err != OK || !may_promise(remote, now))
         return; /* PM2 ends when nobody has kept anything for KEEP */
-    if (!promises->inos)
-        promises->inos = zarray(PROMISES_ROOM, sizeof *promises->inos);
     if (!note_all(promises, request)) {
         promises_recall(remote);
         return;
@@ -96,25 +91,19 @@ void promises_give(struct remote *remote, struct request *request)
 void promises_recall(struct remote *remote)
 {
     struct promises *promises = &remote->memo.promises;
-    uint32_t count = 0;
-    if (!promises->count || promises->token)
+    if (!promises->inos.count || promises->token)
         return;
-    uint64_t *inos = zarray(promises->count, sizeof *inos);
-    for (uint32_t i = 0; i < PROMISES_ROOM; i++)
-        if (promises->inos[i])
-            inos[count++] = promises->inos[i];
-    INVARIANT(count == promises->count);
-    memset(promises->inos, 0, PROMISES_ROOM * sizeof *promises->inos);
+    struct hash_table inos = promises->inos;
     bool lasts = remote_now(remote) < promises->until;
-    promises->count = 0;
+    promises->inos = (struct hash_table){0};
     promises->until = 0;
     if (lasts && !MUTANT(kept_answers_not_recalled)) {
         promises->token = TOKEN | ++promises->tokens;
         promises->calling = true;
-        remote->options.recalled(remote->options.ctx, inos, count, promises->token);
+        remote->options.recalled(remote->options.ctx, inos.entries, inos.count, promises->token);
         promises->calling = false;
     }
-    free(inos);
+    hash_free(&inos);
 }
 
 /* A change is to be answered here, and what is kept was right before it: TK5 of tokens.c. */
@@ -177,7 +166,7 @@ static void ask(struct remote *remote, uint64_t now)
 void promises_tick(struct remote *remote, uint64_t now)
 {
     struct promises *promises = &remote->memo.promises;
-    if (!promises->count || promises->token)
+    if (!promises->inos.count || promises->token)
         return;
     if (now >= remote->memo.until || now >= promises->until) {
         promises_recall(remote);
@@ -200,6 +189,6 @@ void promises_end(struct remote *remote)
 
 void promises_free(struct promises *promises)
 {
-    free(promises->inos);
+    hash_free(&promises->inos);
     request_abandon(&promises->request);
 }

@@ -333,7 +333,7 @@ void remote_status(struct remote *remote, struct remote_status *out)
     out->silent_ns = remote_silence(remote, remote_now(remote));
     out->answered = remote->leases.answered + remote->memo.answered;
     out->recalled = remote->leases.recalled;
-    out->cached = remote->leases.cache.count;
+    out->cached = remote->leases.cache.inodes.count;
     out->cached_bytes = remote->leases.cache.bytes;
     remote->status.longest_ns = 0;
 }
