@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/env/transfer.h"
 
 #define OWN_PING  JURY_SLOTS
 #define OWN_TOUCH (JURY_SLOTS + 1)
@@ -43,7 +44,9 @@ struct question {
     bool split; /* what was answered does not count: to be asked anew */
     uint32_t tries;
     uint64_t due_ns;
-    uint64_t taken_ns, begun_ns; /* when the agent asked; when the letter was written */
+    uint64_t sent_ns, wait_ns;            /* when it was sent last; how long an answer may take */
+    struct transfer transfers[GROUP_MAX]; /* of the letter, to each member */
+    uint64_t taken_ns, begun_ns;          /* when the agent asked; when the letter was written */
 };
 
 /* J5 */
@@ -78,6 +81,7 @@ struct jury {
     uint64_t removed[REMOVED];
     uint32_t removed_count;
     uint64_t touch_ns;
+    uint64_t large_ns; /* how long the last large change took */
     struct jury_status status;
 };
 
@@ -102,7 +106,7 @@ static uint32_t slot_of(const struct jury *jury, const struct question *q)
 
 /* --- asking --- */
 
-static void send_to(struct jury *jury, const struct question *q, uint32_t member, bool whole)
+static void send_to(struct jury *jury, struct question *q, uint32_t member, bool whole)
 {
     struct message ask = {.kind = (enum message_kind)BYZANTINE_ASK,
                           .serial = q->number,
@@ -114,6 +118,18 @@ static void send_to(struct jury *jury, const struct question *q, uint32_t member
                              1, &jury->scratch);
     (void)err; /* as good as lost: it is asked again */
     arena_reset(&jury->scratch);
+    q->transfers[member] = transfer_begin(jury->options.net, jury->charter.members[member].node);
+}
+
+/* J6. A large change waits behind others for the leader's link. */
+static uint64_t timeout_of(const struct jury *jury, const struct question *q)
+{
+    const struct timing *timing = &jury->options.timing;
+    uint64_t usual = timing->retry << (q->tries < DOUBLINGS ? q->tries : DOUBLINGS);
+    uint64_t large = 2 * (jury->large_ns > timing->suspect ? jury->large_ns : timing->suspect);
+    if (q->letter.len < LARGE_BYTES || large < usual)
+        return usual;
+    return large < LARGE_GRACE * timing->suspect ? large : LARGE_GRACE * timing->suspect;
 }
 
 /* Of a read, one replica is asked for the contents first, each time another. */
@@ -121,10 +137,11 @@ static void send_all(struct jury *jury, struct question *q)
 {
     uint32_t count = jury->charter.count, chosen = (uint32_t)(q->number % count);
     bool all = q->whole || q->asked.op.code != FS_READ;
-    uint32_t doublings = q->tries < DOUBLINGS ? q->tries : DOUBLINGS;
     for (uint32_t i = 0; i < count; i++)
         send_to(jury, q, i, all || i == chosen);
-    q->due_ns = now_ns(jury) + (jury->options.timing.retry << doublings);
+    q->sent_ns = now_ns(jury);
+    q->wait_ns = timeout_of(jury, q);
+    q->due_ns = q->sent_ns + q->wait_ns;
     q->tries++;
     wake(jury, q->due_ns);
 }
@@ -335,6 +352,8 @@ static void finish(struct jury *jury, struct question *q)
     enum err err = wire_decode(contents, &memory, &reply);
     note_lock(jury, q, err ? err : reply.err);
     count_differing(jury, q);
+    if (q->letter.len >= LARGE_BYTES)
+        jury->large_ns = now_ns(jury) - q->sent_ns;
     q->belief.contents = (struct bytes){NULL, 0};
     belief_forget(&q->belief);
     arena_init(&q->arena);
@@ -438,8 +457,21 @@ void jury_deliver(struct jury *jury, uint32_t from, const struct message *messag
 
 /* --- time --- */
 
+/* J6 */
+static bool is_in_transit(struct jury *jury, struct question *q)
+{
+    bool moved = false;
+    for (uint32_t i = 0; i < jury->charter.count; i++)
+        moved |= transfer_progressed(&q->transfers[i], jury->options.net);
+    return moved && now_ns(jury) - q->sent_ns < LARGE_GRACE * jury->options.timing.suspect;
+}
+
 static void late(struct jury *jury, struct question *q)
 {
+    if (!q->split && is_in_transit(jury, q)) {
+        q->due_ns = now_ns(jury) + q->wait_ns;
+        return;
+    }
     q->whole = true;
     if (q->how == ASK_NOW && q->tries > 1)
         begin(jury, q, ASK_ORDERED); /* J3 */

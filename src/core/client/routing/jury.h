@@ -18,6 +18,8 @@
  *       So it has given them up (timing.visit) before they are somebody else's: LOCKS_TRUSTED of
  *       letter.h.
  *   J5  A wait for a lock is over when f + 1 replicas say so: then it is worth asking again.
+ *   J6  A question is not asked again while it, or data that may be its answer, is in transit; but
+ *       after LARGE_GRACE timeouts at the latest.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H

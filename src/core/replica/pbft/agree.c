@@ -93,7 +93,9 @@ static void vote_for(struct byzantine *b, enum vote_kind kind, const struct vote
 
 /* --- proposing --- */
 
-static void say_proposal(struct byzantine *b)
+typedef void sender(struct byzantine *b, const struct message *m, struct bytes payload);
+
+static void say_proposal(struct byzantine *b, sender *say)
 {
     const struct heard *own = &b->heard[b->self];
     uint8_t body[VOTE_BYTES + 2 * CERTIFICATE_BYTES] = {0};
@@ -103,7 +105,7 @@ static void say_proposal(struct byzantine *b)
     certificate_put(&c, &own->changes);
     certificate_put(&c, &own->prepared);
     m.body = (struct bytes){body, sizeof body - cursor_left(&c)};
-    say_all(b, &m, (struct bytes){own->proposed->bytes, own->proposed->len});
+    say(b, &m, (struct bytes){own->proposed->bytes, own->proposed->len});
 }
 
 static size_t weight_of(struct byzantine *b, const struct batch_item *item)
@@ -186,7 +188,7 @@ static void propose(struct byzantine *b)
     vote_sign(&b->voters, &vote);
     note_vote(b, &vote);
     b->support = b->round + 1;
-    say_proposal(b);
+    say_proposal(b, say_all);
     b->look_more = true;
 }
 
@@ -355,7 +357,7 @@ static bool decide(struct byzantine *b)
 /* --- another round --- */
 
 /* With what it had prepared when it entered the round: it may have prepared something since. */
-static void say_change(struct byzantine *b)
+static void say_change(struct byzantine *b, sender *say)
 {
     const struct heard *own = &b->heard[b->self];
     const struct sheet *sheet = own->carried;
@@ -365,7 +367,7 @@ static void say_change(struct byzantine *b)
     vote_put(&c, &own->votes[VOTE_CHANGE]);
     certificate_put(&c, &own->proof);
     m.body = (struct bytes){body, sizeof body - cursor_left(&c)};
-    say_all(b, &m, sheet ? (struct bytes){sheet->bytes, sheet->len} : (struct bytes){NULL, 0});
+    say(b, &m, sheet ? (struct bytes){sheet->bytes, sheet->len} : (struct bytes){NULL, 0});
 }
 
 static void change(struct byzantine *b)
@@ -382,7 +384,7 @@ static void change(struct byzantine *b)
     own->carried = prepared ? sheet_ref(b->kept.sheet) : NULL;
     own->proof = prepared ? b->kept.proof : (struct certificate){0};
     b->changed = b->round;
-    say_change(b);
+    say_change(b, say_all);
     b->look_more = true;
 }
 
@@ -390,7 +392,7 @@ void enter_round(struct byzantine *b, uint32_t round)
 {
     INVARIANT(round > b->round); /* BG1 */
     b->round = round;
-    b->since = now_ns(b);
+    b->since = wait_begin(b);
     b->rounds++;
     if (b->kept.height != height_next(b))
         kept_set(&b->kept, &(struct kept){.height = height_next(b)});
@@ -465,7 +467,8 @@ void agree_look(struct byzantine *b)
 void agree_begin(struct byzantine *b)
 {
     b->round = b->support = b->committed = b->changed = 0;
-    b->since = now_ns(b);
+    b->progress.decided_ns = now_ns(b);
+    b->since = wait_begin(b);
     b->look_more = true;
     if (height_next(b) == b->shy_height && !MUTANT(restart_votes_again))
         enter_round(b, 1);
@@ -488,26 +491,25 @@ void agree_repeat(struct byzantine *b)
     if (!is_under_way(b))
         return;
     if (proposal && proposal->round == b->round)
-        say_proposal(b);
+        say_proposal(b, repeat_all);
     if (!vote || vote->round != b->round)
         vote = vote_at(b, b->self, VOTE_PREPARE);
     if (vote && vote->kind != VOTE_PROPOSE)
         say_vote(b, vote);
     if (vote_at(b, b->self, VOTE_CHANGE) && b->changed == b->round)
-        say_change(b);
+        say_change(b, repeat_all);
 }
 
 /* BA6. Each round may take longer than the one before: at some time it is long enough. */
 void agree_tick(struct byzantine *b)
 {
     uint64_t patience = b->timing.suspect << (b->round < DOUBLINGS ? b->round : DOUBLINGS);
-    uint64_t now = now_ns(b);
     if (b->carrying.sheet || b->copying || b->stopped || is_silent(b))
         return;
     bool waits = b->pool || b->nudged || is_under_way(b);
-    bool unfair = b->pool && b->round == 0 && now - b->pool->since > UNFAIR * patience;
+    bool unfair = b->pool && b->round == 0 && waited_ns(b, b->pool->since) > UNFAIR * patience;
     if (!waits || is_early(b))
-        b->since = now;
-    if (unfair || (waits && now - b->since > patience && has_company(b)))
+        b->since = wait_begin(b);
+    if (unfair || (waits && waited_ns(b, b->since) > patience && has_company(b)))
         enter_round(b, b->round + 1);
 }

@@ -40,6 +40,7 @@ void say_to(struct byzantine *b, uint32_t member, const struct message *m, struc
     arena_reset(&b->arena);
     wire_send(b->options.net, b->charter.members[member].node, m, &piece, payload.len ? 1 : 0,
               &b->arena);
+    progress_sent(b, member, payload.len);
 }
 
 void say_all(struct byzantine *b, const struct message *m, struct bytes payload)
@@ -107,6 +108,7 @@ static void tick(struct env_timer *timer)
         return;
     if (!b->carrying.sheet && !b->copying)
         b->tidies = orphan_due(b, (int64_t)b->env->ops->wall_ns(b->env)) != 0;
+    progress_tick(b);
     pool_tire(b);
     keep_go_on(b);
     say_how_it_is(b);

@@ -106,6 +106,7 @@ static void ask(struct copying *c)
 {
     struct message m = statement_new(c->b, BYZANTINE_STATE);
     c->asked++;
+    c->asked_ns = now_ns(c->b);
     m.serial = c->step == COPY_LOOK ? 0 : c->target;
     if (c->step == COPY_FETCH) {
         ask_forms(c, &m);
@@ -118,7 +119,7 @@ static void ask(struct copying *c)
 
 static void ask_again(struct copying *c)
 {
-    if (!c || c->own.busy)
+    if (!c || c->own.busy || (c->step == COPY_FETCH && is_answering(c->b, c->donor, c->asked_ns)))
         return;
     if (c->asked > PATIENCE)
         copy_begin_again(c);

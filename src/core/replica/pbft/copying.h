@@ -64,6 +64,7 @@ struct copying {
     enum copy_step step;
     uint64_t target;
     uint32_t attempt, asked, donor;
+    uint64_t asked_ns;
     struct told {
         bool heard, page, last;
         uint64_t height, held;

@@ -235,6 +235,9 @@ void want_more(struct byzantine *b, uint32_t member)
     if (b->carrying.sheet || b->copying ||
         (b->wanted_ns && now - b->wanted_ns < b->timing.retry / 8))
         return;
+    if (b->wanted_ns && is_answering(b, b->wanted_of, b->wanted_ns) &&
+        b->progress.decided_ns < b->wanted_ns)
+        return; /* a second copy of the batch would only delay the first */
     b->wanted_ns = now;
     b->wanted_of = helper(b, member);
     say_want(b, b->wanted_of);
@@ -293,6 +296,18 @@ void say_how_it_is(struct byzantine *b)
     b->was_short = is_short(b);
 }
 
+/* A member that lacks only the batch that was decided just now is about to decide it too. And one
+ * that asks again may be receiving it. */
+static bool may_be_on_its_way(const struct byzantine *b, uint32_t member, const struct past *past)
+{
+    if (past->sheet->len < LARGE_BYTES)
+        return false;
+    if (past->height == b->head.height && now_ns(b) - b->progress.decided_ns < b->timing.retry)
+        return true;
+    return b->progress.links[member].helped_at == past->height &&
+           !may_repeat(b, member, past->sheet->len);
+}
+
 void hear_want(struct byzantine *b, uint32_t from, const struct message *m)
 {
     struct cursor c = cursor_over(m->body.data, m->body.len);
@@ -329,6 +344,9 @@ void hear_want(struct byzantine *b, uint32_t from, const struct message *m)
             give_refuse(b, member);
         return;
     }
+    if (may_be_on_its_way(b, member, past))
+        return;
+    b->progress.links[member].helped_at = past->height;
     certificate_put(&out, &past->commits);
     answer.body = (struct bytes){body, sizeof body - cursor_left(&out)};
     say_to(b, member, &answer, (struct bytes){past->sheet->bytes, past->sheet->len});

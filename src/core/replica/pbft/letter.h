@@ -61,6 +61,10 @@ enum ask_how {
 
 #define LETTER_SLOTS 64u /* of one client */
 #define LETTER_MAX   (NET_MESSAGE_MAX - (1u << 20))
+/* A payload from this size on costs a slow link enough not to be repeated lightly. */
+#define LARGE_BYTES (32u << 10)
+/* Data in transit extends a wait by at most so many times timing.suspect. */
+#define LARGE_GRACE 30u
 
 /* The administrator's word that whoever has this key may use the volume. */
 struct pass {

@@ -14,6 +14,7 @@ core_sources += files(
   'liar.c',
   'locks.c',
   'pool.c',
+  'progress.c',
   'room.c',
   'vote.c',
 )

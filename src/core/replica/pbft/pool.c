@@ -140,7 +140,7 @@ static struct item *put_in(struct byzantine *b, enum item_kind kind, struct byte
     if (b->pool_count >= POOL_ITEMS || b->pool_bytes + bytes.len > POOL_BYTES)
         return NULL; /* it comes again */
     struct item *item = allocated(malloc(sizeof *item + bytes.len));
-    *item = (struct item){.kind = kind, .since = now_ns(b), .len = bytes.len};
+    *item = (struct item){.kind = kind, .since = wait_begin(b), .len = bytes.len};
     memcpy(item->bytes, bytes.data, bytes.len);
     *b->pool_end = item;
     b->pool_end = &item->next;
@@ -446,8 +446,8 @@ static void note_asker(struct item *item, uint32_t from, const struct message *m
 void pool_tire(struct byzantine *b)
 {
     for (struct item **link = &b->pool; *link;) {
-        bool tired =
-            (*link)->kind == ITEM_LETTER && now_ns(b) - (*link)->heard > PATIENCE * b->timing.retry;
+        bool tired = (*link)->kind == ITEM_LETTER &&
+                     waited_ns(b, (*link)->heard) > PATIENCE * b->timing.retry;
         if (tired)
             take_out(b, link);
         else
@@ -462,9 +462,9 @@ void pool_pass_on(struct byzantine *b)
     uint32_t leader = leader_of(b, b->round), left = PASSED_ON;
     m.count = ASK_ORDERED;
     for (const struct item *item = b->pool; item && left && leader != b->self; item = item->next) {
-        if (now_ns(b) - item->since < b->timing.suspect / 4 || MUTANT(request_held_back))
+        if (waited_ns(b, item->since) < b->timing.suspect / 4 || MUTANT(request_held_back))
             return; /* and so are those behind it */
-        if (item->kind != ITEM_LETTER)
+        if (item->kind != ITEM_LETTER || !may_repeat(b, leader, item->len))
             continue;
         say_to(b, leader, &m, (struct bytes){item->bytes, item->len});
         left--;
@@ -499,7 +499,7 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
             item->session = asked.session;
             item->slot = asked.slot;
             item->serial = asked.serial;
-            item->heard = now_ns(b);
+            item->heard = wait_begin(b);
             if (m->serial)
                 note_asker(item, from, m);
         }

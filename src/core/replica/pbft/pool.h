@@ -8,6 +8,7 @@
 #include "core/replica/execute.h"
 #include "core/replica/pbft/batch.h"
 #include "core/replica/pbft/letter.h"
+#include "core/replica/pbft/progress.h"
 #include "core/replica/pbft/vote.h"
 
 #define POOL_ITEMS 4096u
@@ -35,7 +36,7 @@ struct asker {
 struct item {
     struct item *next;
     enum item_kind kind;
-    uint64_t since, heard; /* when it came; when it was asked for last */
+    struct wait_start since, heard; /* when it came; when it was asked for last */
     uint64_t session, serial;
     uint32_t slot;
     struct asker askers[ASKERS];

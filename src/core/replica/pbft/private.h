@@ -6,6 +6,7 @@
  *   pool.c       requests that wait for their turn; reads that are answered at once
  *   agree.c      which batch is next: propose, prepare, commit; another round, with another leader
  *   hear.c       what the others say of that
+ *   progress.c   timeouts and retransmissions on slow links
  *   keep.c       what has to be on the disk before it is said
  *   carry.c      the batch that was decided is carried out; locks.c: so are locks on files
  *   copy.c       a replica that lacks too much copies the volume from others; heal.c: one looks
@@ -48,6 +49,7 @@
 #include "core/replica/pbft/keep.h"
 #include "core/replica/pbft/locks.h"
 #include "core/replica/pbft/pool.h"
+#include "core/replica/pbft/progress.h"
 
 #define PAST_ITEMS 256u /* batches that others may lack, kept in memory */
 #define PAST_BYTES (32u << 20)
@@ -131,10 +133,10 @@ struct byzantine {
     uint32_t wanted_of;            /* whom it asked */
     /* Of the height behind head.height: */
     uint32_t round;
-    uint32_t support;       /* the round in which it has supported a proposal, and 1 */
-    uint32_t committed;     /* in which it has said COMMIT, and 1 */
-    uint32_t changed;       /* to which it has said CHANGE */
-    uint64_t since;         /* when the round began */
+    uint32_t support;        /* the round in which it has supported a proposal, and 1 */
+    uint32_t committed;      /* in which it has said COMMIT, and 1 */
+    uint32_t changed;        /* to which it has said CHANGE */
+    struct wait_start since; /* when the round began */
     uint64_t fresh_from;    /* up to this height it says nothing: it has lost what it said before */
     uint64_t copied_to;     /* since then the volume was copied, of the height before this one */
     bool forgot;            /* it has lost that, and did not speak since */
@@ -143,6 +145,7 @@ struct byzantine {
     bool nudged;            /* a batch is wanted, be there nothing in it: copy.c, BC3 */
     struct kept kept, last; /* last: what was decided last */
     struct keeping keeping;
+    struct progress progress;
     struct carrying carrying;
     struct past past[PAST_ITEMS]; /* by height */
     uint64_t past_bytes, past_from;
