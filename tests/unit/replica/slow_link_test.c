@@ -222,6 +222,29 @@ static void elected_primary_stays_while_its_link_is_loaded(void **state)
     assert_int_not_equal(primary_part(m->manager), PART_PRIMARY);
 }
 
+static uint64_t newest_vote(const struct manager *m)
+{
+    const struct message *question = manager_got(m, BACKUP, MESSAGE_KEYS);
+    assert_non_null(question);
+    return question->serial;
+}
+
+/* V5 of repair/doubt.c: an answer counts only for the vote that is under way. */
+static void vote_on_an_object_waits_for_an_answer_in_transit(void **state)
+{
+    struct manager *m = *state;
+    struct message_name root = {.key = {OBJECT_INODE, FS_ROOT_INO, 0}};
+    add_backup(m);
+    manager_give(m, BACKUP,
+                 &(struct message){.kind = MESSAGE_KEYS, .names = &root, .name_count = 1});
+    manager_pass(m, 2 * HEARTBEAT);
+    uint64_t first = newest_vote(m);
+    trickle(m, &flows[BACKUP].received, 4096, 3 * FAILOVER);
+    assert_int_equal(newest_vote(m), first);
+    manager_pass(m, 2 * FAILOVER); /* the progress ends */
+    assert_int_not_equal(newest_vote(m), first);
+}
+
 /* --- the primary and a client that writes back --- */
 
 /* AGENT has an exclusive lease on the root, and OTHER waits for it. */
@@ -321,6 +344,7 @@ int main(void)
         TEST(busy_link_does_not_excuse_a_dead_disk),
         TEST(delayed_heartbeats_are_excused_for_a_while),
         TEST(fast_link_excuses_no_silence),
+        TEST(vote_on_an_object_waits_for_an_answer_in_transit),
         TEST(window_is_small_on_a_slow_link),
         TEST(window_is_large_on_a_fast_link),
         TEST(candidate_waits_for_records_in_transit),

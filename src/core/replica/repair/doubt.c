@@ -15,6 +15,7 @@
  *       nothing is here, only when nothing was deleted here behind the record as of which it was
  *       given.
  *   V4  Who is the primary doubts what it is asked about, too: it may be the one that errs.
+ *   V5  A voter is not late while the question, or data ahead of its answer, is in transit.
  */
 #include <string.h>
 
@@ -109,9 +110,22 @@ static void ask(struct repair *r)
     m.serial = d->serial;
     m.names = names;
     m.name_count = d->voted_count;
-    for (uint32_t i = 0; i < d->ballot_count; i++)
-        if (!d->ballots[i].came)
-            send_message(r->group, d->ballots[i].node, &m);
+    for (uint32_t i = 0; i < d->ballot_count; i++) {
+        struct ballot *ballot = &d->ballots[i];
+        if (ballot->came)
+            continue;
+        send_message(r->group, ballot->node, &m);
+        ballot->transfer = transfer_begin(r->group->net, ballot->node);
+    }
+}
+
+/* V5 */
+static void note_progress(struct repair *r)
+{
+    struct doubts *d = &r->doubts;
+    for (uint32_t i = 0; d->voted_count && i < d->ballot_count; i++)
+        if (!d->ballots[i].came && transfer_progressed(&d->ballots[i].transfer, r->group->net))
+            d->asked = now_ns(r);
 }
 
 static void insert(struct doubts *d, const struct object_key *key)
@@ -302,6 +316,7 @@ bool doubt_accepts(struct repair *r, const struct message_name *name, struct sta
 void doubt_tick(struct repair *r)
 {
     struct doubts *d = &r->doubts;
+    note_progress(r);
     bool due = now_ns(r) - d->asked > r->timing.retry;
     if (!may_vote(r)) {
         doubt_stop(r);

@@ -21,7 +21,8 @@ struct repair;
 struct ballot {
     uint32_t node;
     bool came;
-    struct stamp last; /* it said so behind this record */
+    struct transfer transfer; /* of the question */
+    struct stamp last;        /* it said so behind this record */
     struct store_contents votes[VOTE_MOST];
 };
 
