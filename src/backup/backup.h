@@ -60,6 +60,9 @@ struct verifying {
 enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct verifying *how,
                              struct store_error *error);
 
+/* Finds a truncated file without reading its data: the index is at its end. */
+enum err backup_read_index(const struct shelved *one, struct seal_secret *secret);
+
 /* Zero, but for `problem`. */
 struct checking {
     void (*problem)(const char *where, const char *what);

@@ -65,6 +65,18 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
     return err;
 }
 
+enum err backup_read_index(const struct shelved *one, struct seal_secret *secret)
+{
+    struct archive *archive;
+    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
+    enum err err = fd < 0 ? err_from_errno(errno) : archive_open(fd, secret, &archive);
+    if (err != OK)
+        return err;
+    err = archive_index(archive);
+    archive_free(archive);
+    return err;
+}
+
 /* --- all of a target --- */
 
 static bool first_of_volume(const struct shelf *shelf, uint32_t i)

@@ -36,6 +36,7 @@ struct rollback {
     struct text failed;       /* where it failed, below the destination: "" or "/a/b" */
     uint64_t lacking;         /* rollback_check with EDQUOT: the bytes that do not fit */
     uint64_t not_chowned;     /* inodes whose owner the caller could not set */
+    uint64_t attributes_lost; /* extended attributes that the caller could not set or remove */
     uint64_t new_directories; /* that are other inodes than in the source, so without its quota */
     /* private */
     uint64_t mount;

@@ -174,14 +174,16 @@ static bool needs_privilege(const char *name)
 
 /* `value` NULL removes the attribute. The owner of a read-only file may make it writable for this;
  * the mode is set afterwards. */
-static bool change_attribute(const struct held_inode *inode, const char *name,
+static bool change_attribute(struct rollback *r, const struct held_inode *inode, const char *name,
                              const struct bytes *value)
 {
     for (bool retried = false;; retried = true) {
         int result = value ? setxattr(inode->path, name, value->data, value->len, 0)
                            : removexattr(inode->path, name);
-        if (result == 0 || needs_privilege(name))
+        if (result == 0 || needs_privilege(name)) {
+            r->attributes_lost += result != 0;
             return true;
+        }
         if (errno != EACCES || retried || chmod(inode->path, (inode->st.st_mode & 0777) | 0600))
             return false;
     }
@@ -200,7 +202,7 @@ static bool copy_attributes(struct rollback *r, const struct held_inode *source,
     ssize_t len = list_attributes(inode, names);
     for (const char *name = names; name - names < len; name += strlen(name) + 1)
         if (getxattr(source->path, name, NULL, 0) < 0 &&
-            (errno != ENODATA || !change_attribute(inode, name, NULL)))
+            (errno != ENODATA || !change_attribute(r, inode, name, NULL)))
             return false;
     len = len < 0 ? len : list_attributes(source, names);
     for (const char *name = names; name - names < len; name += strlen(name) + 1) {
@@ -210,7 +212,7 @@ static bool copy_attributes(struct rollback *r, const struct held_inode *source,
         bool same = getxattr(inode->path, name, now, XATTR_SIZE_MAX) == size &&
                     memcmp(then, now, (size_t)size) == 0;
         const struct bytes value = {(const uint8_t *)then, (size_t)size};
-        if (!same && !change_attribute(inode, name, &value))
+        if (!same && !change_attribute(r, inode, name, &value))
             return false;
     }
     return len >= 0;

@@ -48,7 +48,7 @@ def shown(path: Union[str, bytes]) -> str:
 
 
 def warn(text: str) -> None:
-    print(f'unpack.py: {text}', file=sys.stderr)
+    print(f'unpack.py: {shown(text)}', file=sys.stderr)
 
 
 # --- protobuf ---
@@ -152,7 +152,8 @@ class Backup:
         self.last_inos: List[int] = []  # of the last data in each frame; 0: it has none
         self.again: Set[int] = set()
         self.cached: Tuple[int, Optional[Dict[int, List[Fields]]]] = (-1, None)
-        kind, begin = next(self.records(self.offsets[0], 0), (0, {}))
+        nothing: Tuple[int, Fields] = (0, {})
+        kind, begin = next(self.records(self.offsets[0], 0), nothing)
         if kind != BEGIN or integer(begin, 1) != FORMAT:
             raise Unreadable('it is no backup of a format that this script knows')
         self.id, self.after, self.volume = raw(begin, 2), raw(begin, 3), raw(begin, 4)
@@ -166,7 +167,7 @@ class Backup:
         except (OSError, ValueError, OverflowError) as error:
             raise Unreadable(f'it cannot be read: {shown(str(error))}') from None
         if exactly and len(data) != length:
-            raise Unreadable('it is damaged, or was cut off')
+            raise Unreadable('it is damaged, or truncated')
         return data
 
     def frame_end(self, offset: int) -> int:
@@ -200,7 +201,7 @@ class Backup:
     def read_index(self) -> None:
         trailer = self.read(max(os.path.getsize(self.path) - 24, 0), 24)
         if not trailer.startswith(TRAILER):
-            raise Unreadable('it was cut off, or its end is damaged')
+            raise Unreadable('it is truncated, or its end is damaged')
         offset, number = struct.unpack('<QQ', trailer[8:])
         lengths: List[int] = []
         steps: List[int] = []
@@ -239,7 +240,10 @@ class Backup:
         """The file's Data records, and None for each damaged frame that may have held some."""
         for number in range(bisect.bisect_left(self.last_inos, ino), len(self.last_inos)):
             frame = self.data_frame(number)
-            yield from [None] if frame is None else frame.get(ino, [])
+            if frame is None:
+                yield None
+            else:
+                yield from frame.get(ino, [])
             if self.last_inos[number] > ino:
                 break
 
@@ -599,7 +603,7 @@ def unpack(source: str, folder: str, key_file: Optional[str] = None) -> int:
         warn(f'{unpacker.troubles} files or directories were not restored, or not completely')
     if newer:
         warn(f'{shown(chain[0].path)} was restored, but {shown(newer[-1])} cannot be read and may be newer')
-    return 4 if newer else 1 if unpacker.troubles else 0
+    return 4 if newer else 1 if unpacker.troubles or unpacker.not_chowned or unpacker.attributes_lost else 0
 
 
 def main(words: List[str]) -> int:

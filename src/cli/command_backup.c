@@ -91,22 +91,44 @@ static int find_secret(const struct arguments *arguments, struct seal_secret **o
 
 /* --- listing and checking --- */
 
-static json_t *shelf_json(const struct shelf *shelf)
+/* Marks and reports the backups that are truncated, or need one that is truncated or missing.
+ * Returns their number. */
+static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *secret, bool one_file,
+                              bool *unusable)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < shelf->count; i++) {
+        const struct shelved *one = &shelf->list[i];
+        uint32_t base = one->whole ? i : shelf_before(shelf, i);
+        const char *why = NULL;
+        if (backup_read_index(one, secret) != OK)
+            why = "is truncated, or its end is damaged";
+        else if (!one_file && (base == shelf->count || unusable[base]))
+            why = "needs an earlier backup, which is missing or damaged";
+        if (why)
+            fprintf(stderr, "pactfs: %s %s.\n", shell_word(one->path), why);
+        unusable[i] = why != NULL;
+        count += unusable[i];
+    }
+    return count;
+}
+
+static json_t *shelf_json(const struct shelf *shelf, const bool *unusable)
 {
     json_t *list = json_array();
     for (uint32_t i = 0; i < shelf->count; i++) {
         const struct shelved *one = &shelf->list[i];
-        json_array_append_new(list, json_pack("{s:o, s:I, s:f, s:b, s:b, s:I, s:o}", "volume",
-                                              json_name(one->name), "number",
-                                              (json_int_t)one->begin.number, "made",
-                                              (double)one->begin.made / 1e9, "whole", one->whole,
-                                              "sealed", one->sealed, "size", (json_int_t)one->size,
-                                              "file", json_name(one->path)));
+        json_array_append_new(
+            list, json_pack("{s:o, s:I, s:f, s:b, s:b, s:I, s:o, s:b}", "volume",
+                            json_name(one->name), "number", (json_int_t)one->begin.number, "made",
+                            (double)one->begin.made / 1e9, "whole", one->whole, "sealed",
+                            one->sealed, "size", (json_int_t)one->size, "file",
+                            json_name(one->path), "unusable", unusable[i]));
     }
     return json_pack("{s:b, s:o}", "ok", 1, "backups", list);
 }
 
-static void print_shelf(const struct shelf *shelf)
+static void print_shelf(const struct shelf *shelf, const bool *unusable)
 {
     static const char *const heads[] = {"VOLUME", "BACKUP", "MADE", "SIZE", "", NULL};
     struct table table = {.columns = 5, .indent = ""};
@@ -117,7 +139,8 @@ static void print_shelf(const struct shelf *shelf)
         table_cell(&table, "%u", one->begin.number);
         table_cell(&table, "%s", time_print((uint64_t)one->begin.made, when));
         table_cell(&table, "%s", print_bytes(one->size, size, sizeof size));
-        table_cell(&table, "%s%s", one->whole ? "whole" : "changes", one->sealed ? ", sealed" : "");
+        table_cell(&table, "%s%s%s", one->whole ? "whole" : "changes",
+                   one->sealed ? ", encrypted" : "", unusable[i] ? ", UNUSABLE" : "");
     }
     table_print(&table, heads);
 }
@@ -130,11 +153,17 @@ static int backup_list(const struct arguments *arguments, struct seal_secret *se
     if (err != OK)
         return complain_error(&error, err);
     shelf_warn(&shelf);
+    struct stat st;
+    bool one_file = stat(arguments->words[0], &st) == 0 && !S_ISDIR(st.st_mode);
+    bool *unusable = zarray(shelf.count + 1, sizeof *unusable);
+    uint32_t damaged =
+        find_unusable(&shelf, secret, one_file, unusable) + shelf.unreadable_count - shelf.locked;
     if (option_given(arguments, "--json"))
-        print_json(shelf_json(&shelf));
+        print_json(shelf_json(&shelf, unusable));
     else
-        print_shelf(&shelf);
-    int code = shelf.unreadable_count > shelf.locked ? EXIT_DAMAGE : EXIT_DONE;
+        print_shelf(&shelf, unusable);
+    int code = damaged ? EXIT_DAMAGE : EXIT_DONE;
+    free(unusable);
     shelf_free(&shelf);
     return code;
 }
@@ -325,12 +354,16 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
     err = restore_run(&r, &error);
     if (err != OK)
         return complain_error(&error, err);
-    print_restored(arguments, &r, !r.troubles && !newer);
+    bool metadata_lost = r.strangers || r.attributes;
+    print_restored(arguments, &r, !r.troubles && !metadata_lost && !newer);
     if (r.troubles)
         complain("%llu files or directories were not restored, or not whole",
                  (unsigned long long)r.troubles);
+    if (metadata_lost)
+        complain("some owners or extended attributes were not restored; restore as root, to a file "
+                 "system that has them");
     if (!newer)
-        return r.troubles ? EXIT_FAILED : EXIT_DONE;
+        return r.troubles || metadata_lost ? EXIT_FAILED : EXIT_DONE;
     char when[TIME_TEXT_MAX];
     complain("this is the backup of %s; %s cannot be read and may be newer",
              time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer);

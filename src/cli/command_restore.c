@@ -154,13 +154,17 @@ static int say_failure(const struct restoring *r, const char *outcome)
                     rollback->error == EINTR ? "interrupted" : strerror(rollback->error), outcome);
 }
 
-static int say_owners(const struct restoring *r)
+static int say_lost_metadata(const struct restoring *r)
 {
+    int code = EXIT_DONE;
     if (r->rollback.not_chowned)
-        printf("%llu files and directories did not get their former owner or group; root can "
-               "restore those\n",
-               (unsigned long long)r->rollback.not_chowned);
-    return EXIT_DONE;
+        code = complain("%llu files and directories did not get their former owner or group; root "
+                        "can restore those",
+                        (unsigned long long)r->rollback.not_chowned);
+    if (r->rollback.attributes_lost)
+        code = complain("%llu extended attributes are not as they were; root can restore those",
+                        (unsigned long long)r->rollback.attributes_lost);
+    return code;
 }
 
 /* An earlier state does not show its quotas, so it is not known which directories had one. */
@@ -179,7 +183,7 @@ static int put_over(struct restoring *r)
         return say_failure(r, "It is restored in part; the same command completes it");
     printf("%s is as it was\n", r->path);
     say_quotas(r);
-    return say_owners(r);
+    return say_lost_metadata(r);
 }
 
 static int say_both_there(const struct restoring *r)
@@ -201,7 +205,7 @@ static int name_copy(const struct restoring *r, struct entry_at draft)
         return errno == EEXIST ? say_both_there(r)
                                : complain("%s cannot be restored: %s", r->path, strerror(errno));
     }
-    return say_owners(r);
+    return EXIT_DONE;
 }
 
 static int put_copy(struct restoring *r)
@@ -216,7 +220,7 @@ static int put_copy(struct restoring *r)
     int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was brought back");
     if (code != EXIT_DONE && !rollback_remove(&r->rollback, draft))
         complain("the unfinished copy %s could not be removed; remove it", r->draft);
-    return code;
+    return code == EXIT_DONE ? say_lost_metadata(r) : code;
 }
 
 static bool is_in_mount(int dir, const char *mount)

@@ -117,6 +117,34 @@ class Faults(volume.Case):
             self.assertEqual((refused.returncode, read(f'{self.mount}/file')), (1, b'wednesday'))
             self.assertIn(f'name its file: {self.files()[cut - 1]}', refused.stderr)
 
+    def test_list_finds_a_truncated_backup(self):
+        for step in range(3):
+            write(f'{self.mount}/file{step}', self.noise(MIB))
+            self.backup()
+        self.good('backup', '--list', self.target)
+        os.truncate(self.files()[1], MIB // 2)
+        done = subprocess.run([volume.BINARY, 'backup', '--list', self.target, '--json'], capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, [one['unusable'] for one in json.loads(done.stdout)['backups']]), (4, [False, True, True]))
+        self.assertIn('is truncated', done.stderr)
+
+    def test_owners_and_attributes_belong_to_a_restore(self):
+        write(f'{self.mount}/file', b'text')
+        os.chown(f'{self.mount}/file', 1234, 1234)
+        os.setxattr(f'{self.mount}/file', 'trusted.note', b'1')
+        self.backup()
+        for lacking in 'chown', 'sys_admin':
+            for number, command in enumerate(([volume.BINARY, 'backup', '--restore'], [sys.executable, f'{self.target}/unpack.py'])):
+                where = f'{self.top}/{lacking}{number}'
+                done = subprocess.run(['setpriv', f'--bounding-set=-{lacking}', *command, self.target, where], capture_output=True, check=False)
+                self.assertEqual((done.returncode, read(f'{where}/file')), (1, b'text'), done.stderr)
+
+    def test_unpack_prints_names_as_text(self):
+        write(f'{self.mount}/a\x1b[2J', b'text')
+        self.backup()
+        command = [sys.executable, f'{self.target}/unpack.py', self.target, f'{self.top}/twice']
+        subprocess.run(command, check=True)
+        self.assertIn(b'a\\x1b[2J', subprocess.run(command, capture_output=True, check=False).stderr)
+
     def test_salvage_takes_no_name_of_the_backup(self):
         write(f'{self.mount}/large', self.noise(3 * MIB))
         write(f'{self.mount}/large.damaged', b'a file')

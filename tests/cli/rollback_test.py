@@ -168,6 +168,16 @@ class Rollback(volume.Case):
         as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --over')
         self.assertEqual(tree(self.dir), expected)
 
+    def test_owner_that_cannot_be_restored(self):
+        os.mknod(f'{self.dir}/theirs')
+        os.chown(f'{self.dir}/theirs', 1234, 1234)
+        self.snapshot()
+        os.unlink(f'{self.dir}/theirs')
+        done = subprocess.run(['setpriv', '--bounding-set=-chown', volume.BINARY, 'restore', f'{self.dir}/theirs', '--at', 'then'],
+                              capture_output=True, text=True, timeout=volume.TIMEOUT, check=False)
+        self.assertEqual((done.returncode, os.stat(f'{self.dir}/theirs').st_uid), (1, 0), done.stderr)
+        self.assertIn('former owner', done.stderr)
+
 
 if __name__ == '__main__':
     if os.geteuid() != 0:
