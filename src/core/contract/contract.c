@@ -340,6 +340,17 @@ __attribute__((format(printf, 2, 3))) static enum err refuse(struct contract_fau
     return ERR_CONTRACT;
 }
 
+/* The replicas record their roles themselves; the name only says which new replica is the witness.
+ * So it may change, unless `votes` has one of the names. */
+static bool moves_witness(const struct contract *before, const struct contract *after)
+{
+    struct contract others = *before;
+    others.witness[0] = 0;
+    return before->witness[0] && after->witness[0] &&
+           !contract_mentions(&others, before->witness) &&
+           !contract_mentions(&others, after->witness);
+}
+
 enum err contract_change_legal(const struct contract *before, const struct contract *after,
                                struct contract_fault *fault)
 {
@@ -390,6 +401,8 @@ enum err contract_change_legal(const struct contract *before, const struct contr
                       contract_share_name(after->share));
     for (unsigned key = 0; key < KEY_BUILT; key++) {
         char old[VALUE_MAX], new[VALUE_MAX];
+        if (key == KEY_WITNESS && moves_witness(before, after))
+            continue;
         if ((scheme_of(after)->agreed >> key & 1) &&
             strcmp(value_of(before, (enum rule_key)key, old),
                    value_of(after, (enum rule_key)key, new)) != 0)

@@ -166,8 +166,11 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
         volume->moving)
         return;
     uint32_t count = nodes_for_placement(cell, &volume->contract, nodes);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         nodes[i].witness = places_is_witness(there, nodes[i].number);
+        if (nodes[i].witness && volume->contract.witness[0] && !nodes[i].named)
+            nodes[i].leaving = true; /* the contract names another witness now */
+    }
     uint32_t wanted = placement_keep(&volume->on, nodes, count, volume->contract.replicas);
     struct placement p = {.nodes = nodes,
                           .node_count = count,

@@ -110,6 +110,27 @@ enum err places_sound(const struct cell *cell, const struct contract *contract,
     return err;
 }
 
+enum err places_witness_may_move(const struct cell *cell, const struct cell_volume *volume,
+                                 const struct contract *after, struct store_error *why)
+{
+    const struct record_node *old = node_called(cell, volume->contract.witness);
+    const struct record_node *new = node_called(cell, after->witness);
+    if (!new)
+        return no_such_node(cell, "witness", after->witness, why);
+    if (volume_names(volume, new->number))
+        return err_say(why, ERR_CONTRACT,
+                       "Node %s has a replica of '%s', and cannot become its witness. Name a node "
+                       "that has none.",
+                       new->name, volume->record.name);
+    /* A primary of release 0.2 would drop a replica with data instead of a witness that runs. */
+    if (old && volume_names(volume, old->number) && node_alive(cell, old->number))
+        return err_say(why, ERR_CONTRACT,
+                       "The witness on %s is running, and only a lost one can be replaced. Stop "
+                       "that node first.",
+                       old->name);
+    return OK;
+}
+
 /* One that is to come: does it take the place of a witness whose node leaves? As the replicas
  * choose (primary_backup/quorum/poll.c), who do not know that. */
 static bool follows_witness(struct cell *cell, const struct places_view *view, uint32_t node)

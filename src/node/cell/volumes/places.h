@@ -22,6 +22,9 @@ enum err places_sound(const struct cell *cell, const struct contract *contract,
 /* For the replica manager; returns how many. */
 uint32_t places_of(struct cell *cell, const struct cell_volume *volume,
                    struct rm_place places[GROUP_MAX]);
+/* May the volume get the contract `after`, which names another witness? With a sentence. */
+enum err places_witness_may_move(const struct cell *cell, const struct cell_volume *volume,
+                                 const struct contract *after, struct store_error *why);
 /* Does the contract say that this node's replica is the witness? */
 bool places_witness_here(const struct cell *cell, const struct cell_volume *volume);
 /* Who makes the volume comes first: a node that runs, and has data and a vote. */

@@ -426,8 +426,12 @@ static enum err set_make(struct edit *edit)
         return refuse(order, err, "%s", fault.text);
     struct store_error why;
     err = places_read(edit->cell, &contract, &record, &why);
-    if (err == OK && order->elsewhere)
-        err = places_sound(edit->cell, &contract, &order->on, &why);
+    bool new_witness = volume->sound && strcasecmp(volume->contract.witness, contract.witness) != 0;
+    if (err == OK && new_witness)
+        err = places_witness_may_move(edit->cell, volume, &contract, &why);
+    if (err == OK && (order->elsewhere || new_witness))
+        err =
+            places_sound(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
     if (err != OK)
         return refuse(order, err, "%s", why.text);
     if (order->elsewhere && contract_traits(&contract)->byzantine)
