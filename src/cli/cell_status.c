@@ -243,6 +243,37 @@ static int at_rest(const struct arguments *arguments, const struct cell_home *ho
     return EXIT_STOPPED;
 }
 
+static bool has_volume(const json_t *volumes, const char *uuid)
+{
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (strcmp(answer_text(json_array_get(volumes, i), "uuid"), uuid) == 0)
+            return true;
+    return false;
+}
+
+/* A node's status has only the volumes of which it has a replica. Which node answers a client is
+ * an accident, so a client lists all. */
+static json_t *status_for_client(const struct cell_home *home)
+{
+    json_t *status = cell_ask(home, cell_request("status", NULL, NULL), CELL_ASK_MS), *one;
+    json_t *volumes = json_object_get(status, "volumes");
+    size_t i;
+    if (!answer_ok(status) || !volumes || json_get_true(status, "guest"))
+        return status;
+    json_t *all = cell_volumes(home, CELL_ASK_MS);
+    if (!answer_ok(all)) {
+        complain("the list of volumes may be incomplete: %s", answer_text(all, "error"));
+        json_object_set_new(status, "volumes_incomplete", json_true());
+    }
+    json_array_foreach(json_object_get(all, "volumes"), i, one)
+    {
+        if (!answer_number(one, "deleted") && !has_volume(volumes, answer_text(one, "uuid")))
+            json_array_append(volumes, one);
+    }
+    json_decref(all);
+    return status;
+}
+
 int cell_status(const struct arguments *arguments, const struct cell_home *home)
 {
     struct client client;
@@ -251,7 +282,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     struct found_mounts found = {home->path, own.mounts};
     mounts_each(home->path, add_mount, &found);
     if (!home->file.node) {
-        answer = cell_ask(home, cell_request("status", NULL, NULL), CELL_ASK_MS);
+        answer = status_for_client(home);
     } else if (client_open(&client, home->path)) {
         answer = client_ask(&client, "status", ANSWER_MS);
         client_close(&client);
@@ -260,6 +291,8 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     }
     int code = answer_ok(answer) ? print_whole(arguments, home, answer, &own)
                                  : at_rest(arguments, home, answer, &own);
+    if (json_get_true(answer, "volumes_incomplete"))
+        code = EXIT_FAILED;
     json_decref(answer);
     json_decref(own.mounts);
     json_decref(own.taken);

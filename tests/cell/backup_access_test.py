@@ -62,6 +62,28 @@ class Access(Mounting):
         self.pactfs('backup', '--restore', self.target, f'{self.top}/all')
         self.assertEqual(read(f'{self.top}/all/closed/inner/file'), b'contents of closed')
 
+    def test_bound_user_has_transactions_and_sees_all_volumes(self):
+        bound = f'{self.top}/bound'
+        self.tool('join', bound, self.invite('client', uid=4321), '-', 'bound')
+        self.volume('v')
+        for node in self.nodes:
+            others = [other.number for other in self.nodes if other is not node]
+            self.good(node, 'volume-create', name=f'not-{node.name}', contract='preset = strong\nreplicas = 2\n', replicas=others)
+        listed = json.loads(self.pactfs('status', '--json', '--home', bound))['volumes']
+        self.assertEqual(sorted(volume['name'] for volume in listed), ['not-a', 'not-b', 'not-c', 'v'])
+
+        here = self.mount(self.nodes[0]).where
+        os.chmod(here, 0o777)
+        os.mkdir(f'{here}/closed', 0o700)
+        write(f'{here}/closed/file', b'secret')
+        os.sync()
+        mount = Mount(bound, 'v', f'{self.top}/theirs')
+        self.mounts.append(mount)
+        script = 'cd "$0"; echo long line > a; echo one > a; echo two >> a; touch a; mkdir d; mv a d/b; ln d/b c; chmod 600 c; rm c; cat d/b'
+        self.assertEqual(self.pactfs('txn', mount.where, '--home', bound, '--', 'sh', '-ec', script, mount.where), 'one\ntwo\n')
+        self.assertEqual((read(f'{here}/d/b'), os.stat(f'{here}/d/b').st_uid), (b'one\ntwo\n', 4321))
+        self.assertIn('denied', self.pactfs('txn', mount.where, '--home', bound, '--', 'cat', f'{mount.where}/closed/file', code=1))
+
     def mount_of_restore(self, *words):
         """Repeats a restore until its mount was seen, and returns the status of the directory above that mount."""
         status = None

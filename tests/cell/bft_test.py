@@ -3,6 +3,7 @@
 """A volume of preset bft keeps its size, and its owner can replace a replica that is lost for good."""
 import errno
 import os
+import shutil
 import signal
 import subprocess
 
@@ -41,6 +42,14 @@ class Bft(mount_test.Mounting):
                       space.f_bavail * space.f_frsize < 4 * MIB)
         self.pactfs('volume', 'set', 'v', 'size=72M')
         self.wait_for('the new size holds', lambda: 64 * MIB < self.fill(path) <= 72 * MIB)
+        bound = f'{self.top}/bound'
+        self.tool('join', bound, self.invite('client', uid=4321), '-', 'bound')
+        shutil.copy(f'{self.nodes[0].home}/tls/owner.key', f'{bound}/tls')
+        done = subprocess.run([mount_test.PACTFS, 'backup', 'v', '-', '--home', bound], capture_output=True, timeout=cell.PATIENCE_S, check=False)
+        self.assertEqual((done.returncode, done.stdout), (1, b''))
+        done = subprocess.run([mount_test.PACTFS, 'mount', 'v', f'{self.top}/theirs', '--home', bound], capture_output=True, text=True,
+                              timeout=cell.PATIENCE_S, check=False)
+        self.assertIn('bound to one user', done.stderr)
         os.truncate(path, 0)
         with open(path, 'wb') as file:
             file.write(bytes(MIB))

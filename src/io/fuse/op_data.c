@@ -81,7 +81,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
         op->owner = &call->buffer->shared;
     if (mount->options.shared)
         op->flags |= shared_write_flags(fi);
-    else if (fi->writepage)
+    else if (fi->writepage && !mount->options.judged)
         op->flags |= FS_WRITE_CACHED;
     op->cred.cap_fsetid =
         mount->kill_priv ? !(in->write_flags & FUSE_WRITE_KILL_SUIDGID) : op->cred.uid == 0;

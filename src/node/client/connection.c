@@ -214,6 +214,13 @@ static enum err believe(struct connection *connection, const json_t *answer)
                           .name = connection->volume,
                           .contract = &connection->contract,
                           .said = answer};
+    if (connection->judged && !connection->guest &&
+        contract_traits(&connection->contract)->byzantine)
+        return err_say(&connection->error, ERR_PERM,
+                       "This machine is bound to one user, and cannot use the volume '%s': its "
+                       "replicas trust the owner's key to act as any user. Let it join with a code "
+                       "of: pactfs invite --client",
+                       connection->volume);
     if (!connection->owner)
         trust_owner(connection->home, false, &connection->owner, &none);
     trust.owner = connection->owner;

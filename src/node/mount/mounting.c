@@ -440,6 +440,7 @@ static enum err open_mount(struct mounting *mounting)
     options.dir = mounting->options->dir;
     options.shared = !is_settled(mounting);
     options.judged = mounting->connection.judged;
+    options.no_writeback = options.judged; /* such a kernel may not set times: gate.h, A3 */
     options.read_only =
         mounting->as_of || mounting->connection.guest || mounting->options->committed;
     options.over = mounting->transacting != NULL;

@@ -47,7 +47,10 @@ static bool a_copy_sends(enum message_kind kind)
 
 static void kinds(void **state)
 {
+    struct message pbft_request = {.kind = MESSAGE_ORDERED}; /* it may name any user */
     (void)state;
+    assert_int_equal(gate_message(&machine, &pbft_request), GATE_PASS);
+    assert_int_equal(gate_message(&bound, &pbft_request), GATE_KIND);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         struct message message = {.kind = all[i]};
         enum gate_verdict agent = an_agent_sends(all[i]) ? GATE_PASS : GATE_KIND;
