@@ -119,7 +119,7 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
     else if (there < c->replicas)
         snprintf(buf, size, "works with %u of %u replicas", there, c->replicas);
     else if (json_array_size(json_object_get(volume, "liars")))
-        snprintf(buf, size, "works, and a replica LIED: see pactfs volume show %s",
+        snprintf(buf, size, "works, and a replica is FAULTY: see pactfs volume show %s",
                  answer_text(volume, "name"));
     else
         snprintf(buf, size, "healthy");

@@ -77,7 +77,7 @@ enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *s
         if (out->count > SHELF_CHAIN_MAX)
             err = err_say(error, ERR_LIMIT, "%.300s goes on from too many others.", path);
         else if ((err = add(out, path, secret)) != OK)
-            err_say(error, err, "%.300s is damaged, or was cut off: %s.", path, err_text(err));
+            err_say(error, err, "%.300s is damaged or truncated: %s.", path, err_text(err));
         if (k == first)
             break;
     }
@@ -94,14 +94,14 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
     bt_init(&out->tree);
     enum err err = archive_open(fd, secret, &out->archives[0]);
     if (err == ERR_ACCES)
-        return err_say(error, err, "the backup is sealed%s.",
+        return err_say(error, err, "the backup is encrypted%s.",
                        secret ? " with another key or passphrase"
                               : "; name the key file with --key, or give --seal to be asked for "
                                 "the passphrase");
     if (err == ERR_PERM)
         return err_say(error, err,
-                       "the backup is not sealed, so anybody may have written it. To use it all "
-                       "the same, leave out --key and --seal.");
+                       "the backup is not encrypted, so anybody may have written it. To use it all "
+                       "the same, leave out --key and --encrypt.");
     if (err != OK)
         return err_say(error, err, "that is no backup that can be read: %s.", err_text(err));
     out->count = 1;
@@ -111,7 +111,7 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
                     "this backup goes on from an earlier one. Put both as files into a directory, "
                     "and restore from there.");
     if (err == OK && (err = load(out, out->archives[0])) != OK)
-        err_say(error, err, "the backup is damaged, or was cut off: %s.", err_text(err));
+        err_say(error, err, "the backup is damaged or truncated: %s.", err_text(err));
     if (err != OK)
         chain_free(out);
     return err;
@@ -225,7 +225,7 @@ enum err chain_finish_pipe(struct chain *chain, void (*torn)(void *ctx, struct t
             torn(ctx, node);
         }
     if (err != ERR_NOENT)
-        return err_say(error, err, "the backup is damaged, or was cut off: %s.", err_text(err));
+        return err_say(error, err, "the backup is damaged or truncated: %s.", err_text(err));
     if (!archive_has_more(archive))
         return OK;
     return err_say(error, ERR_USAGE,

@@ -57,7 +57,7 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
     for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
         err = verify_file(&shelf->list[k], how);
         if (err != OK)
-            err_say(error, err, "%.300s is damaged, or was cut off: %s.", shelf->list[k].path,
+            err_say(error, err, "%.300s is damaged or truncated: %s.", shelf->list[k].path,
                     err_text(err));
         if (k == first)
             break;

@@ -108,8 +108,8 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
         if (!source_has_common_stamps(&m->source))
             return complain("another replica answered during the backup, and it has another state "
                             "of the volume; try again");
-        return complain("another copy took over during the backup, and programs had changed the "
-                        "volume meanwhile. Try again; or take a snapshot, which all copies keep, "
+        return complain("another replica took over during the backup, and programs had changed the "
+                        "volume meanwhile. Try again; or take a snapshot, which all replicas keep, "
                         "and name that with --at");
     case ERR_NOTSUP:
         return complain("the volume is served by an earlier version of PactFS, which cannot say "
@@ -262,7 +262,7 @@ static int look_at_state(struct making *m)
         return EXIT_DONE;
     enum err err = take_last(m, m->state);
     if (err == ERR_PERM)
-        return complain("%s is of backups that are not sealed; name another file", m->state);
+        return complain("%s is of backups that are not encrypted; name another file", m->state);
     if (err != OK)
         return complain("%s is no state of a backup: %s; to begin anew, remove it", m->state,
                         err_text(err));

@@ -57,18 +57,18 @@ static enum err complain_of(const char *path, enum err err, bool secret, struct 
         return err_say(error, err, "%.300s cannot be read: %s.", path, err_text(err));
     if (err == ERR_ACCES && !secret)
         return err_say(error, err,
-                       "%.300s is sealed. Name the key file with --key, or give --seal to be "
+                       "%.300s is encrypted. Name the key file with --key, or give --encrypt to be "
                        "asked for the passphrase.",
                        path);
     if (err == ERR_ACCES)
         return err_say(
             error, err,
-            "%.300s is sealed with another key or passphrase, or its first bytes are damaged.",
+            "%.300s is encrypted with another key or passphrase, or its first bytes are damaged.",
             path);
     if (err == ERR_PERM)
         return err_say(error, err,
-                       "%.300s is not sealed, so anybody may have written it. To use it all the "
-                       "same, leave out --key and --seal.",
+                       "%.300s is not encrypted, so anybody may have written it. To use it all the "
+                       "same, leave out --key and --encrypt.",
                        path);
     if (err == ERR_NEWER_FORMAT)
         return err_say(
@@ -212,8 +212,8 @@ static enum err explain_none(const struct shelf *shelf, const char *path, struct
             return err_say(error, ERR_ACCES, "%s", shelf->unreadable[i].why.text);
     if (shelf->open)
         return err_say(error, ERR_PERM,
-                       "the backups in %.300s are not sealed. To read them, leave out --key and "
-                       "--seal; for sealed ones, name another target.",
+                       "the backups in %.300s are not encrypted. To read them, leave out --key and "
+                       "--encrypt; for encrypted ones, name another target.",
                        path);
     return shelf->unreadable_count
                ? OK
@@ -267,7 +267,7 @@ void shelf_warn(const struct shelf *shelf)
             fprintf(stderr, "pactfs: %s\n", one->why.text);
     }
     if (shelf->open)
-        fprintf(stderr, "pactfs: %u backups there are not sealed, and do not count with a key\n",
+        fprintf(stderr, "pactfs: %u backups there are not encrypted, and do not count with a key\n",
                 shelf->open);
 }
 

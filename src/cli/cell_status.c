@@ -101,7 +101,7 @@ static void print_alone(const json_t *volumes)
         unsigned long long unsent = answer_number(one, "unsent");
         if (!json_object_get(one, "unsent") || answer_number(one, "deleted"))
             continue;
-        printf("copy      %s: ", answer_text(one, "name"));
+        printf("replica   %s: ", answer_text(one, "name"));
         if (unsent)
             printf("%llu %s on this node alone\n", unsent,
                    unsent == 1 ? "change is" : "changes are");
@@ -168,7 +168,7 @@ static void print_status(const json_t *status, bool here)
     printf("node      %s%llu '%s', listening on %s%s\n",
            here ? "" : "this machine is none, and mounts only; the cell is as seen by node ",
            answer_number(node, "number"), answer_text(node, "name"), answer_text(node, "address"),
-           json_get_true(status, "isolated") ? ", CUT OFF as was asked for" : "");
+           json_get_true(status, "isolated") ? ", PARTITIONED on request" : "");
     if (json_get_true(status, "guest")) {
         printf(
             "identity  this machine is a guest: it may read the volumes that are open to guests\n");

@@ -68,10 +68,9 @@ static void print_history(const struct check *check)
         printf(", contract: %s", check->file.contract);
     printf("\n");
     if (h->cut_off)
-        printf(
-            "The record is cut off behind line %llu. It is judged as far as it goes; what has no "
-            "answer counts as unknown.\n",
-            (unsigned long long)check->file.lines);
+        printf("The record is truncated after line %llu. It is checked as far as it goes; what has "
+               "no answer counts as unknown.\n",
+               (unsigned long long)check->file.lines);
     putchar('\n');
 }
 

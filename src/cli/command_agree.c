@@ -160,10 +160,10 @@ static void say_certainty(const json_t *answer)
 {
     unsigned long long faults = answer_number(answer, "faults");
     if (faults)
-        printf("This is certain if no more than %llu of them lie%s.\n", faults,
-               faults == 1 ? "s" : "");
+        printf("This is certain with at most %llu faulty replica%s.\n", faults,
+               faults == 1 ? "" : "s");
     else
-        printf("With fewer than four replicas, one that lies may not be found out.\n");
+        printf("With fewer than four replicas, a faulty one may go undetected.\n");
 }
 
 static void print_findings(const json_t *answer, const char *volume)
@@ -174,14 +174,14 @@ static void print_findings(const json_t *answer, const char *volume)
              "pactfs scrub %s",
              many(answer, "differ") == 1 ? "holds" : "hold", shell_word(volume));
     if (!json_get_true(answer, "explained"))
-        print_wrapped("", "More replicas contradict one another than may lie if the others are to "
-                          "agree. It cannot be told who is right.");
+        print_wrapped("", "More replicas contradict one another than Byzantine agreement "
+                          "tolerates. It cannot be told who is right.");
     say_of(answer, "lied", " and ",
-           "lied: nothing else explains what the others were told. Take its node out of the cell "
-           "(pactfs leave), and look who has access to that machine.");
+           "equivocated: nothing else explains what the others were told. Take its node out of the "
+           "cell (pactfs leave), and look who has access to that machine.");
     say_of(answer, "suspects", " or ",
-           "lied: they contradict each other, and nobody else can tell who is right. Ask once "
-           "more: each time a liar may give itself away.");
+           "equivocated: they contradict each other, and nobody else can tell who is right. Ask "
+           "once more: each time the faulty replica may give itself away.");
     say_of(answer, "differ", " and ", differs);
 }
 

@@ -188,11 +188,11 @@ static int say_taken(const struct arguments *arguments, const struct subject *su
         return EXIT_DONE;
     }
     if (paths)
-        say_hint("of '%s' all names are taken along, and the contents of %s: %s. ", subject->volume,
+        say_hint("of '%s' all names are hoarded, and the contents of %s: %s. ", subject->volume,
                  json_array_size(paths) ? take_paths_print(paths, list, sizeof list) : "no file",
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));
     else
-        say_hint("'%s' is taken along: %s. ", subject->volume,
+        say_hint("'%s' is hoarded: %s. ", subject->volume,
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));
     say_hint("Where the cell is out of reach, programs work on at %s. "
              "Before you leave: pactfs status\n",
@@ -261,9 +261,8 @@ static int remove_copy(const struct arguments *arguments, const struct subject *
     struct store_error error = {""};
     int code;
     if (!copy_home_find(subject->home, subject->volume, &copy))
-        return complain(
-            "this machine has not taken '%s' along; pactfs take --list says what it has",
-            subject->volume);
+        return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
+                        subject->volume);
     enum err err = copy_home_lock(&copy, "pactfs take --off", &error);
     if (err != OK)
         code = complain_error(&error, err);
@@ -303,7 +302,7 @@ static int drop(const struct arguments *arguments, const struct subject *subject
     if (code == EXIT_DONE && option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:s}", "ok", 1, "volume", subject->volume));
     else if (code == EXIT_DONE)
-        printf("these contents are no longer taken along, and their space becomes free\n");
+        printf("these contents are no longer hoarded, and their space becomes free\n");
     return code;
 }
 
@@ -370,7 +369,7 @@ static int list(const struct arguments *arguments)
     if (json_array_size(all))
         table_print(&table, heads);
     else
-        say_hint("this machine has taken nothing along. To take a volume: pactfs take VOLUME\n");
+        say_hint("this machine hoards nothing. To hoard a volume: pactfs take VOLUME\n");
     json_decref(all);
     return EXIT_DONE;
 }
@@ -386,7 +385,7 @@ int command_take(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (lists && (off || arguments->words[0])) {
-        complain("--list stands alone: it says what this machine has taken along");
+        complain("--list stands alone: it says what this machine hoards");
         return EXIT_USAGE;
     }
     if (lists)

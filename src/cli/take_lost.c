@@ -67,8 +67,8 @@ int take_lost_say(const char *home, const char *volume, const json_t *told, bool
                                      json_get_true(told, "more"), json)
                                : complain_answer(told);
     if (!copy_home_find(home, volume, &copy))
-        return complain(
-            "this machine has not taken '%s' along; pactfs take --list says what it has", volume);
+        return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
+                        volume);
     bool settled = copy_home_settled(&copy), certain = copy.left > 0;
     copy_home_free(&copy);
     if (settled)

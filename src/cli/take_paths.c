@@ -64,8 +64,8 @@ static json_t *find(const struct mount_entry *mount, const char *word)
     }
     json_t *text = json_string(from); /* none for bytes that are not UTF-8 */
     if (!text) {
-        complain("the name of %s is not valid UTF-8, so it cannot be taken along by itself; take "
-                 "the directory that it is in",
+        complain("the name of %s is not valid UTF-8, so it cannot be hoarded by itself; hoard the "
+                 "directory that it is in",
                  shell_word(word));
         return NULL;
     }

@@ -143,7 +143,7 @@ static const char *state_words(const json_t *taken, char *buf, size_t size)
         snprintf(buf, size, "the cell is in reach, but does not take the changes: %s. %s",
                  answer_text(taken, "waits"), waiting(taken, changes));
     else if (strcmp(state, "alone") == 0)
-        snprintf(buf, size, "CUT OFF for %s: programs work on the copy; %s",
+        snprintf(buf, size, "DISCONNECTED for %s: programs work on the copy; %s",
                  for_how_long(answer_number(taken, "seconds"), time), waiting(taken, changes));
     else if (strcmp(state, "silent") == 0)
         snprintf(buf, size, "out of reach; programs will work on the copy");

@@ -90,7 +90,7 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
     if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
         return false;
     if (err == ERR_STALE || err == ERR_NOTSUP)
-        complain("machines cannot take '%s' along: its contract does not say apart = yes, or its "
+        complain("machines cannot hoard '%s': its contract does not say apart = yes, or its "
                  "primary is on a node with an earlier version of PactFS",
                  volume);
     else if (err != OK)
@@ -160,7 +160,7 @@ int travellers_list(const struct arguments *arguments)
         print_all(&t);
         say_hint("\nWhen a copy is gone for good: pactfs take --gone MACHINE %s\n", volume);
     } else if (good) {
-        printf("no machine has taken '%s' along\n", volume);
+        printf("no machine hoards '%s'\n", volume);
     }
     end(&t);
     return good ? EXIT_DONE : EXIT_FAILED;
@@ -184,9 +184,9 @@ static int say_dismissed(const struct arguments *arguments, enum err err, uint32
     if (err != OK)
         return complain("the volume '%s' does not answer as it should: %s", volume, err_text(err));
     if (!count)
-        return complain("no machine '%s' has taken '%s' along; pactfs take --machines %s lists "
-                        "those that have",
-                        word, volume, volume);
+        return complain(
+            "no machine '%s' hoards '%s'; pactfs take --machines %s lists those that do", word,
+            volume, volume);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:I}", "ok", 1, "machines", (json_int_t)count));
     else

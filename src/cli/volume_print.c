@@ -252,10 +252,10 @@ static void print_liars(const json_t *volume)
     json_t *one;
     json_array_foreach(json_object_get(volume, "liars"), i, one)
     {
-        printf("LIAR      %s %s (change %llu); nobody believes it. Look who has access to that "
-               "machine.\n",
-               replica_name(volume, answer_number(one, "node")), answer_text(one, "what"),
-               answer_number(one, "place"));
+        printf(
+            "FAULTY    %s %s (change %llu); it is ignored. Look who has access to that machine.\n",
+            replica_name(volume, answer_number(one, "node")), answer_text(one, "what"),
+            answer_number(one, "place"));
     }
 }
 
@@ -288,7 +288,7 @@ void volume_print(const json_t *volume)
     print_places(volume);
     print_clients(volume);
     if (json_object_get(volume, "taken"))
-        say_hint("taken     along by this machine: %s\n",
+        say_hint("hoarded   by this machine: %s\n",
                  taken_words(json_object_get(volume, "taken"), words, sizeof words));
     if (json_is_false(json_object_get(volume, "registry")))
         printf("registry  OUT OF REACH: the view stands, but cannot change\n");

@@ -95,7 +95,7 @@ static const char *headline(enum level level, const json_t *matters)
     if (level == LEVEL_WELL)
         return "Everything is all right";
     return json_array_size(json_object_get(json_array_get(matters, 0), "steps"))
-               ? "Programs go on, with less to spare"
+               ? "Programs go on, but the cell needs attention"
                : "Programs go on, and the cell repairs itself";
 }
 

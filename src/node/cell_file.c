@@ -252,7 +252,7 @@ enum err cell_file_load(const char *home, struct cell_file *out, struct store_er
         return OK;
     return err_say(error, ERR_DECODE,
                    "%.300s is not understood (line %d). It was written by 'pactfs init' or 'pactfs "
-                   "join'; join again into a new home if it cannot be mended.",
+                   "join'; join again into a new home if it cannot be repaired.",
                    path, fault.line);
 }
 

@@ -310,7 +310,7 @@ enum err home_contract(const char *path, struct contract *contract, struct store
     free(text);
     if (err == OK && contract_traits(contract)->replicated)
         return err_say(error, ERR_CONTRACT,
-                       "%.120s/contract: preset = %s keeps copies on several machines, and this "
+                       "%.120s/contract: preset = %s keeps replicas on several machines, and this "
                        "home is of one; make such a volume in a cell with pactfs volume create",
                        path, contract_preset_name(contract->preset));
     if (err == OK)

@@ -78,7 +78,7 @@ class Rescue(mount_test.Mounting):
         alone.start()  # with an empty disk
         self.wait_for('it has no part', lambda: self.state(alone).get('here') == 'joining')
         self.assertFalse(self.serves(frozen))
-        self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['no whole copy'])
+        self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['no complete replica'])
         self.rescue(killed, '--yes', says=['goes on'])
         self.wait_for('it serves', lambda: self.serves(frozen))
         self.assertEqual(os.listdir(self.mount(frozen).where), ['first'])

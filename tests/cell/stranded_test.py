@@ -66,7 +66,7 @@ class Mirror(mount_test.Mounting):
         for words in (['status'], ['volume', 'list']):
             self.wait_for('it is not called healthy', lambda: 'CALLS WAIT' in self.pactfs(*words))
         self.pactfs('leave', self.primary.name, code=1, says=['lacks the latest changes', 'rescue v'])
-        self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no whole copy'])
+        self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no complete replica'])
         self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, is lost', 'witness on'])
         self.assertEqual(os.listdir(mount.where), ['old'])
         self.write(mount, 'later')

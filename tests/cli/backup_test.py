@@ -269,14 +269,14 @@ class Backup(volume.Case):
         self.backup('--key', key)
         self.change(1)
         self.backup('--key', key)
-        self.bad('backup', self.home, self.target, says=['sealed', '--key'])
+        self.bad('backup', self.home, self.target, says=['encrypted', '--key'])
         self.bad('backup', '--restore', self.target, self.top + '/no', '--key', other, says=['another key'])
         self.assertFalse(any(b'names are bytes' in read(file) or b'many' in read(file) for file in self.files()))
         self.same(self.state(), self.restore('--key', key))
         forged = os.path.join(os.path.dirname(self.files()[0]), '9.pactfs')
         with open(forged, 'wb') as file:
             subprocess.run([volume.BINARY, 'backup', self.home, '-'], check=True, stdout=file, stderr=subprocess.DEVNULL)
-        self.bad('backup', '--restore', forged, self.top + '/no', '--key', key, says=['not sealed'])
+        self.bad('backup', '--restore', forged, self.top + '/no', '--key', key, says=['not encrypted'])
         listed = json.loads(self.good('backup', '--list', self.target, '--json', '--key', key))['backups']
         self.assertEqual([one['sealed'] for one in listed], [True, True])
         os.unlink(forged)

@@ -75,7 +75,7 @@ class Cell(volume.Case):
     # --- the code of an invitation ---
 
     def test_bad_codes(self):
-        for code, says in (('hello', 'begins with PF'), ('PF', 'cut off'), (CODE, 'code'), (CODE[:20] + '$', "'$'")):
+        for code, says in (('hello', 'begins with PF'), ('PF', 'truncated'), (CODE, 'code'), (CODE[:20] + '$', "'$'")):
             self.refused('join', code, self.home, '--listen', '127.0.0.1:4700', says=[says])
         self.assertFalse(os.path.exists(self.home))
 

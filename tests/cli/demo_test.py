@@ -14,7 +14,7 @@ import unittest.mock
 import volume
 
 ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
-          'bft': 'it lies, and what you read is right'}
+          'bft': 'a Byzantine fault; what you read is right'}
 WRITE_S = 60  # far beyond what failover promises: here it is about whether, not how soon
 
 
@@ -166,11 +166,11 @@ class Demo(Shown):
         home = os.path.join(self.dir, 'alpha')
         self.assertIn('3 replicas hold the same', self.good('agree', 'demo', '--home', home))
         self.bad('demo', 'corrupt', '2', '--dir', self.dir, says=['kill and heal'])  # which was started by `up`
-        self.assertIn('lies from now on', self.demo('corrupt', '3'))
+        self.assertIn('is Byzantine from now on', self.demo('corrupt', '3'))
         self.assertEqual(self.states()[2], 'lies')
         found = json.loads(self.good('agree', 'demo', '--home', home, '--json', code=4))
         self.assertEqual((found['lied'], found['suspects'], found['silent'], found['differ']), ([3], [], [], []))
-        self.assertIn('gamma lied', self.good('agree', 'demo', '--home', home, code=4))
+        self.assertIn('gamma equivocated', self.good('agree', 'demo', '--home', home, code=4))
         self.write('sixth', 'true')
         self.heal()
         self.demo('stop', '2')

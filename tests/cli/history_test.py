@@ -181,10 +181,10 @@ class History(volume.Case):
 
     def test_cut_off(self):
         ends = GOOD.replace('1}', '1,"ends":true}', 1)
-        self.assertIn('cut off', self.good('check', self.write(ends)))
-        self.assertNotIn('cut off', self.good('check', self.write(ends + '{"event":"end"}\n')))
-        self.assertIn('cut off', self.good('check', self.write(GOOD + '{"process":1,"event":"beg')))
-        self.assertIn('cut off', self.good('check', self.write(STALE + '{"pro'), code=5))
+        self.assertIn('truncated', self.good('check', self.write(ends)))
+        self.assertNotIn('truncated', self.good('check', self.write(ends + '{"event":"end"}\n')))
+        self.assertIn('truncated', self.good('check', self.write(GOOD + '{"process":1,"event":"beg')))
+        self.assertIn('truncated', self.good('check', self.write(STALE + '{"pro'), code=5))
 
     def test_lists_promises(self):
         told = self.good('check', '--promises')

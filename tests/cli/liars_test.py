@@ -61,7 +61,7 @@ class Liars(demo_test.Shown):
             self.demo('heal')
         liars = {one['node'] for one in self.see('alpha').get('liars', [])}
         self.assertTrue(liars)  # of those that led while they lied there are proofs
-        self.assertIn('LIAR', self.good('volume', 'show', 'demo', '--home', os.path.join(self.dir, 'alpha')))
+        self.assertIn('FAULTY', self.good('volume', 'show', 'demo', '--home', os.path.join(self.dir, 'alpha')))
 
     def one_is_killed(self):
         self.demo('kill', '2')
@@ -83,7 +83,7 @@ class Liars(demo_test.Shown):
         self.good('umount', mount, '--home', home)
         with open(os.path.join(home, 'trusted.json'), 'w', encoding='utf-8') as file:
             json.dump({'demo': '0' * 32}, file)
-        self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json', 'registry lies'])
+        self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json', 'registry is faulty'])
         with open(os.path.join(home, 'trusted.json'), 'w', encoding='utf-8') as file:
             file.write('{"demo": "0000')
         self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json cannot be read'])

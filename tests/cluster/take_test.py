@@ -280,7 +280,7 @@ class Take(unittest.TestCase):
         self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
 
         self.laptop.run('take', 'work', 'photos', '--home', self.laptop.home)  # one more
-        self.assertIn('not taken along by itself', self.refused('take', '--off', 'work', 'note'))
+        self.assertIn('not hoarded by itself', self.refused('take', '--off', 'work', 'note'))
         self.laptop.run('take', '--off', 'work', 'thesis/', '--home', self.laptop.home)  # its earlier name
         self.until_safe()
         mm.until('they are let go', lambda: os.getxattr(f'{self.here}/book/one', 'user.pactfs.contents') == b'elsewhere')
@@ -396,7 +396,7 @@ class Take(unittest.TestCase):
     def test_off(self):
         """The copy goes, but not what only it has."""
         copies = f'{self.laptop.home}/taken'
-        self.assertIn('has not taken', self.refused('take', '--off', 'work'))
+        self.assertIn('does not hoard', self.refused('take', '--off', 'work'))
         self.take()
         self.assertEqual(self.travellers(), ['x'])
         self.laptop.run('take', '--off', 'work', '--home', self.laptop.home)

@@ -139,7 +139,8 @@ static void advise_on_nodes(const struct advice *advice)
                "         %s heal       # it comes back, and they go on\n",
                at, node + 1, which, at);
     if (traits->byzantine)
-        printf("         %s corrupt %u  # it lies, and what you read is right\n", at, node + 1);
+        printf("         %s corrupt %u  # a Byzantine fault; what you read is right\n", at,
+               node + 1);
     if (count >= DEMO_NODES)
         printf("         %s cut %u; %s stop %u; %s heal\n", at, (node + 1) % count + 1, at,
                (node + 2) % count + 1, at);
@@ -445,7 +446,7 @@ static int spoil(struct demo *demo, unsigned node, const struct demo_cable *cabl
     if (cable->late_ms)
         printf("node %u answers %u ms late", node + 1, cable->late_ms);
     else if (cable->deaf && cable->mute)
-        printf("node %u is cut off from everybody%s", node + 1,
+        printf("node %u is partitioned from all others%s", node + 1,
                bad.nodes_only ? " but its own machine, which works on" : "");
     else
         printf("node %u %s", node + 1,
@@ -479,11 +480,11 @@ static bool take_cable(const struct arguments *arguments, struct demo_cable *cab
 static int corrupt(struct demo *demo, unsigned node)
 {
     if (demo->alone)
-        return complain("node 1 is alone: there is nobody who could tell that it lies");
+        return complain("node 1 is alone: no other replica could detect its fault");
     int code = demo_corrupt(demo, node, true);
     if (code == EXIT_DONE)
-        say_hint("node %u lies from now on, until pactfs demo heal; this finds it out: pactfs "
-                 "agree " DEMO_VOLUME " --home %s\n",
+        say_hint("node %u is Byzantine from now on, until pactfs demo heal; this finds it out: "
+                 "pactfs agree " DEMO_VOLUME " --home %s\n",
                  node + 1, shell_word(demo->nodes[node ? 0 : 1].home));
     return code;
 }

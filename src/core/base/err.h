@@ -27,7 +27,7 @@
     X(NODATA, ENODATA, "no such attribute")                                       \
     X(RANGE, ERANGE, "the result does not fit the buffer")                        \
     X(XATTR_TOO_BIG, E2BIG, "the attribute's value is too large")                 \
-    X(XATTR_NOSPC, ENOSPC, "the inode has no room for more attributes")           \
+    X(XATTR_NOSPC, ENOSPC, "the inode has no space for more attributes")          \
     X(DIR_COLLISION, ENOSPC, "too many names in the directory share one hash")    \
     X(NXIO, ENXIO, "no data or hole at or after that offset")                     \
     X(NOTSUP, EOPNOTSUPP, "not supported")                                        \

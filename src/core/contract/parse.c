@@ -300,8 +300,8 @@ static enum err take_rumour(struct reading *r, const struct line *line)
         return not_legal(r, line, "it does not say how soon a replica loses interest", "rumour(3)");
     if (k < 1 || k > RUMOUR_MOST)
         return not_legal(r, line,
-                         "whoever tells what another knows already loses interest with a chance of "
-                         "1 in 1 to 9",
+                         "a replica stops spreading an update that its peer already has with a "
+                         "probability of 1 in 1 to 9",
                          "rumour(3)");
     r->contract.propagate = PROPAGATE_RUMOUR;
     r->contract.rumour = k;

@@ -78,8 +78,8 @@ const struct scheme scheme_active = {
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {LEGAL_ALL, NULL},
             [KEY_READ] = {LEGAL(READ_ONE) | LEGAL(READ_LATEST),
-                          "each replica answers reads from its own copy: with what it has, or "
-                          "(latest) only while that is the newest"},
+                          "each replica answers reads by itself: with what it has, or (latest) "
+                          "only while that is the newest"},
             [KEY_WRITE] = {LEGAL(WRITE_AVAILABLE),
                            "a write is answered when all replicas that are there have it"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
@@ -120,7 +120,7 @@ const struct scheme scheme_active = {
                            "all see all changes in one order; or what follows from something "
                            "behind it; or (fifo) those of each machine in its order"},
             [KEY_SYNC] = {LEGAL_ALL, "others see a change without a lock, or at the next one"},
-            [KEY_APART] = {0, "a machine that is cut off reads, and changes nothing"},
+            [KEY_APART] = {0, "a partitioned machine reads, and changes nothing"},
             [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
             [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
             [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "

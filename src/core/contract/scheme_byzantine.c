@@ -27,9 +27,8 @@ static enum err check_together(struct reading *r)
     else if (less != c->replicas)
         return contract_refuse(
             r,
-            "'replicas = %u' is not legal with 'replicate = byzantine': it takes "
-            "4, 7, 10, 13 or 16, so that 1 to 5 of them may lie; the nearest "
-            "legal line is 'replicas = %u'",
+            "'replicas = %u' is not legal with 'replicate = byzantine': it takes 4, 7, 10, 13 or "
+            "16, so that 1 to 5 of them may be faulty; the nearest legal line is 'replicas = %u'",
             c->replicas, less);
     c->least = c->replicas - (c->replicas - 1) / 3;
     c->read_votes = c->write_votes = c->least;
@@ -44,11 +43,11 @@ const struct scheme scheme_byzantine = {
                                "the replicas of preset bft believe no single one of them (those of "
                                "strong believe a primary)"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
-            [KEY_LEAST] = {0, "a change needs all replicas but those that may lie; that follows "
-                              "from 'replicas'"},
+            [KEY_LEAST] = {0, "a change needs all replicas but those that may be faulty; that "
+                              "follows from 'replicas'"},
             [KEY_READ] = {LEGAL(READ_LATEST), ALL_ASKED "and that is the latest write"},
-            [KEY_WRITE] = {0, "a change needs all replicas but those that may lie; that follows "
-                              "from 'replicas'"},
+            [KEY_WRITE] = {0, "a change needs all replicas but those that may be faulty; that "
+                              "follows from 'replicas'"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
                            "nobody is believed who says that a file is open elsewhere"},
             [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), ALL_ASKED "so it asks them each time"},
@@ -69,22 +68,22 @@ const struct scheme scheme_byzantine = {
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
                             "a mount needs the key of the volume's owner, which guests do not "
                             "have"},
-            [KEY_ISOLATE] = {0, "there are no transactions over several operations where replicas "
-                                "may lie"},
-            [KEY_COMMIT] = {0, "there are no transactions over several operations where replicas "
-                               "may lie"},
+            [KEY_ISOLATE] = {0, "there are no transactions over several operations with Byzantine "
+                                "fault tolerance"},
+            [KEY_COMMIT] = {0, "there are no transactions over several operations with Byzantine "
+                               "fault tolerance"},
             [KEY_DURABLE] =
                 {LEGAL(DURABLE_ANSWERED),
                  "a change is on the disks of more than two thirds of the replicas when "
                  "it is answered"},
             [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
                                  "here a write is seen at once"},
-            [KEY_VOTES] = {0, "each replica has one vote: one with more could lie for several"},
-            [KEY_WITNESS] = {0, "a witness has no data, and could not tell when others lie about "
-                                "it"},
+            [KEY_VOTES] =
+                {0, "each replica has one vote: a faulty one with more would count as several"},
+            [KEY_WITNESS] = {0, "a witness has no data, and could not detect a faulty replica"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {LEGAL(ORDER_TOTAL), "all replicas carry out all changes in one order"},
-            [KEY_APART] = {0, "a machine that is cut off can ask nobody"},
+            [KEY_APART] = {0, "a partitioned machine reaches no replica"},
             [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
             [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
             [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "

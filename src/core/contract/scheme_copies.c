@@ -98,7 +98,7 @@ const struct scheme scheme_copies = {
                                "that are there, or those if they are more than half"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {LEGAL_ALL, NULL},
-            [KEY_READ] = {LEGAL(READ_ONE), "each replica answers reads from its own copy"},
+            [KEY_READ] = {LEGAL(READ_ONE), "each replica answers reads by itself"},
             [KEY_WRITE] = {LEGAL(WRITE_ALL) | LEGAL(WRITE_AVAILABLE),
                            "a write is answered when all replicas have it, or all that are there"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),

@@ -76,7 +76,8 @@ static enum err check_share(struct reading *r)
     if (c->share != SHARE_SESSION && c->share != SHARE_TRANSACTION)
         return OK;
     if (c->read == READ_ONE)
-        return not_with_share(r, KEY_READ, "a copy may be behind what has been closed", "primary");
+        return not_with_share(r, KEY_READ, "a replica may lag behind what has been closed",
+                              "primary");
     if (c->access == ACCESS_REMOTE)
         return not_with_share(r, KEY_ACCESS,
                               "nobody would tell a machine that a file it has open is about to "
@@ -146,19 +147,19 @@ static enum err check_apart(struct reading *r)
     if (!c->apart)
         return OK;
     if (c->read == READ_ONE)
-        return not_apart(r, KEY_READ, "one",
-                         "the copy that a machine takes along is the primary's");
+        return not_apart(r, KEY_READ, "one", "a machine hoards from the primary");
     if (c->share != SHARE_UNIX)
         return not_apart(r, KEY_SHARE, contract_share_name(c->share),
                          "nobody is there to say how others see a file that is open");
     if (c->versions == VERSIONS_CLOSE)
-        return not_apart(r, KEY_VERSIONS, "close",
-                         "machines that are cut off from each other would give one number twice");
+        return not_apart(
+            r, KEY_VERSIONS, "close",
+            "machines that are partitioned from each other would give one number twice");
     if (c->server == SERVER_STATELESS)
         return not_apart(r, KEY_SERVER, "stateless",
-                         "nobody would remember what a machine did when it was cut off");
+                         "nobody would remember what a machine did when it was disconnected");
     if (c->access == ACCESS_REMOTE)
-        return not_apart(r, KEY_ACCESS, "remote", "who takes all along keeps it, too");
+        return not_apart(r, KEY_ACCESS, "remote", "a machine that hoards a volume also caches it");
     if (c->cache == CACHE_EXPIRE)
         return not_apart(r, KEY_CACHE, "expire",
                          "programs would have seen what the machine's copy does not have");
@@ -222,14 +223,14 @@ const struct scheme scheme_primary = {
                              "in their memories then, and on the disks when it is synced"},
             [KEY_CONFLICT] = {LEGAL_ALL,
                               "of two machines that changed a file at once, the one that closes it "
-                              "later gets an error, or wins, or its file is kept beside the other; "
+                              "later gets an error, or wins, or its file becomes a conflict copy; "
                               "or (serial) it wins only when it wrote the whole file anew"},
             [KEY_VOTES] = {0, "the primary decides; with replicate = quorum the replicas vote"},
             [KEY_WITNESS] =
                 {0, "a witness votes, and the primary decides; with replicate = quorum the "
                     "replicas vote"},
-            [KEY_APART] = {LEGAL_ALL, "a machine that has taken the volume along (pactfs take) "
-                                      "goes on with its copy when it is cut off, or waits"},
+            [KEY_APART] = {LEGAL_ALL, "a machine that hoards the volume (pactfs take) goes on with "
+                                      "its copy when it is disconnected, or waits"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, "the primary's order is the order; with replicate = active it can be "
                               "named"},

@@ -121,7 +121,7 @@ static enum err unpack(struct bytes text, struct packed *out, struct invitation_
         out->data[out->len++] = (uint8_t)(bits >> held);
     }
     if (held >= 5 || (bits & ((1u << held) - 1)) != 0)
-        return refuse(fault, "the code is cut off or mistyped at its end; copy it again, whole");
+        return refuse(fault, "the code is truncated or mistyped at its end; copy it again, whole");
     return OK;
 }
 
@@ -160,7 +160,7 @@ size_t invitation_print(const struct invitation *in, char out[INVITATION_TEXT_MA
 
 static enum err cut_off(struct invitation_fault *fault)
 {
-    return refuse(fault, "the code is cut off: its end is missing; copy it again, whole");
+    return refuse(fault, "the code is truncated: its end is missing; copy it again, whole");
 }
 
 static enum err take_address(struct cursor *c, char out[RECORD_ADDR_MAX],

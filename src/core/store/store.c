@@ -219,11 +219,10 @@ enum err store_open(struct env *env, const struct store_options *options, struct
     enum err err = store_identity_read(env, store->path, &store->identity,
                                        &store->limits.segment_bytes, error);
     if (err == OK && store->identity.format >= FORMAT_PARTIAL && !options->partial) /* E4 */
-        err =
-            err_say(error, ERR_NOT_A_STORE,
-                    "%s is the copy of a machine that took a part of a volume along: the contents "
-                    "of other files are not in it.",
-                    options->path);
+        err = err_say(error, ERR_NOT_A_STORE,
+                      "%s is the copy of a machine that hoards a part of a volume: the contents of "
+                      "other files are not in it.",
+                      options->path);
     if (err == OK && options->resize)
         err = resize(store, options->limits.segment_bytes, error);
     spare_size_for(store, 0);

@@ -3,7 +3,7 @@
 'use strict';
 
 const EVERY_MS = 1000, UNSEEN_MS = 15000, HOUR_MS = 10000, FEW = 6, MANY = 12, SVG = 'http://www.w3.org/2000/svg';
-const SIGNS = ['well', 'with less to spare', 'programs wait'];
+const SIGNS = ['healthy', 'degraded', 'programs wait'];
 const PICTURES = [
   {row: 'calls', name: 'Operations', rate: true, print: n => `${count(n)}/s`},
   {row: 'took_us', name: 'Latency, at most', print: short},
@@ -161,7 +161,7 @@ function copyWords(copy) {
   const left = copy.repair ? copy.repair.left_ms : -1;
   if (copy.part === 'joining') return `catching up${left >= 0 ? `, ${lasting(left)} left` : ''}`;
   if (copy.part === 'away') return copy.away_ms >= 1000 ? `away for ${lasting(copy.away_ms)}` : 'away';
-  if (copy.part === 'backup') return copy.lag_ms >= 1000 ? `${lasting(copy.lag_ms)} behind` : 'backup';
+  if (copy.part === 'backup') return copy.lag_ms >= 1000 ? `lags by ${lasting(copy.lag_ms)}` : 'backup';
   return copy.part;
 }
 
@@ -227,7 +227,7 @@ function showNode(element, node) {
   element.querySelector('.bar i').style.width = `${Math.round(used * 100)}%`;
   const facts = [`${node.replicas} ${node.replicas === 1 ? 'replica' : 'replicas'}`];
   if (node.registry) facts.push('keeps the registry');
-  if (load) facts.push(`${count(load.calls)} calls/s`);
+  if (load) facts.push(`${count(load.calls)} operations/s`);
   if (load && load.took_us) facts.push(`${short(load.took_us)} each${load.waits_for ? `, waiting for ${load.waits_for}` : ''}`);
   write(element.querySelector('.facts'), facts.join(' · '));
 }

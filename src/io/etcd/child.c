@@ -387,7 +387,7 @@ static void launch(struct etcd_child *child)
             process_wait(pid);
         }
         INVARIANT(uv_timer_start(&child->timer, on_launch, AGAIN_MOST_MS, 0) == 0);
-        tell(child, false, "etcd could not be started: the system has no room for a process.");
+        tell(child, false, "etcd could not be started: the system has no resources for a process.");
         return;
     }
     fcntl(fd, F_SETFD, FD_CLOEXEC);

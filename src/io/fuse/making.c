@@ -70,7 +70,8 @@ static void sealed(struct call *call)
     char line[160];
     enum err err = call->request.err;
     if (err != OK && err != ERR_STALE) {
-        snprintf(line, sizeof line, "a finished file could not be sealed: %s", err_text(err));
+        snprintf(line, sizeof line, "a finished file could not be made immutable: %s",
+                 err_text(err));
         call->mount->env->ops->log(call->mount->env, line);
     }
     call_end(call);

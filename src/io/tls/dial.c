@@ -52,7 +52,7 @@ static void connect_to(struct transport *t, struct node_place *node,
                        const struct sockaddr_storage *address, socklen_t len)
 {
     if (t->count >= TRANSPORT_PEERS) {
-        dial_failed(t, node, "This process has no room for more connections.");
+        dial_failed(t, node, "This process has no capacity for more connections.");
         return;
     }
     int fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -51,23 +51,23 @@ void request_corrupt(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     if (!ask->control || !corrupt_may(cell)) {
-        ask_fail(
-            ask, ERR_PERM,
-            "Only a node that pactfs demo has started lies on purpose; kill and heal it there, "
-            "if somebody else has started it.");
+        ask_fail(ask, ERR_PERM,
+                 "Only a node that pactfs demo has started can be made faulty; kill and heal it "
+                 "there, if somebody else has started it.");
         return;
     }
     const json_t *names = json_object_get(ask->json, "lies");
     uint32_t lies = names ? lies_of(names) : LIE_ANSWERS | LIE_PROPOSALS | LIE_VOTES;
     if (!lies) {
         ask_fail(ask, ERR_INVAL,
-                 "It lies by: answers, proposals, votes, silence, replay, state, forged, old.");
+                 "The Byzantine faults are: answers, proposals, votes, silence, replay, state, "
+                 "forged, old.");
         return;
     }
     cell->lies = json_get_true(ask->json, "on") ? lies : 0;
     for (struct host *host = cell->hosts; host; host = host->next)
         corrupt_host(host);
-    journal(cell->lies ? "lies from now on, as was asked for" : "says the truth again");
+    journal(cell->lies ? "is Byzantine from now on, on request" : "says the truth again");
     ask_done(ask);
 }
 

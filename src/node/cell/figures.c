@@ -157,7 +157,7 @@ static const struct figure_member of_replica[] = {
     {{"pactfs_replica_leases", FIGURE_GAUGE, "Leases of clients on files and directories"},
      OF_REPLICA(leases)},
     {{"pactfs_replica_leases_recalled_total", FIGURE_COUNTER,
-      "Leases that others' changes, or want of room, took back"},
+      "Leases that others' changes, or a lack of memory, took back"},
      OF_REPLICA(recalled)},
     {{"pactfs_replica_locks", FIGURE_GAUGE, "Locks of programs"}, OF_REPLICA(locks)},
     {{"pactfs_replica_transactions_prepared", FIGURE_GAUGE,

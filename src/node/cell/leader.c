@@ -265,15 +265,14 @@ static void begin_leave(struct ask *ask)
     if (held && trusts_nobody(held)) {
         ask_fail(ask, ERR_NO_VIEW,
                  "Node %s has a replica of '%s', which only the volume's owner can replace, "
-                 "because some may lie. "
-                 "Name the nodes that stay and a new one, from the home with its key: pactfs "
-                 "volume set %s --on NODE,NODE...",
+                 "because it tolerates Byzantine faults. Name the nodes that stay and a new one, "
+                 "from the home with its key: pactfs volume set %s --on NODE,NODE...",
                  node->record.name, held->record.name, held->record.name);
         return;
     }
     if (held && held->on.count) {
         ask_fail(ask, ERR_NO_VIEW,
-                 "The copies of the volume '%s' shall be on certain nodes, %s among them, and "
+                 "The replicas of the volume '%s' shall be on certain nodes, %s among them, and "
                  "without it there are too few. Name others first, or none: pactfs volume set %s "
                  "--on NODE,NODE... (or any)",
                  held->record.name, node->record.name, held->record.name);

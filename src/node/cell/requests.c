@@ -92,9 +92,9 @@ static void request_isolate(struct ask *ask)
                                  : 0;
         part_mounts(partition, json_object_get(ask->json, "without"));
         if (json_is_true(on) || partition->late_ns || was)
-            journal(json_is_true(on)     ? "cut off, as was asked for"
+            journal(json_is_true(on)     ? "partitioned on request"
                     : partition->late_ns ? "answers come late, as was asked for"
-                                         : "not cut off any more");
+                                         : "not partitioned any more");
         ask_done(ask);
     }
 }

@@ -46,7 +46,7 @@ static json_t *noted(const struct trust *trust, struct store_error *error)
     json_decref(all);
     err_say(error, ERR_DECODE,
             "%.250s cannot be read, and says which volumes this machine knows. Put it back from a "
-            "backup; or remove it, and compare the UUIDs of volumes whose replicas may lie with "
+            "backup; or remove it, and compare the UUIDs of Byzantine fault-tolerant volumes with "
             "those that pactfs volume show prints elsewhere.",
             path);
     return NULL;
@@ -88,7 +88,7 @@ static enum err check_charter(const struct trust *trust, const char *uuid, struc
     if (strcmp(print, uuid) != 0 || !charter_authentic(trust->owner, (struct bytes){bytes, len}))
         return err_say(error, ERR_PERM,
                        "The cell gives another first record than the one that volume %s was made "
-                       "with: somebody lies, or the registry is damaged.",
+                       "with: a node is faulty, or the registry is damaged.",
                        uuid);
     if (memcmp(out->administrator, trust->owner->key, SIGN_KEY) != 0)
         return err_say(error, ERR_PERM,
@@ -104,7 +104,7 @@ static enum err refuse_other(const struct trust *trust, const char *uuid, const 
     return err_say(error, ERR_PERM,
                    "By the name '%s' this machine knows the volume %s, and the cell gives %s%s. If "
                    "somebody has made a new volume of that name, remove the line from "
-                   "%.300s/" NOTED "; otherwise the registry lies.",
+                   "%.300s/" NOTED "; otherwise the registry is faulty.",
                    trust->name, known, strcmp(uuid, known) ? "volume " : "another contract for ",
                    uuid, trust->home);
 }

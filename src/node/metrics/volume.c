@@ -47,7 +47,8 @@ static const struct figure_member of_store[] = {
      OF_STORE(pending_bytes)},
     {{"pactfs_store_disk_size_bytes", FIGURE_GAUGE, "Size of the disk that the store is on"},
      OF_STORE(disk_total)},
-    {{"pactfs_store_disk_available_bytes", FIGURE_GAUGE, "Room on the disk that the store is on"},
+    {{"pactfs_store_disk_available_bytes", FIGURE_GAUGE,
+      "Free space on the disk that the store is on"},
      OF_STORE(disk_available)},
     {{"pactfs_store_commits_total", FIGURE_COUNTER, "Changes that were appended to the log"},
      OF_STORE(commits)},
@@ -59,7 +60,8 @@ static const struct figure_member of_store[] = {
     {{"pactfs_store_damaged_places_total", FIGURE_COUNTER,
       "Damaged places that were found; pactfs scrub names them"},
      OF_STORE(problems)},
-    {{"pactfs_store_full", FIGURE_GAUGE, "1: there is no room, and only deleting is possible"},
+    {{"pactfs_store_full", FIGURE_GAUGE,
+      "1: there is no free space, and only deleting is possible"},
      OF_STORE(full)},
     {{"pactfs_store_failed", FIGURE_GAUGE, "1: the store has stopped after a disk error"},
      OF_STORE(failed)},
@@ -93,7 +95,7 @@ static const struct figure_member of_mount[] = {
 
 static const struct figure_member of_activity[] = {
     {{"pactfs_mount_operation_failures_total", FIGURE_COUNTER,
-      "Operations that failed for a disk, the network or want of room, not for what was asked"},
+      "Operations that failed for a disk, the network or a lack of space, not for what was asked"},
      OF_ACTIVITY(failed)},
     END};
 

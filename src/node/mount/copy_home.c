@@ -25,7 +25,7 @@ static enum err refuse(struct store_error *error, const char *what, const char *
 {
     int number = errno;
     return err_say(error, err_from_errno(number), "cannot %s %.300s: %s.%s", what, path,
-                   strerror(number), number == ENOSPC ? " Make room on that disk." : "");
+                   strerror(number), number == ENOSPC ? " Free some space on that disk." : "");
 }
 
 static const char *place(const struct copy_home *copy, const char *name, char out[PLACE_MAX])
@@ -129,9 +129,8 @@ enum err copy_home_lock(struct copy_home *copy, const char *mount, struct store_
         return refuse(error, "lock", path);
     }
     return err_say(error, ERR_LOCKED,
-                   "this machine has taken the volume '%.64s' along, and its copy is with the "
-                   "mount at %.300s; one mount can use it. To see the volume elsewhere too: mount "
-                   "--bind",
+                   "this machine hoards the volume '%.64s', and its copy is with the mount at "
+                   "%.300s; one mount can use it. To see the volume elsewhere too: mount --bind",
                    json_get_string(copy->known, "name"), holder[0] ? holder : "another place");
 }
 

@@ -157,7 +157,7 @@ static const char *unfit(const struct mounting *mounting)
 {
     const struct connection *connection = &mounting->connection;
     if (connection->guest)
-        return "this machine is a guest of the cell, and guests take nothing along.";
+        return "this machine is a guest of the cell, and guests cannot hoard.";
     if (connection->judged)
         return "the cell trusts this machine with one user only, and a whole copy has the files of "
                "all. Let it join with a code of: pactfs invite --client";
@@ -226,7 +226,7 @@ static void say_turn(struct copy_host *host, enum apart_state state)
     const struct remote *remote = owner_of(host)->connection.remote;
     apart_status(host->agent, &status);
     if (state == APART_ALONE)
-        journal("%s: programs go on with the copy that this machine took along",
+        journal("%s: programs go on with the copy that this machine hoards",
                 remote_unheard(remote) < UNHEARD_NS
                     ? "the volume does not take what programs here were already answered"
                     : "the volume is out of reach");
@@ -277,7 +277,7 @@ static void broke(void *ctx, enum err err)
     if (host->trouble[0])
         return;
     snprintf(text, sizeof text,
-             "the copy of '%s' that this machine took along, in %.300s, has failed: %s. %s%s", name,
+             "the copy of '%s' that this machine hoards, in %.300s, has failed: %s. %s%s", name,
              host->home.path, err_text(err),
              needed ? "Programs get errors. When the disk is well again, unmount, and mount the "
                       "volume anew"
@@ -331,7 +331,7 @@ static void attach(struct mounting *mounting)
     apart_status(host->agent, &status);
     host->side = status.state;
     if (status.state != APART_TOGETHER)
-        journal("the copy that this machine took along has %llu changes of its own",
+        journal("the copy that this machine hoards has %llu changes of its own",
                 (unsigned long long)status.tentative);
 }
 
@@ -394,9 +394,8 @@ static void cannot_open(struct copy_host *host)
         *error = host->error;
     else
         snprintf(error->text, sizeof error->text,
-                 "the copy of '%.64s' that this machine took along cannot be used: %.220s It may "
-                 "have changes that the cell has not. To do without it: pactfs take --off --force "
-                 "%.64s",
+                 "the copy of '%.64s' that this machine hoards cannot be used: %.220s It may have "
+                 "changes that the cell has not. To do without it: pactfs take --off --force %.64s",
                  name, host->error.text[0] ? host->error.text : err_text(host->err), name);
     copy_home_free(&host->home);
     host->state = COPY_NONE;
@@ -481,7 +480,7 @@ static void made(struct env_job *job)
         return;
     }
     attach(mounting);
-    journal("this machine takes the volume along: its copy is in %s", host->home.path);
+    journal("this machine hoards the volume: its copy is in %s", host->home.path);
     answer(host, json_pack("{s:b, s:s}", "ok", 1, "home", host->home.path));
 }
 
@@ -511,11 +510,10 @@ static void told(struct connection *connection, const json_t *answered)
     }
     if (!take_identity(host, answered)) {
         if (contract_offers(&connection->contract, FEATURE_OFFLINE, name, &why) == OK)
-            err_say(
-                &why, ERR_CONTRACT,
-                "the contract of '%s' does not let machines take it along. Change it with: pactfs "
-                "volume set %s apart=yes",
-                name, name);
+            err_say(&why, ERR_CONTRACT,
+                    "the contract of '%s' does not let machines hoard it. Change it with: pactfs "
+                    "volume set %s apart=yes",
+                    name, name);
         not_taken(host, why.text);
         return;
     }
@@ -579,8 +577,8 @@ void copy_host_drop(struct mounting *mounting, struct control_peer *peer, const 
     if (host->state != COPY_OPEN || !host->agent)
         why = "this mount has no copy, or it is just being made or given up.";
     else if (!follower_has_part(host->follower))
-        why = "all of the volume was taken along. To take a part only, give the copy up first: "
-              "pactfs take --off VOLUME";
+        why = "all of the volume is hoarded. To hoard a part only, give the copy up first: pactfs "
+              "take --off VOLUME";
     else if (!copy_part_sound(paths))
         why = "these are no paths of the volume.";
     if (why)

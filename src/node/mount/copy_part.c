@@ -134,8 +134,9 @@ void copy_part_add(struct mounting *mounting, struct control_peer *peer, const j
     }
     if (json_array_size(all) > PATHS_MOST) {
         json_decref(all);
-        control_finish_json(peer, json_refusal(ERR_LIMIT, "a machine can take 1,000 paths along; "
-                                                          "take a directory above them."));
+        control_finish_json(
+            peer, json_refusal(ERR_LIMIT,
+                               "a machine can hoard 1,000 paths; hoard a directory above them."));
         return;
     }
     choose(mounting, peer, all);
@@ -153,7 +154,7 @@ void copy_part_drop(struct mounting *mounting, struct control_peer *peer, const 
         size_t place = place_of(all, one);
         if (place == SIZE_MAX) {
             snprintf(text, sizeof text,
-                     "'%.300s' was not taken along by itself. What was: pactfs take --list", path);
+                     "'%.300s' is not hoarded by itself. What is: pactfs take --list", path);
             json_decref(all);
             control_finish_json(peer, json_refusal(ERR_NOENT, text));
             return;

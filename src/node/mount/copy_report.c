@@ -145,11 +145,11 @@ json_t *copy_host_tentative(const struct mounting *mounting)
 
 /* --- figures --- */
 
-static const struct figure alone = {"pactfs_taken_alone", FIGURE_GAUGE,
-                                    "1: the volume is out of reach, and programs work on the copy "
-                                    "that this machine took along"};
+static const struct figure alone = {
+    "pactfs_taken_alone", FIGURE_GAUGE,
+    "1: the volume is out of reach, and programs work on the copy that this machine hoards"};
 static const struct figure whole = {"pactfs_taken_whole", FIGURE_GAUGE,
-                                    "1: the copy has all that was taken, as it was at one moment"};
+                                    "1: the copy has all that is hoarded, as it was at one moment"};
 static const struct figure tentative = {"pactfs_taken_tentative_changes", FIGURE_GAUGE,
                                         "Changes that only the copy has"};
 static const struct figure bytes = {"pactfs_taken_bytes", FIGURE_GAUGE,

@@ -22,7 +22,7 @@ static enum err refuse(struct mounting *mounting, const char *what)
     return err_say(&mounting->connection.error, err_from_errno(number),
                    "cannot %s %.200s/mounts: %s.%s", what, mounting->options->home,
                    strerror(number),
-                   number == ENOSPC ? " Make room on that disk, then mount again." : "");
+                   number == ENOSPC ? " Free some space on that disk, then mount again." : "");
 }
 
 /* Standard output and error, also of libraries, go to the file. */

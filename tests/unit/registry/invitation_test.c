@@ -158,7 +158,7 @@ static void says_what_is_wrong(void **state)
         {" - \n", "empty"},
         {"hello", "begins"},
         {"P", "begins"},
-        {"PF", "cut off"},
+        {"PF", "truncated"},
         {"PFZZZZZZZW", "newer"},
         {"PF04$", "'$' at place 5"},
         {"PF04\xc3\xa4", "0xc3"},
@@ -170,7 +170,7 @@ static void says_what_is_wrong(void **state)
     }
     snprintf(bent, sizeof bent, "%.*s", (int)len - 20, code);
     assert_int_equal(parse(bent, &out, &fault), ERR_DECODE);
-    assert_non_null(strstr(fault.text, "cut off"));
+    assert_non_null(strstr(fault.text, "truncated"));
     snprintf(bent, sizeof bent, "%s00000", code);
     assert_int_equal(parse(bent, &out, &fault), ERR_DECODE);
     assert_non_null(strstr(fault.text, "left over"));

@@ -91,7 +91,7 @@ static void say_gap(struct clients *c, const struct listing *l, uint64_t number)
 {
     if (l->count && l->newest + 1 < number)
         tell(c->group,
-             "%llu %s snapshots are missing: the volume was not served then, or had no room",
+             "%llu %s snapshots are missing: the volume was not served then, or had no space",
              (unsigned long long)(number - l->newest - 1), kept_word(l->period));
 }
 

@@ -161,8 +161,8 @@ static void warn_of_absence(struct lazy *l)
         return;
     tell(&l->group,
          "a replica has been away for long. After %u more starts of this node no more changes can "
-         "be made here. Bring it back, or give its copy to another node: pactfs volume set VOLUME "
-         "--on NODES",
+         "be made here. Bring it back, or move the replica to another node: pactfs volume set "
+         "VOLUME --on NODES",
          left ? left - 1 : 0);
 }
 

@@ -178,7 +178,7 @@ static void begin(struct env_timer *timer)
     timer->fire = tick;
     b->began_ns = now_ns(b);
     if (copy_was_torn(b))
-        copy_begin(b, "a copy was interrupted");
+        copy_begin(b, "a state transfer was interrupted");
     else
         remember(b);
     tick(timer);

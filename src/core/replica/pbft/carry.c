@@ -461,8 +461,8 @@ static bool do_proof(struct byzantine *b, struct bytes bytes)
         stand_still(b, err);
         return false;
     }
-    tell_node(b, "node %u lies: %s at %" PRIu64, b->charter.members[member].node, proof_text(&what),
-              what.height);
+    tell_node(b, "node %u is faulty: %s at %" PRIu64, b->charter.members[member].node,
+              proof_text(&what), what.height);
     b->liars |= 1u << member;
     b->head = c->next;
     c->at++;

@@ -35,7 +35,7 @@ static bool is_outdated(struct primary *p, struct peer *peer, const struct messa
     if (!known)
         tell(&p->group,
              "node %u has an earlier version of PactFS, which would lose the volume's snapshots "
-             "and limits: it has no replica until it is upgraded",
+             "and quotas: it has no replica until it is upgraded",
              peer->node);
     return true;
 }

@@ -210,7 +210,7 @@ static void grown(struct registry_growth *growth)
     struct cell *cell = manager->cell;
     manager->error = growth->error;
     if (growth->err == ERR_FAILED) {
-        journal_error("the registry's growth was cut off: %s; start this node anew",
+        journal_error("the registry's growth was interrupted: %s; start this node anew",
                       growth->error.text);
         cell->exit_code = 1;
         tell(manager, growth->err, &manager->error);

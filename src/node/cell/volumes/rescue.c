@@ -64,8 +64,8 @@ static enum err judge_member(struct rescue *rescue, const struct copy_row *row, 
                        rescue->name, row->node, name, rescue->name);
     if (row->state == COPY_OPENS && named) /* others are never opened again */
         return err_say(&rescue->why, ERR_BUSY,
-                       "Node %u (%s) is opening its copy of '%s', which may have everything. Ask "
-                       "again when it has.",
+                       "Node %u (%s) is opening its replica of '%s', which may have everything. "
+                       "Ask again when it has.",
                        row->node, name, rescue->name);
     return OK;
 }
@@ -77,13 +77,13 @@ static enum err judge_wished(struct rescue *rescue, const struct cell_volume *vo
     while (row < rescue->survey.rows + rescue->survey.count && row->node != rescue->wished)
         row++;
     if (row == rescue->survey.rows + rescue->survey.count || !volume_names(volume, row->node))
-        return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no copy of '%s'.", rescue->wished,
-                       name, rescue->name);
+        return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no replica of '%s'.",
+                       rescue->wished, name, rescue->name);
     if (row->state == COPY_AWAY)
         return err_say(&rescue->why, ERR_UNREACHABLE, "Node %u (%s) is not in reach.", row->node,
                        name);
     if (row->state != COPY_WHOLE)
-        return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no whole copy of '%s'.",
+        return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no complete replica of '%s'.",
                        row->node, name, rescue->name);
     rescue->chosen = row;
     return OK;
@@ -123,7 +123,7 @@ static enum err judge(struct rescue *rescue)
         return err;
     if (!rescue->chosen)
         return err_say(&rescue->why, ERR_NO_VIEW,
-                       "No whole copy of '%s' is in reach. Start the nodes that have one.",
+                       "No complete replica of '%s' is in reach. Start the nodes that have one.",
                        rescue->name);
     if (rescue->votes && !rescue->chosen->recovers)
         return err_say(&rescue->why, ERR_NOTSUP,

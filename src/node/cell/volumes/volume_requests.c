@@ -171,8 +171,8 @@ static bool choose(struct order *order)
     }
     if (p.count < contract->least || p.count == 0) {
         ask_fail(ask, ERR_NO_VIEW,
-                 "The contract wants %u replicas, at least %u to write, and %u %s room. Let more "
-                 "machines join (pactfs invite), or ask for fewer replicas.",
+                 "The contract wants %u replicas, at least %u to write, and %u %s free space. Let "
+                 "more machines join (pactfs invite), or ask for fewer replicas.",
                  contract->replicas, contract->least, p.count,
                  p.count == 1 ? "node runs and has" : "nodes run and have");
         return false;
@@ -237,11 +237,11 @@ static void begin_charter(struct order *order)
                      "The request has no 'owner', the key of who may use the volume.");
     else if (record->replica_count < order->contract.replicas)
         err = refuse(order, ERR_NO_VIEW,
-                     "Where replicas may lie, all %u have to be there from the beginning, and %u "
-                     "%s. Let more machines join: pactfs invite",
+                     "With Byzantine fault tolerance, all %u replicas have to be there from the "
+                     "beginning, and %u %s. Let more machines join: pactfs invite",
                      order->contract.replicas, record->replica_count,
-                     record->replica_count == 1 ? "node runs and has room"
-                                                : "nodes run and have room");
+                     record->replica_count == 1 ? "node runs and has free space"
+                                                : "nodes run and have free space");
     else if (!trusted_signer(cell))
         err = refuse(order, ERR_CERTIFICATE, "This node has no key to sign with; see its log.");
     if (err != OK) {
@@ -439,10 +439,10 @@ static enum err set_make(struct edit *edit)
                       "Who the replicas are is in the volume's first record, which only its owner "
                       "can amend. That needs a newer version of the pactfs command.");
     if (order->elsewhere && order->on.count && order->on.count < contract.least)
-        return refuse(order, ERR_NO_VIEW,
-                      "The contract wants %u copies to write, and %u %s named: changes would wait.",
-                      contract.least, order->on.count,
-                      order->on.count == 1 ? "node is" : "nodes are");
+        return refuse(
+            order, ERR_NO_VIEW,
+            "The contract wants %u replicas to write, and %u %s named: changes would wait.",
+            contract.least, order->on.count, order->on.count == 1 ? "node is" : "nodes are");
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
     if (order->elsewhere)
         put_on(edit, order);
