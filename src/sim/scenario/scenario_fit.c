@@ -223,7 +223,9 @@ static void add_losses(struct fitting *f)
     const struct contract *c = f->contract;
     if (contract_traits(c)->byzantine) {
         set(&f->base, "option.liars", "1");
-        set(&f->base, "heal", "10m"); /* each round that fails makes the next one longer */
+        /* Clocks stay wrong after a jump. Each batch then takes as many rounds as the replicas
+         * need to tolerate the skew (CLOCKS_NS in pbft/agree.c): up to half a minute. */
+        set(&f->base, "heal", "10m");
     } else if (!contract_is_lazy(c)) {
         set(&f->base, "fault.disk-error", "every 5s..15s");
         set(&f->base, "fault.disk-lost", "every 4s..12s");
