@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: MIT
 """Time and memory that it takes to merge random commands of both sides of a partition. Needs root.
 
-The commands are those of tests/chaos/histories.py, half of them on each side, with files below 10 kB: in one small tree, where nearly all
-conflict, and spread over trees of ten commands each. The time runs from the end of the partition until every replica has the result. It
-includes reconnecting, which the row with two commands shows alone. Memory is the greatest resident size of any node, before and at its peak.
+The commands are those of tests/chaos/histories.py, half of them on each side, with files below 10 kB: spread over trees of ten commands each,
+and all in one small tree. The time runs from the end of the partition until every replica has the result, and includes reconnecting.
+Memory is the greatest resident size of any node of a new cell, before and at its peak. Faults are the verdicts of the oracle.
 """
 import argparse
 import contextlib
@@ -25,20 +25,17 @@ def megabytes(pids: list[int], field: str) -> float:
     return max(int(re.findall(rf'{field}:\s*(\d+)', Path(f'/proc/{pid}/status').read_text())[0]) for pid in pids) * 1024 / 1e6
 
 
-def measure(scheme: str, commands: int, seed: int) -> None:
+def measure(scheme: str, trees: int, length: int, seed: int) -> None:
     with two_sides.running(scheme) as cell, contextlib.ExitStack() as stack:
         performers = [Performer(user.mount) for user in cell.users]
         for performer in performers:
             stack.callback(performer.end)
         pids = [node.pid for node in cell.nodes]
-        for trees, length in ((1, 1), (commands // 10, 5), (1, commands // 2)):
-            for pid in pids:
-                Path(f'/proc/{pid}/clear_refs').write_text('5')  # the peak begins anew
-            before = megabytes(pids, 'VmRSS')
-            batch = Batch(cell, performers, [histories.generate(seed + number, length) for number in range(trees)], 'short')
-            faults = sorted({kind for outcome in batch.play(0) for kind in outcome.faults})
-            print(f'| {scheme} | {2 * trees * length} | {trees} | {batch.seconds["merge"]:.1f} | {before:.0f} | {megabytes(pids, "VmHWM"):.0f} | '
-                  f'{", ".join(faults) or "none"} |', flush=True)
+        before = megabytes(pids, 'VmRSS')
+        batch = Batch(cell, performers, [histories.generate(seed + number, length) for number in range(trees)], 'short')
+        faults = sorted({kind for outcome in batch.play(0) for kind in outcome.faults})
+        print(f'| {scheme} | {2 * trees * length} | {trees} | {batch.seconds["merge"]:.1f} | {before:.0f} | {megabytes(pids, "VmHWM"):.0f} | '
+              f'{", ".join(faults) or "none"} |', flush=True)
 
 
 def main() -> None:
@@ -55,7 +52,8 @@ def main() -> None:
     mm.BINARY = os.path.abspath(options.pactfs)
     print('| scheme | commands | trees | merge, s | before, MB | peak, MB | faults |\n|---|--:|--:|--:|--:|--:|---|')
     for scheme in options.scheme or two_sides.SCHEMES:
-        measure(scheme, options.commands, options.seed)
+        measure(scheme, options.commands // 10, 5, options.seed)
+        measure(scheme, 1, options.commands // 2, options.seed)
 
 
 if __name__ == '__main__':
