@@ -25,7 +25,7 @@ from histories import NAMES, PAD, SIDES
 from performer import Performer, together
 
 SKIPPED = 77
-SHRINK_ROUNDS = 6
+SHRINK_ROUNDS = 12
 
 
 def parse():
