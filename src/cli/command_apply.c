@@ -32,6 +32,10 @@ struct applying {
 
 static int say_fault(const struct applying *a, const char *text, uint64_t line)
 {
+    if (line && a->request.subset)
+        return complain("%s:%llu: %s; nothing has happened. '%s' runs only a subset of Lua until "
+                        "all nodes with its replicas are upgraded",
+                        a->file, (unsigned long long)line, text, a->mount.volume);
     return line ? complain("%s:%llu: %s; nothing has happened", a->file, (unsigned long long)line,
                            text)
                 : complain("%s; nothing has happened", text);
@@ -39,18 +43,18 @@ static int say_fault(const struct applying *a, const char *text, uint64_t line)
 
 static int read_rule(struct applying *a)
 {
-    struct rule_fault fault;
+    struct rule_outcome compiled;
     size_t len;
     char *raw = whole_file_read(a->file, &len);
     if (!raw)
         return complain("%s cannot be read: %s", a->file, strerror(errno));
-    bool whole = saved_text((struct bytes){(const uint8_t *)raw, len}, &a->text);
+    bool whole = saved_text_exact((struct bytes){(const uint8_t *)raw, len}, &a->text);
     free(raw);
     if (!whole)
         return complain("%s ends in the middle of a letter", a->file);
     a->request.text = (struct bytes){(const uint8_t *)text_string(&a->text), a->text.len};
-    return rule_parse(a->request.text, &a->arena, &fault) ? EXIT_DONE
-                                                          : say_fault(a, fault.text, fault.line);
+    rule_run_lua(a->request.text, NULL, &a->arena, &compiled);
+    return compiled.failed ? say_fault(a, compiled.fault.text, compiled.fault.line) : EXIT_DONE;
 }
 
 static int take_words(struct applying *a, const struct arguments *arguments)
@@ -101,7 +105,7 @@ static int refused(const struct applying *a, enum err err)
     return complain("the rule cannot be applied: %s", err_text(err));
 }
 
-static int ask(struct applying *a, struct errand *errand, bool json)
+static enum err submit(struct applying *a, struct errand *errand)
 {
     struct fs_op *op = &errand_request(errand)->op;
     op->code = FS_SETXATTR;
@@ -109,7 +113,16 @@ static int ask(struct applying *a, struct errand *errand, bool json)
     op->name = bytes_from(RULE_ATTRIBUTE);
     op->value = rule_pack(&a->request, &a->arena);
     op->umask = a->umask;
-    enum err err = errand_do(errand);
+    return errand_do(errand);
+}
+
+static int ask(struct applying *a, struct errand *errand, bool json)
+{
+    enum err err = submit(a, errand);
+    if (err == ERR_INVAL) {
+        a->request.subset = true;
+        err = submit(a, errand);
+    }
     const struct fs_result *result = errand_result(errand);
     char answer[RULE_ANSWER_MAX + 1];
     size_t len = result->value.len < sizeof answer ? result->value.len : sizeof answer - 1;

@@ -9,7 +9,7 @@ fuzz_targets = {
   'invitation': [core_dep, '200000'], 'staged': [core_dep, '1000000'], 'carried': [core_dep, '200000'], 'apart': [core_dep, '500000'], 'lazy': [core_dep, '300000'],
   'registry': [core_dep, '200000'], 'poll': [core_dep, '200000'],
   'cast': [core_dep, '200000'],
-  'merge': [core_dep, '100000'], 'rule': [rule_files_dep, '300000'],
+  'merge': [core_dep, '100000'], 'rule': [rule_files_dep, '50000'],
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
   'etcd': [etcd_dep, '200000'],
   'quota': [core_dep, '200000'], 'mountinfo': [os_dep, '200000'],

@@ -12,12 +12,12 @@ static const struct rule_outcome *run(const struct rule_request *request, struct
                                       struct files *files)
 {
     struct rule_outcome *outcome = ARENA_NEW(arena, struct rule_outcome);
-    const struct rule_call call = {request->words, request->count, &files->face};
     files_begin(files, arena);
-    const struct rule *rule = rule_parse(request->text, arena, &outcome->fault);
-    outcome->failed = !rule;
-    if (rule)
-        INVARIANT(rule_run(rule, &call, arena, outcome) == OK);
+    INVARIANT(rule_execute(request, &files->face, arena, outcome) == OK);
+    /* The rewritten source compiles whenever the original does, short of liblua's limits. */
+    INVARIANT(!outcome->failed || !strstr(outcome->fault.text, "near '_rule_") ||
+              memmem(request->text.data, request->text.len, "_rule_", 6) ||
+              strstr(outcome->fault.text, "too many"));
     return outcome;
 }
 
@@ -31,7 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct rule_request request = {.text = {data, size}, .words = {{data, size / 2}}, .count = 1};
     struct files files, again;
     struct arena arena;
-    if (size && data[0] == 1 && rule_unpack((struct bytes){data, size}, &request) != OK)
+    if (size && (data[0] == 1 || data[0] == 2) &&
+        rule_unpack((struct bytes){data, size}, &request) != OK)
         return 0;
     arena_init(&arena);
     const struct rule_outcome *one = run(&request, &arena, &files);
@@ -59,14 +60,22 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         "return ('abc'):sub(-2):upper() .. ('x'):rep(3, '-') .. tostring(('ab'):find('b', 1, "
         "true))",
         "if read('a') then remove('a') elseif 1 <= 2 then write('a', [[long]]) else error('e') "
-        "end"};
-    if (number >= sizeof seeds / sizeof *seeds)
+        "end",
+        "return ('a=1, b = 22'):gsub('(%w+)%s*=%s*(%d+)', '%2%1'):match('^[^,]-%f[%W]()%b,b')",
+        "local t = setmetatable({k = 2^-0.5, [1.5] = ...; ...}, {__index = rawlen, __lt = next}) "
+        "for k in ('x y'):gmatch('%S') do goto on; ::on:: end return pcall(error, t < t) or t.z",
+        "local M <const> = {} function M:f(...) return select('#', ...) & 3 .. '' end -- c\n"
+        "table.sort({3, 1}, function(a, b) return a > b end) return M:f{} ~= 0x1p4 and M:f[[s]]"};
+    const size_t count = sizeof seeds / sizeof *seeds;
+    if (number >= 2 * count)
         return 0;
-    struct rule_request request = {.text = bytes_from(seeds[number]), .words = {bytes_from("w")}};
+    struct rule_request request = {.text = bytes_from(seeds[number % count]),
+                                   .words = {bytes_from("w")},
+                                   .subset = number % 4 != 1};
     struct arena arena;
     arena_init(&arena);
     request.count = 1;
-    struct bytes all = number % 2 ? rule_pack(&request, &arena) : request.text;
+    struct bytes all = number >= count ? rule_pack(&request, &arena) : request.text;
     memcpy(out, all.data, all.len);
     arena_free(&arena);
     return all.len;

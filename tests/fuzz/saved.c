@@ -42,6 +42,24 @@ static void in_pieces(struct bytes raw, size_t size, struct text *whole)
     free(buf);
 }
 
+/* With `exact`, the pieces make no difference at all. */
+static void exactly(struct bytes raw, size_t size)
+{
+    struct saved saved = {.exact = true};
+    struct text whole = {0};
+    uint8_t piece[SAVED_ROOM(32)];
+    size_t done = 0;
+    saved_text_exact(raw, &whole);
+    for (size_t from = 0; from < raw.len; from += size) {
+        size_t len = size < raw.len - from ? size : raw.len - from;
+        len = saved_decode(&saved, raw.data + from, len, piece);
+        INVARIANT(len <= whole.len - done && memcmp(piece, whole.data + done, len) == 0);
+        done += len;
+    }
+    INVARIANT(done == whole.len && !memchr(whole.data, '\r', done));
+    text_free(&whole);
+}
+
 static bool is_ascii(const struct text *text)
 {
     for (size_t i = 0; i < text->len; i++)
@@ -59,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     saved_text(raw, &whole);
     in_pieces(raw, 4 + data[0] % 16, &whole);
+    exactly(raw, 4 + data[0] % 16);
     settings_plain(raw, &once);
     if (is_ascii(&once)) {
         INVARIANT(settings_plain((struct bytes){(uint8_t *)once.data, once.len}, &twice));

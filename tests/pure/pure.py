@@ -19,6 +19,7 @@ HEADERS = {
     'stdlib.h', 'string.h', 'xxhash.h', 'protobuf-c/protobuf-c.h', 'pactfs.pb-c.h', 'wire.pb-c.h', 'registry.pb-c.h', 'backup.pb-c.h',
     'bsd/sys/tree.h',  # macros only
     'bsd/sys/queue.h',
+    'lua.h', 'lauxlib.h', 'lualib.h', 'math.h',  # allow.txt says which functions
     'sys/stat.h', 'sys/types.h',  # S_IF* and types; a call would show in the symbols
 }
 INSTRUMENT = re.compile(r'^(mark_counts|mutant_on|marks?_.*|mutants?_.*)$')

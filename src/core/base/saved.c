@@ -12,6 +12,19 @@
 
 /* --- UTF-8 --- */
 
+/* In place; returns the new length. */
+static size_t drop_returns(uint8_t *text, size_t len)
+{
+    const uint8_t *first = memchr(text, '\r', len);
+    size_t used = first ? (size_t)(first - text) : len;
+    for (size_t at = used; at < len; at++)
+        if (text[at] != '\r')
+            text[used++] = text[at];
+        else if (at + 1 == len || text[at + 1] != '\n')
+            text[used++] = '\n';
+    return used;
+}
+
 static size_t plain_utf8(struct saved *saved, const uint8_t *raw, size_t len, uint8_t *out)
 {
     if (len && saved->returned && raw[0] == '\n') {
@@ -24,6 +37,8 @@ static size_t plain_utf8(struct saved *saved, const uint8_t *raw, size_t len, ui
     if (out != raw)
         memmove(out, raw, len);
     saved->returned = out[len - 1] == '\r';
+    if (saved->exact)
+        return drop_returns(out, len);
     uint8_t *end = out + len;
     for (uint8_t *at = out; (at = memchr(at, '\r', (size_t)(end - at))); at++)
         *at = at + 1 < end && at[1] == '\n' ? ' ' : '\n';
@@ -112,11 +127,21 @@ bool saved_whole(const struct saved *saved)
     return !saved->odd && !saved->high;
 }
 
-bool saved_text(struct bytes raw, struct text *plain)
+static bool whole_text(struct bytes raw, bool exact, struct text *plain)
 {
-    struct saved saved = {.form = SAVED_NEW};
+    struct saved saved = {.form = SAVED_NEW, .exact = exact};
     uint8_t *out = allocated(malloc(SAVED_ROOM(raw.len)));
     text_add_bytes(plain, out, saved_decode(&saved, raw.data, raw.len, out));
     free(out);
     return saved_whole(&saved);
+}
+
+bool saved_text(struct bytes raw, struct text *plain)
+{
+    return whole_text(raw, false, plain);
+}
+
+bool saved_text_exact(struct bytes raw, struct text *plain)
+{
+    return whole_text(raw, true, plain);
 }

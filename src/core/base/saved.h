@@ -6,7 +6,8 @@
  * Law
  *   S1  What is plain already stays as it is.
  *   S2  The letters of a text and the numbers of its lines stay what they are; the '\r' of "\r\n"
- *       becomes a blank at the line's end, so that large texts need not be moved.
+ *       becomes a blank at the line's end, so that large texts need not be moved. With `exact` it
+ *       is dropped, for texts in which such a blank would mean something.
  *   S3  Nothing is refused here: what is no letter comes out as bytes that are no UTF-8, where
  *       whoever reads the text can name their place.
  */
@@ -21,6 +22,7 @@ enum saved_form { SAVED_NEW = 0, SAVED_UTF8, SAVED_UTF16_BIG, SAVED_UTF16_LITTLE
 /* Zero it to begin. */
 struct saved {
     enum saved_form form;
+    bool exact;    /* may be set before the first piece: S2 */
     bool returned; /* the last letter was '\r' */
     bool odd;      /* the first byte of a letter of UTF-16 waits for its second */
     uint8_t first;
@@ -39,5 +41,6 @@ bool saved_whole(const struct saved *saved);
 
 /* A whole text, added to `plain`. False as above; all letters before are there. */
 bool saved_text(struct bytes raw, struct text *plain);
+bool saved_text_exact(struct bytes raw, struct text *plain);
 
 #endif

@@ -1,1 +1,3 @@
-core_sources += files('lex.c', 'library.c', 'parse.c', 'request.c', 'run.c', 'strings.c', 'table.c', 'value.c')
+core_sources += files('request.c', 'rule.c',
+  'subset/lex.c', 'subset/library.c', 'subset/parse.c', 'subset/run.c', 'subset/strings.c', 'subset/table.c', 'subset/value.c')
+subdir('sandbox')

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: MIT
  *
- * rule.h: small programs that travel with an update and say what it does: a part of Lua 5.4.
+ * rule.h: small Lua programs that travel with an update and say what it does.
  *
  * Each replica runs them when the update takes effect there (replica/gossip/bayou/ruled.c), maybe
- * several times, and all have to come to the same. So the interpreter is the core's own: liblua
- * salts its hashes with addresses and the time, on which the memory that a program takes and the
- * length of some tables depend, and its releases count instructions differently.
+ * several times, and all have to get the same result. sandbox/ runs Lua 5.4 on liblua. subset/ is
+ * the interpreter of release 0.2, for its updates and for the volumes that it still serves.
  *
- * Law
+ * Invariants
  *   RU1  What a rule does follows from its text, its words, and what the files hold. There is no
- *        clock, no chance, no address and no fraction, and a table is in the order of its keys.
- *   RU2  Its limits count steps and units, which are the same on every machine.
- *   RU3  What works here does the same in Lua 5.4, or one of the things that Lua leaves open: in
- *        which order `pairs` goes, how long a table with gaps is. Whatever else Lua has is refused.
- *   RU4  A text means the same to all later versions, also one that fails: replicas of several may
- *        meet it. Whoever adds something to the language gives requests another form (request.c).
+ *        clock, random number or address, and a table is in the order of its keys.
+ *   RU2  Its limits count steps, which are the same on every machine and bound time and memory.
+ *   RU3  What works here does the same in Lua 5.4, or one of the things that Lua leaves open: the
+ *        order of `pairs`, the length of a table with holes, the order of equal values in a sort.
+ *   RU4  A request means the same to all later versions, also one that fails: replicas of several
+ *        may meet it. A change to the language or its charges needs another form (request.c).
  *   RU5  A rule changes or removes no file that it has not read, so it destroys nothing unseen.
  */
 #ifndef PACTFS_RULE_RULE_H
@@ -30,6 +29,7 @@
 #define RULE_NAMES_MAX  1000u  /* in a directory that it lists */
 #define RULE_MAKES_MAX  3u     /* files that were not there */
 #define RULE_ANSWER_MAX 200u   /* bytes */
+#define RULE_STEPS_MAX  1000000u
 
 struct rule_fault {
     uint32_t line;  /* from 1; 0: the rule itself has said what follows */
@@ -60,6 +60,12 @@ struct rule_outcome {
     struct bytes answer; /* what it returned, as text */
 };
 
+/* OK: *out says what became of it; the answer is in the arena. `call` NULL: it is only compiled. */
+enum err rule_run_lua(struct bytes text, const struct rule_call *call, struct arena *arena,
+                      struct rule_outcome *out);
+
+/* --- the subset of release 0.2 --- */
+
 struct rule; /* its text, parsed */
 
 /* NULL: it is none, and the fault says why. It points into the text, and the arena. */
@@ -67,5 +73,12 @@ const struct rule *rule_parse(struct bytes text, struct arena *arena, struct rul
 /* OK: *out says what became of it. */
 enum err rule_run(const struct rule *rule, const struct rule_call *call, struct arena *arena,
                   struct rule_outcome *out);
+
+/* --- for both --- */
+
+/* As memcmp; a prefix comes first. */
+int rule_text_order(struct bytes a, struct bytes b);
+/* Can it be the name of a file in a directory? */
+bool rule_is_name(struct bytes name);
 
 #endif

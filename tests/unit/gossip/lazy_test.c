@@ -687,6 +687,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_rule_that_fails_later_is_undone_whole),
         cmocka_unit_test(a_rule_finds_no_removed_directory),
         cmocka_unit_test(who_asked_may_forget),
+        cmocka_unit_test(a_rule_stays_in_its_interpreter),
         cmocka_unit_test(what_others_wrote_is_not_lost),
         cmocka_unit_test(a_rule_replaces_nothing_unseen),
         cmocka_unit_test(verdicts_by_example),

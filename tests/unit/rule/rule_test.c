@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * rule_test.c: the part of Lua that rules have does what Lua 5.4 does; the rest is refused, and so
- * is what takes too long.
+ * rule_test.c: the subset of release 0.2 does what Lua 5.4 does; the rest is refused, and so is
+ * what takes too long. What works in it gives the same answer in the sandbox.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "core/rule/request.h"
 #include "files.h"
 
 struct sample {
@@ -17,24 +18,33 @@ struct sample {
 };
 
 /* Its answer; or why it has failed. */
-static bool try_rule(const char *text, char out[256])
+static bool try_in(bool subset, const char *text, char out[256])
 {
-    const struct bytes words[] = {bytes_from("one"), bytes_from("two")};
+    const struct rule_request request = {.text = bytes_from(text),
+                                         .words = {bytes_from("one"), bytes_from("two")},
+                                         .count = 2,
+                                         .subset = subset};
     struct arena arena;
     struct files files;
     struct rule_outcome outcome = {.failed = true};
     arena_init(&arena);
     files_begin(&files, &arena);
-    const struct rule_call call = {words, 2, &files.face};
-    const struct rule *rule = rule_parse(bytes_from(text), &arena, &outcome.fault);
-    if (rule)
-        assert_int_equal(rule_run(rule, &call, &arena, &outcome), OK);
+    assert_int_equal(rule_execute(&request, &files.face, &arena, &outcome), OK);
     if (outcome.failed)
         snprintf(out, 256, "%s", outcome.fault.text);
     else
         snprintf(out, 256, "%.*s", (int)outcome.answer.len, (const char *)outcome.answer.data);
     arena_free(&arena);
     return !outcome.failed;
+}
+
+static bool try_rule(const char *text, char out[256])
+{
+    char again[256];
+    bool worked = try_in(true, text, out);
+    if (worked && (!try_in(false, text, again) || strcmp(out, again) != 0))
+        fail_msg("%s\n  ended in the sandbox with: %s", text, again);
+    return worked;
 }
 
 static void try_samples(const struct sample *samples, size_t count, bool work)
@@ -167,6 +177,13 @@ static const struct sample lua[] = {
     {"return nil and error(\"never\")", ""},
     {"local a = {10, 20, 30, n = 3} return a.n + a[#a]", "33"},
     {"return string.len(\"abc\") + string.len(12)", "5"},
+    /* What Lua leaves open. */
+    {"return #{1, 2, nil, 4}", "2"},
+    {"local s = '' for k in pairs({b = 1, a = 1, [7] = 1, [-1] = 1}) do s = s .. k end return s",
+     "-17ab"},
+    {"local t = {} for i = 1, 3000 do t[#t + 1] = -i end table.sort(t) return t[1]", "-3000"},
+    {"local function f(n) if n > 0 then f(n - 1) end end f(120)", ""},
+    {"for i = 1, 190 do read(i) end", ""},
 };
 
 static void rules_are_lua(void **state)
@@ -245,12 +262,29 @@ static void rules_have_limits(void **state)
     assert_false(try_rule(large, end));
 }
 
+/* These count no steps, and would each read 4 GB if a long text were scanned anew. */
+static void long_texts_are_scanned_once(void **state)
+{
+#define LONG(c) "local s = ('" c "'):rep(1000):rep(1000) "
+    static const char *const rules[] = {
+        LONG(" ") "s = s .. 7 local n for i = 1, 4000 do n = tonumber(s) end return n",
+        LONG("x") "for i = 1, 4000 do ('a'):find(s) end return 7",
+        LONG("0") "s = '%' .. s .. 'd' for i = 1, 4000 do s:format(7) end return s:format(7)"};
+    char end[256];
+    (void)state;
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        assert_int_equal(try_in(true, rules[i], end), true);
+        assert_string_equal(end, "7");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rules_are_lua),
         cmocka_unit_test(the_rest_is_refused),
         cmocka_unit_test(rules_have_limits),
+        cmocka_unit_test(long_texts_are_scanned_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

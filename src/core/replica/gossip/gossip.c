@@ -11,6 +11,9 @@
  *   LG3  While something is proposed, or accepted and not known to be decided, its time may come
  *        yet: nobody says that it makes nothing earlier.
  *   LG4  Who lacks something that the others have forgotten copies all of the volume.
+ *   LG5  A replica that release 0.2 has changed, or that has heard one of that release, accepts
+ *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
+ *        This outlasts a restart, so a partition does not change it.
  *
  * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
  * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log
@@ -20,15 +23,17 @@
 
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/optimistic/orderer.h"
+#include "core/store/replicate.h"
 
-enum { HAVE_ASKS = 1, HAVE_WHOLE = 2 };
+enum { HAVE_ASKS = 1, HAVE_WHOLE = 2, HAVE_LUA = 4 };
 
 struct bytes have_encode(const struct have *have, struct arena *arena)
 {
     size_t room = 21 + PAST_BYTES(have->past.count) + 4 * (size_t)have->count;
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     struct bytes bytes = {c.at, room};
-    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0)));
+    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) |
+                         (have->lua ? HAVE_LUA : 0)));
     put_u64(&c, have->time);
     put_past(&c, &have->past);
     put_u64(&c, have->numbered);
@@ -43,7 +48,8 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out)
 {
     struct cursor c = cursor_over(bytes.data, bytes.len);
     uint32_t flags = get_u8(&c);
-    *out = (struct have){.asks = flags & HAVE_ASKS, .whole = flags & HAVE_WHOLE};
+    *out = (struct have){
+        .asks = flags & HAVE_ASKS, .whole = flags & HAVE_WHOLE, .lua = flags & HAVE_LUA};
     out->time = get_u64(&c);
     out->past = get_past(&c, arena);
     out->numbered = get_u64(&c);
@@ -68,8 +74,8 @@ struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
 void gossip_tell(struct lazy *l, uint32_t to, bool asks)
 {
     struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
-    struct have have = {.asks = asks && !(MUTANT(gossip_never_asks) && l->serves),
-                        .whole = l->serves};
+    struct have have = {
+        .asks = asks && !(MUTANT(gossip_never_asks) && l->serves), .whole = l->serves, .lua = true};
     if (l->serves) {
         have.time = decide_floor(l, l->durable_time); /* LG3 */
         have.past = l->durable_past;
@@ -89,6 +95,7 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
 {
     n->heard = now_ns(l);
     n->whole = have->whole;
+    n->lua = have->lua;
     n->known = true;
     n->wait = 0;
     n->wants = have->asks;
@@ -309,9 +316,32 @@ static void ask_for_copy(struct lazy *l, uint64_t now)
     repair_copy_tick(l->repair);
 }
 
+/* LG5. The second byte of the store's note says that the others have the sandbox; release 0.2 reads
+ * only the first. A note that cannot be written now is tried again at the next tick. */
+static void check_releases(struct lazy *l)
+{
+    struct bytes note = store_note(l->store);
+    if (!l->loaded || l->broken)
+        return;
+    bool noted = note.len > 1 && note.data[1] == 'L';
+    bool before = l->releases_checked ? l->subset_only : !noted && journal_time(l->journal);
+    l->releases_checked = true;
+    l->subset_only = before && !l->neighbour_count;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        l->subset_only |= l->neighbours[i].known ? !l->neighbours[i].lua : before;
+    journal_limit_rules(l->journal, l->subset_only);
+    if (!l->serves || l->stopped || !note.len || noted != l->subset_only)
+        return;
+    uint8_t changed[STORE_NOTE_MAX];
+    memcpy(changed, note.data, note.len);
+    changed[1] = l->subset_only ? 0 : 'L';
+    (void)store_set_note(l->store, (struct bytes){changed, note.len > 1 ? note.len : 2});
+}
+
 void gossip_tick(struct lazy *l)
 {
     uint64_t now = now_ns(l);
+    check_releases(l);
     if (now < l->next_round)
         return;
     l->next_round = now + l->timing.heartbeat;

@@ -33,6 +33,7 @@ enum {
 struct have {
     bool asks;     /* to be told what it lacks */
     bool whole;    /* it has a copy of the volume; else it wants one */
+    bool lua;      /* it has the Lua sandbox, which release 0.2 lacks */
     uint64_t time; /* it makes nothing earlier any more */
     struct past past;
     uint64_t numbered;                /* so many decisions have taken effect there */
@@ -44,7 +45,8 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
 struct neighbour {
     uint32_t node;
     bool whole, known; /* known: what follows was said by it */
-    bool owed;         /* it has told something, and is to hear when that is on the disk */
+    bool lua;
+    bool owed; /* it has told something, and is to hear when that is on the disk */
     uint64_t heard;
     uint64_t wait;        /* it was told something: not before, unless it says what it has */
     struct transfer told; /* nor while that is in transit */
@@ -95,9 +97,10 @@ struct lazy {
     struct env_timer tick;
     uint64_t next_round, round;
     struct spread spread;
-    bool interested;  /* in what was heard last */
-    bool leaves;      /* the node shall have no replica any more */
-    enum err refused; /* why updates could not be taken last; OK: they could */
+    bool interested;                    /* in what was heard last */
+    bool leaves;                        /* the node shall have no replica any more */
+    bool subset_only, releases_checked; /* LG5 */
+    enum err refused;                   /* why updates could not be taken last; OK: they could */
 
     struct store_sync sync;
     bool syncing;

@@ -205,14 +205,12 @@ static enum err look_for_directory(struct ruled *u, struct rule_outcome *out)
 static enum err run(struct ruled *u, const struct rule_request *request, struct rule_outcome *out)
 {
     struct workspace *lab = &u->j->lab;
-    struct rule_call call = {request->words, request->count, &u->files};
     uint64_t mark = ws_mark(lab);
     *out = (struct rule_outcome){.failed = true};
     enum err err = look_for_directory(u, out);
     if (err != OK)
         return err == ERR_NOENT ? OK : err;
-    const struct rule *rule = rule_parse(request->text, &lab->arena, &out->fault);
-    err = rule ? rule_run(rule, &call, &lab->arena, out) : OK;
+    err = rule_execute(request, &u->files, &lab->arena, out);
     if (err != OK || out->failed)
         ws_rollback(lab, mark);
     return err;
@@ -251,6 +249,11 @@ enum err ruled_try(struct journal *j, struct workspace *ws, const struct apart_c
     return err;
 }
 
+void journal_limit_rules(struct journal *j, bool subset_only)
+{
+    j->options.subset_only = subset_only;
+}
+
 enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change *change,
                    struct fs_result *result)
 {
@@ -259,6 +262,8 @@ enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change 
     struct rule_outcome outcome;
     if (rule_unpack(change->op.value, &request) != OK)
         return ERR_INVAL;
+    if (!request.subset && j->options.subset_only)
+        return ERR_INVAL; /* as release 0.2 itself answers */
     ws_reset(&j->lab);
     enum err err = run(&u, &request, &outcome);
     if (err != OK)

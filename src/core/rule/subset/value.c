@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "core/base/assert.h"
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 /* RU2, RU4: these are a part of what a rule means. */
 #define STEPS_MOST  100000u
@@ -14,6 +14,8 @@
 #define DEPTH_MOST  400u
 #define VALUE_UNITS 32u
 STATIC_ASSERT(sizeof(struct value) <= VALUE_UNITS, "what is counted is enough");
+
+#define SCAN_SHORT 128u /* bytes */
 
 /* --- limits and failures --- */
 
@@ -51,6 +53,24 @@ void *run_take(struct run *r, uint64_t units)
     if (r->units > UNITS_MOST)
         run_fail(r, "the rule takes too much memory: more than %u MiB", UNITS_MOST >> 20);
     return r->failed ? NULL : arena_alloc(r->arena, units);
+}
+
+void run_scan(struct run *r, struct bytes text, text_scan *scan, void *out, size_t size)
+{
+    struct scanned {
+        struct bytes text;
+        text_scan *scan;
+        uint8_t result[32];
+    } key = {text, scan, {0}}, *known = NULL;
+    const struct hash_shape shape = {offsetof(struct scanned, result), sizeof key};
+    bool fresh = true;
+    INVARIANT(size <= sizeof key.result);
+    if (text.len > SCAN_SHORT)
+        known = hash_add(&r->scans, shape, &key, &fresh);
+    if (fresh)
+        scan(text, out);
+    if (known)
+        memcpy(fresh ? known->result : out, fresh ? out : known->result, size);
 }
 
 /* --- values --- */
@@ -146,7 +166,7 @@ static struct value calculate(struct run *r, enum node_type type, struct value a
 static int compare_texts(struct run *r, struct value a, struct value b)
 {
     size_t both = a.text.len < b.text.len ? a.text.len : b.text.len;
-    return run_spend(r, both / 64) ? text_compare(a.text, b.text) : 0;
+    return run_spend(r, both / 64) ? rule_text_order(a.text, b.text) : 0;
 }
 
 static bool is_equal(struct run *r, struct value a, struct value b)

@@ -4,7 +4,7 @@
  * through one does so alike everywhere (RU1).
  */
 #include "core/base/assert.h"
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 #define FIELD_UNITS 48u
 #define KEY_MOST    255u /* bytes: they are compared again and again */
@@ -20,20 +20,13 @@ struct table {
 STATIC_ASSERT(sizeof(struct field) <= FIELD_UNITS && sizeof(struct table) <= FIELD_UNITS,
               "what is counted is enough");
 
-int text_compare(struct bytes a, struct bytes b)
-{
-    size_t both = a.len < b.len ? a.len : b.len;
-    int order = both ? memcmp(a.data, b.data, both) : 0;
-    return order ? order : (a.len > b.len) - (a.len < b.len);
-}
-
 static int compare(struct value a, struct value b)
 {
     if (a.type != b.type)
         return a.type < b.type ? -1 : 1;
     if (a.type == V_INTEGER)
         return (a.integer > b.integer) - (a.integer < b.integer);
-    return text_compare(a.text, b.text);
+    return rule_text_order(a.text, b.text);
 }
 
 /* The first that is not before the key; or `count`. */

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 #define NAME_MOST 64u
 

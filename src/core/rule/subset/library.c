@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 #define FILE_STEPS 500u /* an access to a file takes as long as so many */
 
@@ -35,17 +35,30 @@ static struct list lua_tostring(struct run *r, const struct list *given)
     return run_one(r, text_value(run_text_of(r, value, "'tostring'")));
 }
 
+struct numeral {
+    int64_t integer;
+    bool whole, fraction;
+};
+
+static void scan_numeral(struct bytes text, void *out)
+{
+    struct numeral *numeral = out;
+    numeral->whole = read_integer(text, &numeral->integer, &numeral->fraction);
+}
+
 static struct list lua_tonumber(struct run *r, const struct list *given)
 {
-    struct value value = run_given(given, 0), number = value_integer(0);
-    bool fraction;
+    struct value value = run_given(given, 0);
+    struct numeral numeral = {0};
     if (given->count != 1)
         run_fail(r, "'tonumber' takes one value");
     if (value.type == V_INTEGER)
         return run_one(r, value);
-    if (value.type == V_STRING && read_integer(value.text, &number.integer, &fraction))
-        return run_one(r, number);
-    if (value.type == V_STRING && fraction)
+    if (value.type == V_STRING)
+        run_scan(r, value.text, scan_numeral, &numeral, sizeof numeral);
+    if (numeral.whole)
+        return run_one(r, value_integer(numeral.integer));
+    if (numeral.fraction)
         run_fail(r, "rules have whole numbers below 2^63, and no others");
     return run_one(r, (struct value){0});
 }
@@ -151,7 +164,7 @@ static int by_value(const void *a, const void *b)
 {
     const struct value *x = a, *y = b;
     return x->type == V_INTEGER ? (x->integer > y->integer) - (x->integer < y->integer)
-                                : text_compare(x->text, y->text);
+                                : rule_text_order(x->text, y->text);
 }
 
 /* Equal ones are the same, so it does not matter how it is done. */
@@ -192,17 +205,10 @@ static bool worked(struct run *r, enum err err, struct bytes name)
     return false;
 }
 
-static bool is_name(struct bytes name)
-{
-    bool dots = name.len <= 2 && memcmp(name.data, "..", name.len) == 0;
-    return !dots && name.len <= 255 && !memchr(name.data, '/', name.len) &&
-           !memchr(name.data, 0, name.len);
-}
-
 static struct bytes file_name(struct run *r, const struct list *given)
 {
     struct bytes name = run_text_of(r, run_given(given, 0), "the name of a file");
-    if (!r->failed && !is_name(name))
+    if (!r->failed && !rule_is_name(name))
         run_fail(r, "a file is named by a name in the directory, without '/'");
     run_spend(r, FILE_STEPS);
     return name;
@@ -259,7 +265,7 @@ static struct list file_remove(struct run *r, const struct list *given)
 
 static int by_text(const void *a, const void *b)
 {
-    return text_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+    return rule_text_order(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
 static struct list file_names(struct run *r, const struct list *given)

@@ -3,7 +3,7 @@
  * parse.c: a rule's text becomes a tree, by the grammar of the Lua 5.4 manual, section 9. What has
  * failed reads on as if the text had ended, so that nothing else looks for failures.
  */
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 #define NESTED_MOST 100u
 

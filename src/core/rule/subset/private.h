@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * private.h: what the files of the interpreter share.
+ * private.h: what the files of the interpreter of release 0.2 share. Its results must not change,
+ * nor the steps and units that it counts (RU4).
  *
  *   lex.c      words and signs
  *   parse.c    a tree of them
@@ -13,6 +14,7 @@
 #ifndef PACTFS_RULE_PRIVATE_H
 #define PACTFS_RULE_PRIVATE_H
 
+#include "core/base/hash_table.h"
 #include "core/rule/rule.h"
 
 /* --- lex.c --- */
@@ -172,9 +174,10 @@ struct run {
     struct arena *arena;
     struct rule_outcome *out;
     struct variable *locals, *globals;
-    struct table *strings; /* functions on texts */
-    struct table *known;   /* names of files that it has read or written */
-    struct list answer;    /* of the function that returns */
+    struct table *strings;   /* functions on texts */
+    struct table *known;     /* names of files that it has read or written */
+    struct list answer;      /* of the function that returns */
+    struct hash_table scans; /* of run_scan */
     uint64_t steps, units;
     uint32_t depth, line;
     bool failed; /* nothing else is done */
@@ -188,6 +191,10 @@ bool run_spend(struct run *r, uint64_t steps);
 bool run_deeper(struct run *r);
 /* Memory; NULL: it has failed. */
 void *run_take(struct run *r, uint64_t units);
+/* For work on a text that counts no steps: `scan` fills the `size` bytes at `out`, and on a long
+ * text it runs only once. Texts never change, so the limit on memory bounds that work. */
+typedef void text_scan(struct bytes text, void *out);
+void run_scan(struct run *r, struct bytes text, text_scan *scan, void *out, size_t size);
 struct value run_text(struct run *r, struct bytes text); /* a copy */
 struct list run_list(struct run *r, uint32_t count);     /* of nil; without items: it has failed */
 struct list run_one(struct run *r, struct value value);
@@ -222,7 +229,6 @@ void table_set(struct run *r, struct table *table, struct value key, struct valu
 int64_t table_length(const struct table *table);
 /* The first behind that key (NIL: of all). False: there is none. */
 bool table_next(const struct table *table, struct value *key, struct value *value);
-int text_compare(struct bytes a, struct bytes b);
 
 /* --- strings.c, library.c --- */
 

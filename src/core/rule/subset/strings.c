@@ -4,7 +4,7 @@
  */
 #include <stdio.h>
 
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 #define SPECIALS "^$*+?.([%-" /* of patterns */
 
@@ -97,12 +97,19 @@ static struct list text_rep(struct run *r, const struct list *given)
     return run_one(r, (struct value){.type = V_STRING, .text = {all, (size_t)(at - all)}});
 }
 
-static bool has_special(struct bytes text)
+static void scan_specials(struct bytes text, void *out)
 {
-    for (size_t i = 0; i < text.len; i++)
-        if (text.data[i] && strchr(SPECIALS, text.data[i]))
-            return true;
-    return false;
+    bool *found = out;
+    *found = false;
+    for (size_t i = 0; i < text.len && !*found; i++)
+        *found = text.data[i] && strchr(SPECIALS, text.data[i]);
+}
+
+static bool has_special(struct run *r, struct bytes text)
+{
+    bool found;
+    run_scan(r, text, scan_specials, &found, sizeof found);
+    return found;
 }
 
 /* Where it begins and where it ends. */
@@ -111,7 +118,7 @@ static struct list text_find(struct run *r, const struct list *given)
     struct bytes text = text_at(r, given, 0), wanted = text_at(r, given, 1);
     int64_t from = place_in(text, number_at(r, given, 2, 1));
     from = from < 1 ? 1 : from;
-    if (!is_true(run_given(given, 3)) && has_special(wanted))
+    if (!is_true(run_given(given, 3)) && has_special(r, wanted))
         run_fail(r, "rules have no patterns; to look for the text as it is: find(text, wanted, 1, "
                     "true)");
     struct list found = run_one(r, (struct value){0}), end = run_one(r, (struct value){0});
@@ -137,12 +144,13 @@ struct form {
     bool left, zeros;
     size_t width;
     char type;
+    size_t len; /* of its text, without the % */
 };
 
-/* Behind a %; moves *at behind it. */
-static struct form read_form(struct run *r, struct bytes format, size_t *at)
+static void scan_form(struct bytes format, void *out)
 {
     struct form form = {.type = 0};
+    size_t *at = &form.len;
     for (; *at < format.len && (format.data[*at] == '-' || format.data[*at] == '0'); ++*at) {
         form.left |= format.data[*at] == '-';
         form.zeros |= format.data[*at] == '0';
@@ -151,6 +159,15 @@ static struct form read_form(struct run *r, struct bytes format, size_t *at)
         form.width = form.width * 10 + format.data[*at] - '0';
     if (*at < format.len)
         form.type = (char)format.data[(*at)++];
+    *(struct form *)out = form;
+}
+
+/* Behind a %; moves *at behind it. */
+static struct form read_form(struct run *r, struct bytes format, size_t *at)
+{
+    struct form form;
+    run_scan(r, (struct bytes){format.data + *at, format.len - *at}, scan_form, &form, sizeof form);
+    *at += form.len;
     bool plain = !form.left && !form.zeros && !form.width;
     if (form.width > 99 ||
         (form.type != 'd' && (form.type != 's' || form.zeros) && (form.type != '%' || !plain)))

@@ -4,7 +4,7 @@
  * nothing: each function that changes something looks first.
  */
 #include "core/base/assert.h"
-#include "core/rule/private.h"
+#include "core/rule/subset/private.h"
 
 enum flow { FLOW_ON, FLOW_BROKEN, FLOW_RETURNED };
 
@@ -458,5 +458,6 @@ enum err rule_run(const struct rule *rule, const struct rule_call *call, struct 
     run_block(&r, rule->block);
     if (!r.failed)
         out->answer = answer_of(&r);
+    hash_free(&r.scans);
     return r.err;
 }
