@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * import.c: see import.h.
+ */
+#include "core/import/import.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/base/assert.h"
+#include "core/base/saved.h"
+#include "core/base/utf8.h"
+#include "core/import/private.h"
+
+#define PIECE 65536u
+#define BOM   "\xef\xbb\xbf" /* a byte-order mark inside, where files were concatenated */
+
+struct import {
+    struct import_options options;
+    struct import_fault fault;
+    struct saved saved;
+    struct text plain; /* read and decoded, but from `at` on not parsed yet */
+    size_t at;
+    uint64_t line; /* at `at` */
+    bool begun, ended, any;
+    struct csv_row row, header; /* header.count 0: there is none */
+    uint64_t row_line;
+    uint32_t width, key;
+    struct text value;
+    uint8_t raw[PIECE], decoded[SAVED_ROOM(PIECE)];
+};
+
+__attribute__((format(printf, 3, 4))) static bool fail(struct import *im, uint64_t line,
+                                                       const char *format, ...)
+{
+    va_list arguments;
+    if (im->fault.text[0])
+        return false;
+    im->fault.line = line;
+    va_start(arguments, format);
+    vsnprintf(im->fault.text, sizeof im->fault.text, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+/* --- text --- */
+
+static struct bytes unparsed(const struct import *im)
+{
+    return (struct bytes){(const uint8_t *)text_string(&im->plain) + im->at,
+                          im->plain.len - im->at};
+}
+
+static bool begins(struct bytes text, const char *prefix)
+{
+    return text.len >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
+}
+
+/* Afterwards the longest row that is permitted lies in the buffer. */
+static void fill(struct import *im)
+{
+    if (im->ended || im->plain.len - im->at > IMPORT_ROW_MAX)
+        return;
+    if (im->at)
+        memmove(im->plain.data, im->plain.data + im->at, im->plain.len - im->at);
+    im->plain.len -= im->at;
+    im->at = 0;
+    while (!im->ended && im->plain.len <= (size_t)2 * IMPORT_ROW_MAX) {
+        size_t len = im->options.read(im->options.ctx, im->raw, PIECE);
+        text_add_bytes(&im->plain, im->decoded,
+                       saved_decode(&im->saved, im->raw, len, im->decoded));
+        im->ended = len < PIECE;
+    }
+    if (im->ended && !saved_whole(&im->saved))
+        fail(im, 0, "the table ends in the middle of a UTF-16 character; save it again");
+    if (im->ended && im->plain.len && im->plain.data[im->plain.len - 1] == '\x1a')
+        im->plain.len--; /* MS-DOS's end of file */
+}
+
+static void pass(struct import *im, size_t len)
+{
+    const uint8_t *at = unparsed(im).data, *end = at + len;
+    for (; (at = memchr(at, '\n', (size_t)(end - at))); at++)
+        im->line++;
+    im->at += len;
+}
+
+/* The length of the beginning that is UTF-8 without NUL. */
+static size_t text_length(struct bytes text)
+{
+    size_t at = 0, len = 1;
+    for (; len && at < text.len && text.data[at]; at += len)
+        len = text.data[at] < 0x80 ? 1 : utf8_decode(text.data + at, text.len - at, NULL);
+    return at;
+}
+
+/* --- rows --- */
+
+static bool row_fault(struct import *im, enum csv_result result)
+{
+    if (result == CSV_OPEN_QUOTE || result == CSV_MORE)
+        return fail(im, result == CSV_MORE ? im->row_line : im->line,
+                    "a quote is never closed%s; if quotes are ordinary text, add --no-quotes",
+                    result == CSV_MORE ? ", or the row is longer than 1 MiB" : "");
+    if (result == CSV_AFTER_QUOTE)
+        return fail(im, im->line,
+                    "text follows a closing quote; double each quote inside a quoted field, or add "
+                    "--no-quotes");
+    return fail(im, im->row_line, "the row has more than %u fields", CSV_FIELDS_MAX);
+}
+
+/* The next that is not empty. */
+static bool read_row(struct import *im, struct csv_row *row)
+{
+    do {
+        fill(im);
+        if (begins(unparsed(im), BOM))
+            im->at += strlen(BOM);
+        struct bytes text = unparsed(im);
+        bool last = im->ended && text.len <= IMPORT_ROW_MAX;
+        if (!text.len || im->fault.text[0])
+            return false;
+        text.len = text.len < IMPORT_ROW_MAX ? text.len : IMPORT_ROW_MAX;
+        enum csv_result result = csv_read(text, last, im->options.dialect, row);
+        size_t good = text_length((struct bytes){text.data, row->len});
+        im->row_line = im->line;
+        pass(im, good);
+        if (good < row->len && result != CSV_MORE)
+            return fail(im, im->line,
+                        "byte 0x%02x is not UTF-8 or UTF-16 text; save the table as UTF-8, or "
+                        "convert it, as with: iconv -f WINDOWS-1252 -t UTF-8",
+                        text.data[good]);
+        if (result != CSV_ROW)
+            return row_fault(im, result);
+    } while (!row->filled);
+    return true;
+}
+
+static const char *separator_name(uint8_t separator, char name[4])
+{
+    snprintf(name, 4, "'%c'", separator);
+    return separator == '\t' ? "tab" : name;
+}
+
+static bool check_width(struct import *im, const struct csv_row *row)
+{
+    char name[4];
+    const char *separator = separator_name(im->options.dialect.separator, name);
+    if (row->count == 1)
+        return fail(im, im->row_line,
+                    "the row has no separator (%s), so it has no value; name another one with "
+                    "--separator, or leave out lines above the table with --skip",
+                    separator);
+    if (row->count < im->width || row->filled > im->width)
+        return fail(im, im->row_line,
+                    "the row has %u fields, and the table has %u columns; put fields that contain "
+                    "the separator (%s) in quotes",
+                    row->count < im->width ? row->count : row->filled, im->width, separator);
+    return true;
+}
+
+/* --- the beginning --- */
+
+static void skip_lines(struct import *im)
+{
+    for (fill(im); im->line <= im->options.skip && unparsed(im).len; fill(im)) {
+        struct bytes text = unparsed(im);
+        const uint8_t *end = memchr(text.data, '\n', text.len);
+        pass(im, end ? (size_t)(end - text.data) + 1 : text.len);
+    }
+    struct bytes text = unparsed(im);
+    if (begins(text, "sep=") && text.len > 5 && text.data[4] != '\n' && text.data[5] == '\n') {
+        if (!im->options.dialect.separator) /* Excel's way to name it */
+            im->options.dialect.separator = text.data[4];
+        pass(im, 6);
+    }
+}
+
+static uint8_t lower(uint8_t c)
+{
+    return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
+}
+
+/* Its index, or CSV_FIELDS_MAX. */
+static uint32_t column_named(const struct csv_row *row, const char *name)
+{
+    for (uint32_t i = 0; i < row->filled; i++) {
+        struct bytes field = csv_field(row, i);
+        size_t same = 0;
+        while (same < field.len && lower(field.data[same]) == lower((uint8_t)name[same]))
+            same++;
+        if (same == field.len && !name[same])
+            return i;
+    }
+    return CSV_FIELDS_MAX;
+}
+
+/* The first row is in im->header. It stays there, or is left to be read again. */
+static bool choose_header(struct import *im, const struct survey *survey, size_t first_at)
+{
+    const struct import_options *options = &im->options;
+    uint32_t key = column_named(&im->header, options->key ? options->key : "key");
+    bool named = key < CSV_FIELDS_MAX && column_named(&im->header, "value") < CSV_FIELDS_MAX;
+    bool unknown = options->header == IMPORT_HEADER_UNKNOWN;
+    if (options->key && key == CSV_FIELDS_MAX)
+        return fail(im, im->row_line, "the header has no column '%.100s'", options->key);
+    if (options->header == IMPORT_HEADER_YES || options->key || (unknown && named)) {
+        im->key = key < CSV_FIELDS_MAX ? key : 0;
+        im->width = im->header.filled > 2 ? im->header.filled : 2;
+        return check_width(im, &im->header);
+    }
+    if (unknown && survey->header_likely && check_width(im, &im->header))
+        return fail(im, im->row_line,
+                    "this row looks like a header; add --header if it is one, or else --no-header");
+    im->header.count = 0;
+    im->at = first_at;
+    im->line = im->row_line;
+    return true;
+}
+
+static bool begin(struct import *im)
+{
+    uint8_t rival = 0;
+    im->begun = true;
+    skip_lines(im);
+    const struct sample sample = {unparsed(im), im->ended, &im->row};
+    if (begins(sample.text, "PK\3\4") || begins(sample.text, "\xd0\xcf\x11\xe0"))
+        return fail(im, 0, "this is a workbook or an archive; save the table as CSV");
+    struct csv_dialect *dialect = &im->options.dialect;
+    struct survey survey = dialect->separator ? survey_with(&sample, *dialect)
+                                              : survey_detect(&sample, dialect->no_quotes, &rival);
+    *dialect = survey.dialect;
+    im->width = survey.width > 2 ? survey.width : 2;
+    if (!read_row(im, &im->header))
+        return false;
+    if (rival)
+        return fail(im, im->row_line,
+                    "both '%c' and '%c' could be the separator; name it with --separator",
+                    dialect->separator, rival);
+    return choose_header(im, &survey, im->at - im->header.len);
+}
+
+/* --- records --- */
+
+static void add_json_string(struct text *out, struct bytes text)
+{
+    size_t from = 0;
+    text_add_bytes(out, "\"", 1);
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        if (c >= ' ' && c != '"' && c != '\\')
+            continue;
+        text_add_bytes(out, text.data + from, i - from);
+        text_add(out, c < ' ' ? "\\u%04x" : "\\%c", c);
+        from = i + 1;
+    }
+    text_add_bytes(out, text.data + from, text.len - from);
+    text_add_bytes(out, "\"", 1);
+}
+
+static struct bytes join_columns(struct import *im)
+{
+    struct text *out = &im->value;
+    bool named = im->header.count > 0;
+    text_clear(out);
+    for (uint32_t i = 0; i < im->width; i++) {
+        if (i == im->key)
+            continue;
+        text_add_bytes(out, out->len ? "," : named ? "{" : "[", 1);
+        if (named) {
+            add_json_string(out, csv_field(&im->header, i));
+            text_add_bytes(out, ":", 1);
+        }
+        add_json_string(out, csv_field(&im->row, i));
+    }
+    text_add_bytes(out, named ? "}" : "]", 1);
+    return (struct bytes){(const uint8_t *)out->data, out->len};
+}
+
+bool import_next(struct import *im, struct import_record *out)
+{
+    if ((!im->begun && !begin(im)) || !read_row(im, &im->row))
+        return im->any ? false : fail(im, 0, "the table has no records");
+    if (!check_width(im, &im->row))
+        return false;
+    *out = (struct import_record){.key = csv_field(&im->row, im->key), .line = im->row_line};
+    if (!out->key.len)
+        return fail(im, im->row_line, "the key, in column %u, is empty", im->key + 1);
+    out->value = im->width == 2 ? csv_field(&im->row, 1 - im->key) : join_columns(im);
+    im->any = true;
+    return true;
+}
+
+struct import *import_new(const struct import_options *options)
+{
+    struct import *im = allocated(malloc(sizeof *im));
+    memset(im, 0, offsetof(struct import, raw));
+    im->options = *options;
+    im->saved.exact = true;
+    im->line = 1;
+    return im;
+}
+
+const struct import_fault *import_fault(const struct import *im)
+{
+    return &im->fault;
+}
+
+void import_free(struct import *im)
+{
+    text_free(&im->plain);
+    text_free(&im->row.storage);
+    text_free(&im->header.storage);
+    text_free(&im->value);
+    free(im);
+}
