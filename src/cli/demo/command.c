@@ -44,6 +44,12 @@ static int find_place(const struct arguments *arguments, struct demo *demo)
 
 /* --- what is to be shown --- */
 
+/* With its own replica, or with the copy that its mount has hoarded. */
+static bool works_when_cut_off(const struct contract *contract)
+{
+    return contract_is_lazy(contract) || contract->apart;
+}
+
 /* Can so many nodes and mounts show the contract? */
 static int check_size(const struct demo *demo, const struct contract *contract)
 {
@@ -72,7 +78,7 @@ static int take_wish(const struct arguments *arguments, struct demo *demo,
         nodes = 1;
     else if (contract->replicas > nodes)
         nodes = contract->replicas < DEMO_NODES_MAX ? contract->replicas : DEMO_NODES_MAX;
-    if (contract_is_lazy(contract)) /* what one machine does alone, another does not see */
+    if (works_when_cut_off(contract)) /* what one machine does alone, another does not see */
         mounts = 2;
     if (!option_number(arguments, &node_range, &nodes) ||
         !option_number(arguments, &mount_range, &mounts))
@@ -196,7 +202,7 @@ static void print_next(const struct arguments *arguments, const struct demo *dem
                shell_word(demo->mounts[i].dir));
     if (demo->alone)
         advise_alone(&advice);
-    else if (demo->mount_count > 1 && known && contract_is_lazy(&contract))
+    else if (demo->mount_count > 1 && known && works_when_cut_off(&contract))
         advise_to_part(&advice);
     else
         advise_on_nodes(&advice);
@@ -423,12 +429,12 @@ static void foretell(const struct demo *demo, const char *verb, unsigned node)
     text_free(&why);
 }
 
-/* Where each copy answers alone, a machine that is cut off works on: its mount, too. */
+/* Then a node is cut off together with the mounts on its machine. */
 static bool copies_go_on(const struct demo *demo)
 {
     struct sight sight = sight_look(demo);
     struct contract contract;
-    bool alone = volume_contract(sight.volume, &contract) && contract_is_lazy(&contract);
+    bool alone = volume_contract(sight.volume, &contract) && works_when_cut_off(&contract);
     sight_free(&sight);
     return alone;
 }

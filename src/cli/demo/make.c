@@ -17,6 +17,7 @@
 #include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/demo/demo.h"
+#include "cli/taken.h"
 #include "cli/volume.h"
 #include "core/registry/membership.h"
 #include "io/fuse/mount.h"
@@ -352,6 +353,31 @@ int demo_mount(struct demo *demo)
     return code;
 }
 
+/* The mount gets a whole copy of the volume, with which it works when it is cut off. */
+static int hoard(const struct demo *demo, unsigned number)
+{
+    const char *home = demo->nodes[number % demo->node_count].home;
+    struct mount_entry entry;
+    struct client client;
+    if (!mounts_find(home, demo->mounts[number].dir, &entry) || !mounts_open(home, &entry, &client))
+        return complain("the mount's process has ended; its log is in %s/mounts", home);
+    json_t *answer = client_ask_to_end(&client, "take", false, WAIT_MS);
+    int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
+    client_close(&client);
+    json_decref(answer);
+    for (uint64_t end = monotonic_ms() + PROGRESS_MS; code == EXIT_DONE && !interrupted;) {
+        json_t *taken = taken_ask(home, &entry);
+        bool safe = json_get_true(taken, "safe");
+        json_decref(taken);
+        if (safe)
+            break;
+        if (monotonic_ms() > end)
+            code = complain("the volume was not hoarded in time; the log is in %s/mounts", home);
+        poll(NULL, 0, STEP_MS);
+    }
+    return code;
+}
+
 /* --- all of it --- */
 
 /* One volume in the home of the one node, which mounts it itself. */
@@ -415,7 +441,14 @@ static int make_cell(struct demo *demo, const struct contract *contract, uint64_
     }
     for (unsigned i = 0; i < demo->mount_count && code == EXIT_DONE && !interrupted; i++)
         step(began, "mounted at %s, by '%s'", demo->mounts[i].dir, demo_name(i % demo->node_count));
-    return code == EXIT_DONE && !interrupted ? wait_for_strength(demo, wanted, began) : code;
+    if (code == EXIT_DONE && !interrupted)
+        code = wait_for_strength(demo, wanted, began);
+    for (unsigned i = 0; contract->apart && i < demo->mount_count && i < demo->node_count; i++) {
+        code = code == EXIT_DONE ? hoard(demo, i) : code;
+        if (code == EXIT_DONE && !interrupted)
+            step(began, "'%s' has hoarded the volume, and can work offline", demo_name(i));
+    }
+    return code;
 }
 
 int demo_make(struct demo *demo, const struct contract *contract)
