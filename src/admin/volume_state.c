@@ -121,6 +121,8 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
     else if (json_array_size(json_object_get(volume, "liars")))
         snprintf(buf, size, "works, and a replica is FAULTY: see pactfs volume show %s",
                  answer_text(volume, "name"));
+    else if (json_get_true(volume, "size_reached"))
+        snprintf(buf, size, "FULL: remove files or snapshots, or raise its size");
     else
         snprintf(buf, size, "healthy");
 }

@@ -354,6 +354,8 @@ void volume_add_sizes(const struct cell_home *home, json_t *volumes)
         json_t *size = json_object_get(answer, "live_bytes");
         if (size)
             json_object_set(volume, "live_bytes", size);
+        if (json_get_true(answer, "size_reached"))
+            json_object_set_new(volume, "size_reached", json_true());
         asked = answer_ok(answer) ? asked + 1 : ASK_MOST;
         json_decref(answer);
     }

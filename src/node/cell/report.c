@@ -261,6 +261,8 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     plain.size_bytes = 0;
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;
+    if (contract_is_lazy(&plain)) /* release 0.2 has none there */
+        memset(plain.snapshots, 0, sizeof plain.snapshots);
     plain.apart = false; /* "apart" says so */
     contract_print(&plain, text, sizeof text);
     json_object_set_new(line, "contract", json_string(text));
@@ -385,6 +387,13 @@ static json_t *liars_json(const struct rm_status *status)
     return list;
 }
 
+/* A large write would be refused. */
+static bool has_reached_size(struct store *store)
+{
+    const uint64_t margin = 4u << 20, part = store_live_bytes(store) / 16;
+    return !store_may_grow(store, part < margin ? part : margin);
+}
+
 /* What only the replica manager and the store of this node know. */
 static void add_live(json_t *json, const struct rm_status *status, struct store *store)
 {
@@ -399,6 +408,8 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
         json_number(status->view_changes), "live_bytes", json_number(s.live_bytes), "log_bytes",
         json_number(s.log_bytes), "disk_available", json_number(s.disk_available), "problems",
         json_number(s.problems), "full", s.full, "failed", s.failed);
+    if (has_reached_size(store))
+        json_object_set_new(live, "size_reached", json_true());
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
     json_object_set_new(live, "recovers", json_true()); /* see volumes/survey.h */
