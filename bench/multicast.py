@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""How fast three machines order messages: core/multicast/cast.h beside corosync's closed process groups (CPG).
+"""How fast three machines order messages: `pactfs group` and its protocol alone, beside corosync's closed process groups (CPG).
 
   bench/multicast.py [--build DIR] [--rounds N] [--count N] [--json FILE]
 
-One of three members says messages of 64 bytes and of 4 KiB, one and 64 at a time, and counts each when all three have it. The machines are
-network namespaces (tests/cluster/machines.py), everything between them is encrypted, and the two systems take turns. Prints the medians of all
-rounds. Needs root, corosync, libcpg-dev, and the program cast_bench: ninja -C DIR tests/unit/tls/cast_bench
+One of three members says messages of 64 bytes and of 4 KiB, one and 64 at a time, and counts each when all three have it. With
+`pactfs group` and with corosync, all three programs answer each message through the group. The machines are network namespaces
+(tests/cluster/machines.py), everything between them is encrypted, and the systems take turns. Prints the medians of all rounds. Needs root,
+corosync, libcpg-dev, and the programs: ninja -C DIR pactfs tests/unit/tls/cast_bench
 """
 import argparse
 import json
@@ -77,11 +78,34 @@ class Cast:
 
     def __init__(self, made, top, build):
         self.program, self.keys = os.path.join(build, 'tests/unit/tls/cast_bench'), os.path.join(top, 'keys')
-        self.addresses = [f'{machine.address}:4700' for machine in made]
+        self.addresses = [f'{machine.address}:4800' for machine in made]
         subprocess.run([self.program, self.keys, 'keys'], check=True)
 
     def start(self, machine, words, **options):
         return machine.popen(self.program, self.keys, str(machine.number), *words, *self.addresses, **options)
+
+    def close(self):
+        pass
+
+
+class Group:
+    """A node on each machine, and a program at the other end of the pipes of `pactfs group`."""
+    name = 'pactfs group'
+
+    def __init__(self, made, top, build):
+        self.program, self.started, self.size = os.path.join(top, 'group_lines'), 0, len(made)
+        subprocess.run(['cc', '-O2', '-D_GNU_SOURCE', '-o', self.program, os.path.join(TOP, 'bench', 'group_lines.c')], check=True)
+        machines.BINARY = os.path.join(build, 'pactfs')
+        made[0].init()
+        for machine in made[1:]:
+            machine.join(made[0])
+        machines.until('the registry has three members', lambda: len(made[0].json('status')['registry']['members']) == len(made))
+
+    def start(self, machine, words, **options):
+        group = f'bench{self.started // self.size}'  # a new one for each measurement
+        self.started += 1
+        return machine.popen(self.program, str(machine.number), *words, machines.BINARY, 'group', group, '--order', 'sequencer',
+                             '--home', machine.home, **options)
 
     def close(self):
         pass
@@ -112,7 +136,7 @@ def main():
         made = [all_machines.add(name) for name in 'abc']
         systems = []
         try:
-            for system in (Cast, Cpg):
+            for system in (Group, Cast, Cpg):
                 systems.append(system(made, all_machines.top, os.path.abspath(options.build)))
             for _ in range(options.rounds):
                 for shape in SHAPES:

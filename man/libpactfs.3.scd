@@ -64,6 +64,18 @@ and *PACTFS_SNAPSHOT_LIST* manage snapshots.
 With _replicate = gossip_ or _bayou_, two machines can create the same name concurrently. With *PACTFS_FORCED* a change of a name waits
 until a majority of the replicas has ordered it. *PACTFS_IMMEDIATE* needs all replicas.
 
+## Causality tokens
+
+On _edge_ and _calendar_ volumes, *pactfs_token* gives a string that stands for all that the connection has read and written.
+*pactfs_await* takes the token of another connection or mount, and returns 0 when all later calls include its changes, or *-ETIMEDOUT*.
+
+## Process groups
+
+_<pactfs/group.h>_ offers ordered multicast with view synchrony to programs on a cell's nodes. *pactfs_group_join* joins or founds a
+group, *pactfs_group_send* multicasts a message, and *pactfs_group_receive* returns the next message or view. *pactfs_group_fd* is for
+*poll*(2). *pactfs_group_leave* leaves once all members have the caller's messages, and *pactfs_group_close* frees the handle. See
+_docs/guides/groups.md_.
+
 # RETURN VALUE
 
 Functions return a negative *errno*(3) value on failure.

@@ -49,8 +49,9 @@
 extern "C" {
 #endif
 
-#define PACTFS_TEXT_MAX 512
-#define PACTFS_NAME_MAX 256 /* with the NUL */
+#define PACTFS_TEXT_MAX  512
+#define PACTFS_NAME_MAX  256   /* with the NUL */
+#define PACTFS_TOKEN_MAX 16384 /* likewise; most tokens have 50 to 200 characters */
 
 struct pactfs;      /* a volume in reach */
 struct pactfs_txn;  /* a transaction */
@@ -87,9 +88,15 @@ enum pactfs_op {
     PACTFS_SNAPSHOT_DELETE, /* path: its name */
     PACTFS_SNAPSHOT_FIND,   /* path: its name -> offset: of which moment it is */
     PACTFS_SNAPSHOT_LIST,   /* buf (array of struct pactfs_snapshot), size, offset: as LIST */
-    PACTFS_STAYS            /* path or file, no txn -> 1: what was done to it so far is not undone
+    PACTFS_STAYS,           /* path or file, no txn -> 1: what was done to it so far is not undone
                                any more, nor does anything come before it; 0: not yet. In a volume
                                whose replicas do not go on alone always 1 */
+    PACTFS_TOKEN, /* buf, size, no txn -> the length of a string: the causality token of all that
+                     this connection has read and written. -ERANGE; -EOPNOTSUPP unless each
+                     replica answers alone. docs/guides/multi-site.md */
+    PACTFS_AWAIT  /* path: a token; offset: a timeout in ms; no txn. After 0, all calls see
+                     the token's changes. -ETIMEDOUT: no usable replica has them; -EINVAL: it is
+                     damaged; -EXDEV: of another volume; -EBUSY: too many wait; -EOPNOTSUPP */
 };
 
 #define PACTFS_LOST 1 /* of BEGIN: it has lost several times; others shall let it through */
@@ -193,6 +200,8 @@ int pactfs_begin_snapshot(struct pactfs *volume, const char *name, struct pactfs
 int pactfs_commit(struct pactfs *volume, struct pactfs_txn *txn);
 int pactfs_commit_tell(struct pactfs *volume, struct pactfs_txn *txn); /* PACTFS_TELL */
 int pactfs_stays(struct pactfs *volume, const char *path);
+int pactfs_token(struct pactfs *volume, char *token, size_t size);
+int pactfs_await(struct pactfs *volume, const char *token, uint64_t timeout_ms);
 int pactfs_rollback(struct pactfs *volume, struct pactfs_txn *txn);
 
 #ifdef __cplusplus

@@ -38,6 +38,8 @@ static bool writes_data(const struct arguments *arguments)
     if (strcmp(arguments->command, "backup") == 0)
         return arguments->word_count == 2 && strcmp(arguments->words[1], "-") == 0 &&
                !option_given(arguments, "--restore");
+    if (strcmp(arguments->command, "group") == 0) /* a stream of JSON objects */
+        return !option_given(arguments, "--help");
     return strcmp(arguments->command, "versions") == 0 && option_given(arguments, "--show");
 }
 

@@ -20,6 +20,7 @@ cli_sources += files(
   'command_snapshot.c',
   'command_status.c',
   'command_take.c',
+  'command_token.c',
   'command_trash.c',
   'command_txn.c',
   'command_up.c',
@@ -45,6 +46,7 @@ cli_sources += files(
 subdir('commands')
 subdir('conflicts')
 subdir('demo')
+subdir('group')
 subdir('top')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),

@@ -156,6 +156,10 @@ static void start(struct job *job)
     case PACTFS_SNAPSHOT_LIST:
         snapshot_begin(job);
         return;
+    case PACTFS_TOKEN:
+    case PACTFS_AWAIT:
+        token_begin(job);
+        return;
     }
     job_finish(job, -EINVAL);
 }

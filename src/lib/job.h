@@ -29,8 +29,9 @@ struct job {
     struct job *same;     /* those that wait for what this one finds */
     uint64_t dir2;        /* of path2 */
     char name2[FS_NAME_MAX + 1];
-    size_t moved; /* bytes */
-    bool made;    /* the file, by this call */
+    size_t moved;                /* bytes */
+    bool made;                   /* the file, by this call */
+    uint64_t began_ms, asked_ms; /* of a wait for a token, and of its last attempt */
 };
 
 /* --- job.c --- */
@@ -56,9 +57,10 @@ void job_unlearn(struct pactfs_txn *txn, uint64_t ino);
 
 /* --- what calls are about: each begins a job whose operation is its own --- */
 
-void file_begin(struct job *job); /* files.c */
-void name_begin(struct job *job); /* names.c */
-void txn_begin(struct job *job);  /* transactions.c */
+void file_begin(struct job *job);  /* files.c */
+void name_begin(struct job *job);  /* names.c */
+void txn_begin(struct job *job);   /* transactions.c */
+void token_begin(struct job *job); /* tokens.c */
 
 /* moments.c: a transaction that reads the volume as it was */
 void moment_open(struct job *job);

@@ -14,6 +14,15 @@ foreach name : ['cell', 'away', 'boot', 'mount', 'leaving', 'locks', 'scrub', 'r
   test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), depends: [cell_tool, crowd_tool, library_tool, pactfs, pactfs_next, fsx_exe, posix_exe], env: cell_env, timeout: {'twins': 18000, 'many_volumes': 1200}.get(name, 300),
     is_parallel: name != 'crowd', priority: name != 'crowd' ? 0 : -1)
 endforeach
+group_judge = executable('group_judge', 'group_judge.c', '../../src/sim/multicast/judge.c', dependencies: core_dep)
+group_library = executable('group_library', 'group_library.c', dependencies: libpactfs_dep)
+token_library = executable('token_library', 'token_library.c', dependencies: libpactfs_dep)
+foreach name : ['group', 'token']
+  test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), timeout: 300,
+    depends: [cell_tool, pactfs, group_judge, group_library, token_library],
+    env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'GROUP_JUDGE': group_judge.full_path(),
+      'GROUP_LIBRARY': group_library.full_path(), 'TOKEN_LIBRARY': token_library.full_path()})
+endforeach
 if get_option('b_sanitize') != 'none'
   test('sanitized_cell', python, suite: 'sanitized', args: files('../tools/sanitized.py', 'mount_test.py'), depends: [cell_tool, pactfs],
     env: cell_env, timeout: 300, is_parallel: false, priority: -1)

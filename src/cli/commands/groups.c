@@ -19,6 +19,7 @@ const struct command_group command_groups[] = {
     {"Volumes and mounts:", local_commands},
     {"Cells of several machines:", cell_commands},
     {"Quotas, snapshots, backups, transactions and offline work:", data_commands},
+    {"Coordinating programs:", program_commands},
     {"Testing the guarantees:", testing_commands},
     {NULL, help_commands},
     {NULL, NULL},

@@ -32,5 +32,6 @@
 
 extern const struct option only_help[], for_cell[];
 extern const struct command local_commands[], cell_commands[], data_commands[], testing_commands[];
+extern const struct command program_commands[];
 
 #endif

@@ -319,7 +319,7 @@ static void owe_for(struct cast *c, const struct delivery *delivery)
         return;
     INVARIANT(entry != NULL);
     entry->done = true;
-    c->owes |= BIT(entry->stream) | BIT(entry->said.origin);
+    c->owes |= BIT(entry->stream) | BIT(entry->said.origin) | c->watchers;
 }
 
 void cast_done(struct cast *c, uint64_t now, uint64_t place)
@@ -516,6 +516,7 @@ void cast_begin_view(struct cast *c, const struct cast_view *view)
     }
     c->member = true;
     c->shut = false;
+    c->watchers = 0;
     c->judged = c->clock = 0;
     c->change = (struct change){0};
     c->candidate_count = 0;
@@ -595,6 +596,32 @@ void cast_leave(struct cast *c, uint64_t now)
         return;
     struct speech m = cast_speech(c, SPEECH_BYE);
     cast_post(c, cast_others(c), &m);
+}
+
+/* NOBODY, unless it is another member of this member's view. */
+static uint32_t peer_find(const struct cast *c, const struct cast_member *member)
+{
+    uint32_t i = c->member && !c->out ? member_find(&c->view, member->node) : NOBODY;
+    return i != NOBODY && i != c->self && c->view.members[i].life == member->life ? i : NOBODY;
+}
+
+void cast_lost(struct cast *c, uint64_t now, const struct cast_member *member)
+{
+    uint32_t i = peer_find(c, member);
+    c->now = now;
+    if (i == NOBODY)
+        return;
+    c->peers[i].gone = c->peers[i].lost = c->peers[i].leaves = true;
+    change_tick(c);
+}
+
+void cast_report_to(struct cast *c, const struct cast_member *member)
+{
+    uint32_t i = peer_find(c, member);
+    if (i == NOBODY || (c->watchers & BIT(i)))
+        return;
+    c->watchers |= BIT(i);
+    c->owes |= BIT(i);
 }
 
 /* What is here, to those who wait for it: once for all that came together. */

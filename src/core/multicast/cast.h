@@ -95,6 +95,11 @@ bool cast_say(struct cast *cast, uint64_t now, struct bytes bytes);
 void cast_done(struct cast *cast, uint64_t now, uint64_t place);
 /* The process is about to end: the others need not wait to find that out. */
 void cast_leave(struct cast *cast, uint64_t now);
+/* The owner knows that this member has ended, or is about to. Nobody waits for it any longer. */
+void cast_lost(struct cast *cast, uint64_t now, const struct cast_member *member);
+/* For the rest of this view, the member gets an acknowledgement of every delivery, and not only of
+ * its own messages. So it learns without delay what is sure. */
+void cast_report_to(struct cast *cast, const struct cast_member *member);
 
 /* --- what is to be done --- */
 

@@ -235,15 +235,16 @@ static void ask(struct cast *c)
 /* What is to be heard of all who may stay; `told`: who has said it already. */
 static bool goes_on(const struct cast *c, bool (*told)(const struct peer *peer))
 {
-    uint32_t there = 1, silent = 0;
+    uint32_t there = 1, silent = 0, lost = 0;
     for (uint32_t i = 0; i < c->view.count; i++) {
+        lost += c->peers[i].lost;
         if (i == c->self || c->peers[i].leaves)
             continue;
         there += told(&c->peers[i]);
         silent += !told(&c->peers[i]) && !is_suspected(c, i);
     }
     /* With few, those that are not heard may do better among themselves: they go first. */
-    bool few = 2 * there < c->view.count;
+    bool few = 2 * there < c->view.count - lost;
     uint64_t patience = timing_in(c)->flush + (few ? timing_in(c)->suspect : 0);
     return (!silent && !few) || waited(c) >= patience;
 }

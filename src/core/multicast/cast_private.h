@@ -64,6 +64,7 @@ struct peer {
     bool met; /* it is in this view, too */
     bool settled;
     bool gone;                   /* its process has ended, or is about to */
+    bool lost;                   /* likewise, and the owner has said so */
     bool leaves, answered, full; /* in the change under way */
     uint64_t state[GROUP_MAX];
 };
@@ -138,7 +139,8 @@ struct cast {
 
     struct todo *todo;
     uint32_t todo_next, todo_count, todo_room;
-    uint32_t owes; /* a bit for each member that is to be told what is here */
+    uint32_t owes;     /* a bit for each member that is to be told what is here */
+    uint32_t watchers; /* likewise, of every delivery: cast_report_to */
     uint64_t beat_at, join_at;
     uint64_t read_at, answered_at; /* the registry was asked, and said something, last */
     bool none;                     /* it has no view */

@@ -4,3 +4,4 @@ core_sources += files(
   'cast_order.c',
   'cast_wire.c',
 )
+subdir('groups')

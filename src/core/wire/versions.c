@@ -8,6 +8,7 @@
 
 #include "core/registry/records.h"
 #include "core/wire/message.h"
+#include "core/wire/multicast.h"
 
 /* --- what was said --- */
 
@@ -95,8 +96,9 @@ static bool speaks(const struct versions *versions, uint32_t node, uint32_t sinc
 static bool may_hear(const struct versions *versions, uint32_t node, uint32_t kind)
 {
     uint32_t since = message_kind_since(kind);
-    return message_of_scheme(kind) ? speaks(versions, node, since)
-                                   : versions_may(versions, node, since);
+    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST)
+        return speaks(versions, node, since);
+    return versions_may(versions, node, since);
 }
 
 /* --- the net --- */

@@ -214,6 +214,18 @@ void control_finish_json(struct control_peer *peer, json_t *json)
     send_json(peer, json, control_finish);
 }
 
+int control_detach(struct control_peer *peer)
+{
+    int fd = -1;
+    INVARIANT(peer->busy);
+    if (peer->closing || uv_fileno((const uv_handle_t *)&peer->pipe, &fd) != 0)
+        return -1;
+    fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (fd >= 0)
+        drop_peer(peer);
+    return fd;
+}
+
 /* Only the node's own user and root may give orders. */
 static bool trusted(const struct control_peer *peer)
 {

@@ -58,6 +58,11 @@ void control_finish(struct control_peer *peer, const char *line);
 void control_send_json(struct control_peer *peer, json_t *json);
 void control_finish_json(struct control_peer *peer, json_t *json);
 
+/* Takes the connection of a request away from the control socket: returns a non-blocking descriptor
+ * that the caller owns, or -1. control_finish must still be called; after success it sends
+ * nothing. */
+int control_detach(struct control_peer *peer);
+
 /* The client's side: a connected, blocking socket to whoever listens in `folder` by this name (as
  * in control_events), or -1 with errno set. Paths of any length. */
 int control_connect(const char *folder, const char *name);

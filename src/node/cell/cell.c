@@ -19,6 +19,7 @@
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/groups.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
 #include "node/discovery/homes.h"
@@ -132,6 +133,7 @@ void cell_stop(struct cell *cell)
     journal("stopping");
     alarm(CELL_STOP_MS / 1000 + 5); /* should the loop itself be stuck */
     INVARIANT(uv_timer_start(&cell->deadline, too_late, CELL_STOP_MS, 0) == 0);
+    cell_groups_stop(cell);
     hosts_stop(cell);
 }
 

@@ -115,10 +115,11 @@ struct cell {
     struct registry *registry;
     struct registry_manager *registry_manager;
     struct maintenance *maintenance;
-    struct overview *overview; /* overview.h */
-    struct lost *lost;         /* lost.h */
-    struct announce *announce; /* announce.h */
-    struct located *located;   /* locate.c: where other cells are */
+    struct overview *overview;  /* overview.h */
+    struct lost *lost;          /* lost.h */
+    struct announce *announce;  /* announce.h */
+    struct located *located;    /* locate.c: where other cells are */
+    struct cell_groups *groups; /* groups.h; NULL: never used */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

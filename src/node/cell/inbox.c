@@ -5,9 +5,11 @@
  */
 #include <string.h>
 
+#include "core/wire/multicast.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/groups.h"
 
 void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 {
@@ -80,6 +82,8 @@ static void dispatch(struct cell *cell, uint32_t from, enum gate_role role,
         calls_answered(cell, from, message);
     else if (message->kind == MESSAGE_GREETING)
         cell->greetings++;
+    else if ((uint32_t)message->kind == MESSAGE_MULTICAST)
+        cell_groups_deliver(cell, from, message->payload);
     else
         host_deliver(cell, from, message);
 }

@@ -39,6 +39,7 @@
  *     agree-here {volume, run, step, ...}, agree-say {volume, run, said}
  *     find {address}                                    where the cell is, from the node there
  *     found {nodes, registry}                           the same, told by a node
+ *     group {name, ...}                                 joins a process group: see groups.h
  *     isolate {on, deaf?, mute?, late_ms?, nodes?}      as if all cables were cut, or bad; `nodes`:
  *                                                       but those to mounts
  *     corrupt {on}                                      of a demo's nodes: they lie on purpose
@@ -53,6 +54,7 @@
 #include "core/contract/nearest.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
+#include "node/cell/groups.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
@@ -166,6 +168,7 @@ static const struct row rows[] = {
     {"agree-say", GATE_NODE, false, request_agree_say},
     {"find", GATE_NODE, false, request_find},
     {"found", GATE_NODE, false, request_found},
+    {"group", GATE_NODE, false, request_group},
     {"isolate", GATE_NODE, false, request_isolate},
     {"corrupt", GATE_NODE, false, request_corrupt},
     {"stop", GATE_NODE, false, request_stop},

@@ -20,3 +20,5 @@ test('agent near', executable('agent_near_test', 'near_test.c', 'managers.c',
 test('agent snapshots', executable('agent_snapshots_test', 'snapshots_test.c', dependencies: replica_fixture_dep), suite: 'unit')
 test('agent slow link', executable('agent_slow_link_test', 'slow_link_test.c', 'managers.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+test('agent causal', executable('agent_causal_test', 'causal_test.c', 'managers.c',
+  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')

@@ -31,6 +31,11 @@ struct candidate *candidate_find(struct route *route, uint32_t node); /* NULL: i
 /* Whoever may have a replica is one; what is known of them stays. */
 void candidates_take(struct remote *remote);
 
+/* --- route_near.c: what others have from it --- */
+
+/* This replica is asked from now on. Nothing may be under way. */
+void route_near_move(struct remote *remote, uint32_t node);
+
 /* --- route_primary.c: what others have from it --- */
 
 /* The replica nearby, of those in the view. */

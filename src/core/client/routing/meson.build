@@ -1,4 +1,6 @@
 core_sources += files(
+  'causal_token.c',
+  'causal_wait.c',
   'hosts.c',
   'jury.c',
   'locate.c',

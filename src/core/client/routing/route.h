@@ -12,6 +12,7 @@
 #ifndef PACTFS_AGENT_ROUTE_H
 #define PACTFS_AGENT_ROUTE_H
 
+#include "core/client/routing/causal_wait.h"
 #include "core/membership/view.h"
 #include "core/wire/message.h"
 
@@ -91,6 +92,7 @@ struct route {
     /* route_near.c: since when no replica has had what was seen here; 0: one has */
     uint64_t behind_ns;
     uint32_t credit; /* for requests that go to one more */
+    struct causal_waits causal_waits;
 };
 
 /* There is nobody to ask yet. */

@@ -83,6 +83,16 @@ static void go_to(struct remote *remote, uint32_t node)
     remote->route.heard_ns = remote_now(remote);
 }
 
+/* The replica on this machine is behind, so it is left alone for a while: NR3. */
+void route_near_move(struct remote *remote, uint32_t node)
+{
+    uint64_t again_ns = remote_now(remote) + remote->timing.failover;
+    if (node != remote->options.near && remote->route.near_ns < again_ns)
+        remote->route.near_ns = again_ns;
+    go_to(remote, node);
+    locate_serves(remote);
+}
+
 /* --- what they say --- */
 
 static bool speaks(const struct remote *remote, uint32_t from)

@@ -55,8 +55,10 @@ void remote_say(struct remote *remote, uint32_t to, const struct message *messag
 static void reply(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct slot *slot = slots_find(remote, message);
-    if (!slot)
+    if (!slot) {
+        causal_wait_reply(remote, from, message);
         return;
+    }
     if (message->err == ERR_SESSION) {
         if (remote->route.ops->speaks(remote, from))
             session_lost(remote);
@@ -223,6 +225,7 @@ void remote_abandon(struct remote *remote)
     memo_free(&remote->memo);
     acquired_free(&remote->acquired);
     free(remote->sight);
+    causal_wait_free(&remote->route.causal_waits);
     free(remote->hosts.all);
     agent_locks_free(remote);
     write_back_free(remote);

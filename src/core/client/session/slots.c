@@ -309,6 +309,8 @@ bool slots_execute(struct executor *executor, struct request *request)
     struct remote *remote = remote_of(executor);
     if (given_up(remote, request))
         return true;
+    if (causal_wait_applies(&request->op))
+        return causal_wait_execute(remote, request);
     if (!(request->durable && remote->options.synced) &&
         (answered_under_leases(remote, request) || answered_lately(remote, request)))
         return true;
@@ -552,6 +554,7 @@ void slots_new_session(struct remote *remote)
 
 void slots_give_up(struct remote *remote)
 {
+    causal_wait_tick(remote, remote_now(remote));
     while (remote->waiting_count) {
         struct asked asked = dequeue(remote);
         asked.request->err = remote->given_up;
@@ -623,6 +626,7 @@ void slots_tick(struct remote *remote, uint64_t now)
             slots_take_back(remote, slot);
     }
     syncs_tick(remote, now);
+    causal_wait_tick(remote, now);
     slots_send(remote);
 }
 

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * causal_wait.c: extends the session guarantees of seen.h to what another client has seen.
+ *
+ * A waiter probes the replicas with reads that carry its token. A replica that lacks a part of the
+ * token refuses, and any other replies with its own vector clock.
+ *
+ * Invariants
+ *   CT1  After a wait has succeeded, the client's vector clock covers the token. So every later
+ *        reply includes the token's changes (R8 of remote.h).
+ *   CT2  A token never enters the client's vector clock, only a replica's reply does; and only if
+ *        that replica also has all that the client has seen. So the client always has a replica to
+ *        ask, and no token makes another request wait.
+ *   CT3  A waiter takes no slot, and ends within a quarter of `failover`. The kernel locks the
+ *        inode during setxattr(2), so callers that want to wait longer ask again.
+ *   CT4  The client changes its replica for a token only in the second half of a wait, while no
+ *        request is under way and no program holds a lock, which the other replica would not know.
+ */
+#include "core/client/routing/causal_wait.h"
+
+#include <stdlib.h>
+
+#include "core/base/assert.h"
+#include "core/client/routing/causal_token.h"
+#include "core/client/routing/locate.h"
+
+#define WAITERS_MAX 64u
+#define PROBE_SLOT  (REMOTE_SLOTS_MAX - 1) /* replicas remember nothing of a read */
+#define PROBE_NS    UINT64_C(20000000)
+#define WAIT_MAX_NS UINT64_C(1000000000)
+
+struct causal_waiter {
+    struct causal_waiter *next;
+    struct request *request;
+    struct arena arena;
+    struct causal_token token;
+    uint64_t serial, began_ns, due_ns;
+};
+
+static uint64_t wait_ns(const struct remote *remote)
+{
+    return remote->timing.failover / 4 < WAIT_MAX_NS ? remote->timing.failover / 4 : WAIT_MAX_NS;
+}
+
+static bool begins_with(struct bytes name, const char *prefix)
+{
+    return name.len >= strlen(prefix) && memcmp(name.data, prefix, strlen(prefix)) == 0;
+}
+
+static bool names_token(const struct fs_op *op)
+{
+    return op->name.len == strlen(CAUSAL_TOKEN_ATTRIBUTE) &&
+           begins_with(op->name, CAUSAL_TOKEN_ATTRIBUTE);
+}
+
+bool causal_wait_applies(const struct fs_op *op)
+{
+    if (op->code == FS_GETXATTR)
+        return names_token(op) || begins_with(op->name, CAUSAL_AWAIT_PREFIX);
+    return op->code == FS_SETXATTR && names_token(op);
+}
+
+static void answer(struct request *request, enum err err, const char *value)
+{
+    struct message reply = {.kind = MESSAGE_REPLY, .err = err};
+    if (err == OK && request->op.code == FS_GETXATTR)
+        reply.result.value = bytes_from(value);
+    answer_take(request, &reply);
+}
+
+/* --- probing --- */
+
+static void probe(struct remote *remote, struct causal_waiter *waiter, uint64_t now)
+{
+    const struct route *route = &remote->route;
+    struct past wanted = waiter->token.past;
+    uint8_t body[SEEN_BYTES] = {0};
+    struct cursor cursor = cursor_over(body, sizeof body);
+    waiter->due_ns = now + PROBE_NS;
+    if (!remote->session)
+        return;
+    if (wanted.floor < remote->sight->past.floor)
+        wanted.floor = remote->sight->past.floor;
+    put_past(&cursor, &wanted);
+    struct message message = remote_message(remote, MESSAGE_REQUEST);
+    message.session = remote->session;
+    message.slot = PROBE_SLOT;
+    message.serial = waiter->serial;
+    message.body = (struct bytes){body, sizeof body - cursor_left(&cursor)};
+    message.op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
+    bool all = now - waiter->began_ns >= wait_ns(remote) / 2; /* CT4 */
+    for (uint32_t i = 0; i < route->candidate_count; i++)
+        if (all || route->candidates[i].node == route->way)
+            remote_say(remote, route->candidates[i].node, &message);
+}
+
+static void waiter_free(struct causal_waiter *waiter)
+{
+    arena_free(&waiter->arena);
+    free(waiter);
+}
+
+/* The request's `done` may add a waiter, or end all. */
+static void finish(struct remote *remote, struct causal_waiter **link, enum err err)
+{
+    struct causal_waiter *waiter = *link;
+    struct request *request = waiter->request;
+    INVARIANT(err != OK || past_covers(&remote->sight->past, &waiter->token.past)); /* CT1 */
+    *link = waiter->next;
+    remote->route.causal_waits.count--;
+    waiter_free(waiter);
+    answer(request, err, "included");
+    request->done(request);
+}
+
+/* CT2, CT4 */
+static void adopt(struct remote *remote, const struct causal_waiter *waiter, uint32_t from,
+                  struct bytes clock)
+{
+    struct cursor cursor = cursor_over(clock.data, clock.len);
+    struct arena arena;
+    bool moves = from != remote->route.way;
+    if (moves && (remote->busy || agent_locks_in_use(remote)))
+        return;
+    arena_init(&arena);
+    const struct past has = get_past(&cursor, &arena);
+    if (!cursor.bad && past_covers(&has, &waiter->token.past) &&
+        past_covers(&has, &remote->sight->past)) {
+        seen_add(remote->sight, clock);
+        if (moves)
+            route_near_move(remote, from);
+    }
+    arena_free(&arena);
+}
+
+void causal_wait_reply(struct remote *remote, uint32_t from, const struct message *reply)
+{
+    struct causal_waiter **link = &remote->route.causal_waits.first;
+    while (*link && (*link)->serial != reply->serial)
+        link = &(*link)->next;
+    if (!*link || reply->slot != PROBE_SLOT || reply->session != remote->session ||
+        !reply->body.len)
+        return;
+    adopt(remote, *link, from, reply->body);
+    if (past_covers(&remote->sight->past, &(*link)->token.past))
+        finish(remote, link, OK);
+}
+
+void causal_wait_tick(struct remote *remote, uint64_t now)
+{
+    struct causal_waiter **link = &remote->route.causal_waits.first;
+    while (*link) {
+        struct causal_waiter *waiter = *link;
+        if (remote->given_up != OK || now >= waiter->began_ns + wait_ns(remote)) { /* CT3 */
+            /* Not AGAIN, which Linux reports from setxattr(2) as EOPNOTSUPP. */
+            finish(remote, link, remote->given_up != OK ? remote->given_up : ERR_TIMEOUT);
+            link = &remote->route.causal_waits.first;
+            continue;
+        }
+        if (now >= waiter->due_ns)
+            probe(remote, waiter, now);
+        remote_wake(remote, waiter->due_ns);
+        link = &waiter->next;
+    }
+}
+
+void causal_wait_free(struct causal_waits *waits)
+{
+    for (struct causal_waiter *waiter = waits->first, *next; waiter; waiter = next) {
+        next = waiter->next;
+        waiter_free(waiter);
+    }
+}
+
+/* --- requests --- */
+
+static void tell_token(const struct remote *remote, struct request *request)
+{
+    const struct causal_token token = {causal_token_volume(remote->options.volume),
+                                       remote->sight->past};
+    struct arena arena;
+    arena_init(&arena);
+    answer(request, OK, causal_token_print(&token, &arena));
+    arena_free(&arena);
+}
+
+/* AGAIN: the replicas must be asked. */
+static enum err read_token(const struct remote *remote, struct causal_waiter *waiter)
+{
+    const struct fs_op *op = &waiter->request->op;
+    const struct past *seen = &remote->sight->past;
+    const size_t skip = strlen(CAUSAL_AWAIT_PREFIX);
+    struct bytes text = op->value;
+    if (op->code == FS_GETXATTR)
+        text = (struct bytes){op->name.data + skip, op->name.len - skip};
+    if (op->txn)
+        return ERR_NOTSUP;
+    if (!causal_token_parse(text, &waiter->arena, &waiter->token))
+        return ERR_INVAL;
+    if (waiter->token.volume != causal_token_volume(remote->options.volume))
+        return ERR_XDEV;
+    if (waiter->token.past.floor <= seen->floor && past_covers(seen, &waiter->token.past))
+        return OK;
+    return remote->route.causal_waits.count < WAITERS_MAX ? ERR_AGAIN : ERR_BUSY;
+}
+
+bool causal_wait_execute(struct remote *remote, struct request *request)
+{
+    struct causal_waits *waits = &remote->route.causal_waits;
+    if (!remote->sight) {
+        answer(request, ERR_NOTSUP, "");
+        return true;
+    }
+    if (request->op.code == FS_GETXATTR && names_token(&request->op)) {
+        tell_token(remote, request);
+        return true;
+    }
+    INVARIANT(remote->slot_count <= PROBE_SLOT);
+    struct causal_waiter *waiter = zalloc(sizeof *waiter);
+    waiter->request = request;
+    arena_init(&waiter->arena);
+    enum err err = read_token(remote, waiter);
+    if (err != ERR_AGAIN) {
+        waiter_free(waiter);
+        answer(request, err, "included");
+        return true;
+    }
+    waiter->serial = ++waits->serial;
+    waiter->began_ns = remote_now(remote);
+    waiter->next = waits->first;
+    waits->first = waiter;
+    waits->count++;
+    probe(remote, waiter, waiter->began_ns);
+    remote_wake(remote, waiter->due_ns);
+    return false;
+}

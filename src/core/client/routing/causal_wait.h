@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * causal_wait.h: the attributes of causal_token.h, which the client answers itself. The invariants
+ * are in causal_wait.c.
+ *
+ * Awaiting a token ends with OK; TIMEOUT: no usable replica has it yet; INVAL: it is damaged;
+ * XDEV: it is of another volume; BUSY: too many wait; NOTSUP: the volume has no vector clocks, or
+ * the request reads a fixed or a committed state.
+ */
+#ifndef PACTFS_CLIENT_CAUSAL_WAIT_H
+#define PACTFS_CLIENT_CAUSAL_WAIT_H
+
+#include "core/replica/request.h"
+
+struct causal_waiter;
+struct message;
+struct remote;
+
+struct causal_waits {
+    struct causal_waiter *first;
+    uint32_t count;
+    uint64_t serial; /* of the last one */
+};
+
+bool causal_wait_applies(const struct fs_op *op);
+/* As executor_ops.execute, for an operation to which it applies. */
+bool causal_wait_execute(struct remote *remote, struct request *request);
+/* A REPLY that belongs to no slot. */
+void causal_wait_reply(struct remote *remote, uint32_t from, const struct message *reply);
+/* Probes again, and ends the waits that are over; all of them if the client has given up. */
+void causal_wait_tick(struct remote *remote, uint64_t now);
+void causal_wait_free(struct causal_waits *waits); /* their requests are abandoned */
+
+#endif
