@@ -47,9 +47,13 @@ def commands(tool, program, top, build, files):
         headers = '|'.join(re.escape(path) for path in of('c') if path.endswith('.h'))
         return [[program, '--quiet', '-p', build, f'--header-filter=({headers or "^"})$', *TIDY_ARGUMENTS, path]
                 for path in of('c') if path.endswith('.c')]
-    if tool == 'mypy':  # one at a time: scripts without an ending would all be the same module
+    if tool == 'mypy':  # a folder's modules together; scripts without an ending would all be the same module
+        groups = {}
+        for path in of('python'):
+            if not path.startswith('tests/'):
+                groups.setdefault(os.path.dirname(path) if path.endswith('.py') else path, []).append(path)
         return [[program, '--disallow-untyped-defs', '--disallow-incomplete-defs', '--follow-imports=silent', '--ignore-missing-imports',
-                 '--no-error-summary', f'--cache-dir={build}/mypy-cache/{path}', path] for path in of('python') if not path.startswith('tests/')]
+                 '--no-error-summary', f'--cache-dir={build}/mypy-cache/{name}', *paths] for name, paths in groups.items()]
     chosen = of('shell' if tool == 'shellcheck' else 'python')
     return [[program, *chosen]] if chosen else []
 
