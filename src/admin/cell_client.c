@@ -113,7 +113,8 @@ static void remember(const struct cell_home *home, const json_t *answer)
     if (!file)
         return;
     *file = home->file;
-    if (home->file.node == 0 && json_get_true(answer, "current") && discovery_take(answer, file) &&
+    if (home->file.node == 0 && json_get_true(answer, "current") &&
+        !json_get_true(answer, "selected") && discovery_take(answer, file) &&
         memcmp(file, &home->file, sizeof *file) != 0)
         cell_file_save(home->path, file, &error); /* a home that others may only read: no harm */
     free(file);
@@ -260,13 +261,24 @@ static void add_volumes(json_t *all, const json_t *part, const char *after)
     }
 }
 
+static json_t *list_request(const char *after, const char *selector)
+{
+    return json_pack("{s:s, s:s, s:s*}", "request", "volume-list", "after", after, "where",
+                     selector);
+}
+
 json_t *cell_volumes(const struct cell_home *home, int timeout_ms)
 {
-    json_t *all = cell_ask(home, cell_request("volume-list", "after", ""), timeout_ms);
+    return cell_volumes_where(home, NULL, timeout_ms);
+}
+
+json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms)
+{
+    json_t *all = cell_ask(home, list_request("", selector), timeout_ms);
     const char *next; /* nodes of the first release tell everything at once */
     while (answer_ok(all) && (next = json_get_string(all, "next"))) {
-        json_t *part = cell_ask(home, cell_request("volume-list", "after", next), timeout_ms);
-        if (!answer_ok(part)) {
+        json_t *part = cell_ask(home, list_request(next, selector), timeout_ms);
+        if (!answer_ok(part) || (selector && !json_get_true(part, "selected"))) {
             json_decref(all);
             return part;
         }
@@ -279,6 +291,12 @@ json_t *cell_volumes(const struct cell_home *home, int timeout_ms)
 }
 
 /* --- answers --- */
+
+bool cell_request_unknown(const json_t *answer)
+{
+    static const char unknown[] = "There is no request '";
+    return strncmp(answer_text(answer, "error"), unknown, strlen(unknown)) == 0;
+}
 
 unsigned long long answer_number(const json_t *object, const char *name)
 {

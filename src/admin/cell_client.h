@@ -58,6 +58,11 @@ json_t *cell_ask_work(const struct cell_home *home, json_t *request, const struc
 
 /* All volumes of the cell, however many: the answer to `volume-list`, asked for in parts. */
 json_t *cell_volumes(const struct cell_home *home, int timeout_ms);
+/* Likewise those that match a label selector; NULL: all. The answer has "selected", unless a node
+ * was too old to select. */
+json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms);
+/* Does the answer say that the node's version lacks the request? */
+bool cell_request_unknown(const json_t *answer);
 
 /* {"request": name, key: value} */
 json_t *cell_request(const char *name, const char *key, const char *value);

@@ -15,6 +15,7 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "cli/cli.h"
+#include "cli/labels.h"
 #include "core/base/assert.h"
 #include "core/base/settings.h"
 #include "core/discovery/srv.h"
@@ -440,8 +441,10 @@ int command_invite(const struct arguments *arguments)
 static void print_nodes(const json_t *answer)
 {
     static const char *const heads[] = {"NODE",     "NAME",     "ADDRESS", "STATE",
-                                        "REGISTRY", "REPLICAS", "FREE"};
-    struct table table = {.columns = 7};
+                                        "REGISTRY", "REPLICAS", "FREE",    "LABELS"};
+    bool labelled = labels_any(json_object_get(answer, "nodes"));
+    struct table table = {.columns = labelled ? 8 : 7};
+    struct text labels = {0};
     char a[32], b[32];
     size_t i;
     json_t *node;
@@ -461,7 +464,10 @@ static void print_nodes(const json_t *answer)
                        print_bytes(answer_number(node, "disk_total"), b, sizeof b));
         else
             table_cell(&table, "%s", "");
+        if (labelled)
+            table_cell(&table, "%s", labels_text(node, &labels));
     }
+    text_free(&labels);
     table_print(&table, heads);
 }
 
@@ -533,7 +539,7 @@ static int find_cell(struct cell_home *home, const char *word)
     return err == OK ? EXIT_DONE : complain_error(&error, err);
 }
 
-int command_nodes(const struct arguments *arguments)
+static int list_nodes(const struct arguments *arguments, const struct text *selector)
 {
     const char *at = arguments->words[0];
     struct cell_home *home = cell_home_find(arguments, NULL);
@@ -541,7 +547,8 @@ int command_nodes(const struct arguments *arguments)
         free(home);
         return EXIT_FAILED;
     }
-    json_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    json_t *request = cell_request("nodes", selector->len ? "where" : NULL, selector->data);
+    json_t *answer = labels_selected(cell_ask(home, request, CELL_ASK_MS), text_string(selector));
     if (option_given(arguments, "--zone") && answer_ok(answer)) {
         int code = print_zone(home, answer);
         free(home);
@@ -558,6 +565,36 @@ int command_nodes(const struct arguments *arguments)
             "The registry is out of reach: this is how things were when it was heard of last.\n");
     json_decref(answer);
     return EXIT_DONE;
+}
+
+static int label_node(const struct arguments *arguments)
+{
+    if (arguments->word_count < 2 || option_given(arguments, "--where") ||
+        option_given(arguments, "--zone")) {
+        complain(
+            "name a node, without --where and --zone: pactfs nodes label NODE [KEY=VALUE|KEY-]...");
+        return EXIT_USAGE;
+    }
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    int code = home ? labels_command(arguments, home, "node") : EXIT_FAILED;
+    free(home);
+    return code;
+}
+
+int command_nodes(const struct arguments *arguments)
+{
+    struct text selector = {0};
+    if (arguments->word_count && strcmp(arguments->words[0], "label") == 0)
+        return label_node(arguments);
+    if (arguments->word_count > 1) {
+        complain("'%s' is one argument too many: pactfs nodes [HOST[:PORT]]", arguments->words[1]);
+        return EXIT_USAGE;
+    }
+    if (!labels_where(arguments, &selector))
+        return EXIT_USAGE;
+    int code = list_nodes(arguments, &selector);
+    text_free(&selector);
+    return code;
 }
 
 /* --- leave --- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_volume.c: pactfs volume create, list, show, set, delete, restore, move.
+ * command_volume.c: pactfs volume create, list, show, set, label, delete, restore, move.
  */
 #include <errno.h>
 #include <poll.h>
@@ -13,6 +13,7 @@
 
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "cli/volume_replace.h"
@@ -34,6 +35,7 @@ struct volume_wish {
     const char *name, *contract;
     const char *const *words;
     const char *const *nodes; /* ended by NULL; or NULL: the cell chooses */
+    const char *selector;     /* of nodes by labels, in place of `nodes`; or NULL */
     bool json;
 };
 
@@ -205,7 +207,7 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     uint64_t missing = answer_number(answer, "missing");
     if (missing)
         putchar('\n');
-    print_missing("  ", missing, &contract, wish->nodes != NULL);
+    print_missing("  ", missing, &contract, wish->nodes || wish->selector);
     if (there + missing < contract.replicas)
         say_hint("\n"
                  "  the other replicas follow: pactfs volume show %s --watch",
@@ -227,8 +229,9 @@ static int volume_create(const struct cell_home *home, const struct volume_wish 
         return code;
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", wish->name,
                                 "contract", text);
-    if (wish->nodes) {
-        json_t *numbers = wished_nodes(home, wish->nodes);
+    if (wish->nodes || wish->selector) {
+        json_t *numbers =
+            wish->selector ? labels_on(home, wish->selector) : wished_nodes(home, wish->nodes);
         if (!numbers) {
             json_decref(request);
             return EXIT_FAILED;
@@ -272,10 +275,12 @@ static int do_create(const struct arguments *arguments, const struct cell_home *
 {
     const char *nodes[GROUP_MAX + 1];
     char *list = split_on(arguments, nodes);
+    const char *on = option_value(arguments, "--on");
     struct volume_wish wish = {.name = arguments->words[1],
                                .contract = option_value(arguments, "--contract"),
                                .words = arguments->words + 2,
-                               .nodes = nodes[0] ? nodes : NULL,
+                               .nodes = nodes[0] && !labels_is_selector(on) ? nodes : NULL,
+                               .selector = labels_is_selector(on) ? on : NULL,
                                .json = option_given(arguments, "--json")};
     int code = volume_create(home, &wish);
     free(list);
@@ -284,9 +289,19 @@ static int do_create(const struct arguments *arguments, const struct cell_home *
 
 /* --- list, show --- */
 
-static int do_list(const struct arguments *arguments, const struct cell_home *home)
+static int list(const struct arguments *arguments, const struct cell_home *home,
+                const struct text *selector)
 {
-    json_t *answer = cell_volumes(home, CELL_ASK_MS);
+    json_t *answer = labels_selected(cell_volumes_where(home, selector->data, CELL_ASK_MS),
+                                     text_string(selector));
+    if (answer_ok(answer) && option_given(arguments, "--ldif")) {
+        int code = json_is_false(json_object_get(answer, "current"))
+                       ? complain("the registry is out of reach, so the map might be incomplete; "
+                                  "see: pactfs status")
+                       : labels_print_ldif(arguments, home, json_object_get(answer, "volumes"));
+        json_decref(answer);
+        return code;
+    }
     if (answer_ok(answer)) {
         volume_add_sizes(home, json_object_get(answer, "volumes"));
         volume_add_causes(home, json_object_get(answer, "volumes"));
@@ -297,10 +312,31 @@ static int do_list(const struct arguments *arguments, const struct cell_home *ho
     volume_name_primaries(home, volumes);
     if (json_array_size(volumes))
         volume_print_list(volumes);
+    else if (selector->len)
+        printf("no volume matches %s\n", selector->data);
     else
         say_hint("the cell has no volume yet; make one with: pactfs volume create NAME\n");
     json_decref(answer);
     return EXIT_DONE;
+}
+
+static int do_list(const struct arguments *arguments, const struct cell_home *home)
+{
+    struct text selector = {0};
+    if (option_given(arguments, "--map") && !option_given(arguments, "--ldif")) {
+        complain("--map names the LDAP map that --ldif prints; add --ldif");
+        return EXIT_USAGE;
+    }
+    if (!labels_where(arguments, &selector))
+        return EXIT_USAGE;
+    int code = list(arguments, home, &selector);
+    text_free(&selector);
+    return code;
+}
+
+static int do_label(const struct arguments *arguments, const struct cell_home *home)
+{
+    return labels_command(arguments, home, "volume");
 }
 
 /* Shows the volume again and again until it has all its copies. */
@@ -343,6 +379,7 @@ static int do_show(const struct arguments *arguments, const struct cell_home *ho
     if (answer_ok(answer)) {
         json_t *taken = taken_find(home->path, answer_text(answer, "uuid"));
         volume_add_exports(home, answer);
+        labels_add(home, answer);
         if (taken)
             json_object_set_new(answer, "taken", taken);
     }
@@ -364,7 +401,10 @@ static bool add_on(const struct arguments *arguments, const struct cell_home *ho
     if (!list)
         return true;
     bool any = nodes[0] && !nodes[1] && strcmp(nodes[0], "any") == 0;
-    json_t *numbers = any ? json_array() : wished_nodes(home, nodes);
+    const char *on = option_value(arguments, "--on");
+    json_t *numbers = any                      ? json_array()
+                      : labels_is_selector(on) ? labels_on(home, on)
+                                               : wished_nodes(home, nodes);
     free(list);
     if (numbers)
         json_object_set_new(request, "on", numbers);
@@ -425,6 +465,9 @@ static int keeps_scheme(const struct contract *before, const char *const *words)
 static int replace(const struct arguments *arguments, const struct cell_home *home,
                    const json_t *volume)
 {
+    if (labels_is_selector(option_value(arguments, "--on")))
+        return complain("the owner replaces this volume's replicas one at a time, so labels cannot "
+                        "move them; name the nodes: --on NODE,NODE...");
     json_t *named = json_object();
     int code = add_on(arguments, home, named)
                    ? volume_replace(arguments, home, volume, json_object_get(named, "on"))
@@ -556,19 +599,25 @@ static const struct verb {
     int (*run)(const struct arguments *arguments, const struct cell_home *home);
 } verbs[] = {
     {"create",
-     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...] [KEY=VALUE]...",
+     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...",
      2,
      2 + CONTRACT_WORDS_MAX,
      {"--contract", "--on"},
      do_create},
-    {"list", "volume list", 1, 1, {NULL}, do_list},
+    {"list",
+     "volume list [--where SELECTOR] [--ldif [--map DN]]",
+     1,
+     1,
+     {"--where", "--ldif", "--map"},
+     do_list},
     {"show", "volume show NAME [--watch]", 2, 2, {"--watch"}, do_show},
     {"set",
-     "volume set NAME [--on NODE,NODE...|any] [KEY=VALUE]...",
+     "volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...",
      2,
      2 + CONTRACT_WORDS_MAX,
      {"--on"},
      do_set},
+    {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
     {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes"}, do_delete},
     {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
     {"move", "volume move NAME NODE", 3, 3, {NULL}, do_move},

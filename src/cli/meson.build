@@ -31,6 +31,7 @@ cli_sources += files(
   'dir_path.c',
   'help.c',
   'inode_paths.c',
+  'labels.c',
   'main.c',
   'paths_now.c',
   'quota_place.c',

@@ -7,6 +7,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "core/contract/duration.h"
@@ -172,7 +173,12 @@ static void print_places(const json_t *volume)
 {
     const json_t *on = json_object_get(volume, "on");
     unsigned long long missing = answer_number(volume, "missing");
-    if (json_array_size(on) && !json_object_get(volume, "charter")) { /* which fixes them */
+    if (answer_text(volume, "on_labels")[0]) {
+        printf("on        nodes with the labels %s", answer_text(volume, "on_labels"));
+        if (answer_number(volume, "misplaced"))
+            printf("; %llu of its replicas still on others", answer_number(volume, "misplaced"));
+        putchar('\n');
+    } else if (json_array_size(on) && !json_object_get(volume, "charter")) { /* which fixes them */
         printf("on        ");
         for (size_t i = 0; i < json_array_size(on); i++) {
             const json_t *one = json_array_get(on, i);
@@ -259,6 +265,14 @@ static void print_liars(const json_t *volume)
     }
 }
 
+static void print_labels(const json_t *volume)
+{
+    struct text labels = {0};
+    if (labels_text(volume, &labels)[0])
+        printf("labels    %s\n", labels.data);
+    text_free(&labels);
+}
+
 void volume_print(const json_t *volume)
 {
     char health[128], words[1024], a[32], b[32];
@@ -267,6 +281,7 @@ void volume_print(const json_t *volume)
         say_hint("deleted   it can be had back with: pactfs volume restore %s\n",
                  answer_text(volume, "name"));
     print_contract(volume);
+    print_labels(volume);
     if (answer_text(volume, "trouble")[0])
         printf("trouble   %s\n", answer_text(volume, "trouble"));
     /* Only the primary says whether it serves. */
@@ -375,8 +390,11 @@ static void add_size(struct table *table, const json_t *volume, const struct con
 
 void volume_print_list(const json_t *volumes)
 {
-    static const char *const heads[] = {"NAME", "REPLICAS", "SIZE", "PRIMARY", "CONTRACT", "STATE"};
-    struct table table = {.columns = 6};
+    static const char *const heads[] = {"NAME",     "REPLICAS", "SIZE",  "PRIMARY",
+                                        "CONTRACT", "STATE",    "LABELS"};
+    bool labelled = labels_any(volumes);
+    struct table table = {.columns = labelled ? 7 : 6};
+    struct text labels = {0};
     char health[128];
     size_t i;
     json_t *one;
@@ -403,6 +421,9 @@ void volume_print_list(const json_t *volumes)
         table_cell(&table, "%s",
                    answer_number(one, "deleted") ? "deleted; pactfs volume restore brings it back"
                                                  : volume_health(one, health, sizeof health));
+        if (labelled)
+            table_cell(&table, "%s", labels_text(one, &labels));
     }
+    text_free(&labels);
     table_print(&table, heads);
 }

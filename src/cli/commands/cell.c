@@ -53,6 +53,9 @@ static const struct option for_invite[] = {{"--client", NULL},
                                            END};
 static const struct option for_volume[] = {{"--contract", "strong"},
                                            {"--on", "1,2,3"},
+                                           {"--where", "project=apollo"},
+                                           {"--ldif", NULL},
+                                           {"--map", "ou=auto.pactfs,dc=example,dc=org"},
                                            {"--node", "beta"},
                                            {"--yes", NULL},
                                            {"--watch", NULL},
@@ -61,7 +64,8 @@ static const struct option for_volume[] = {{"--contract", "strong"},
                                            HELP,
                                            END};
 static const struct option for_where[] = {{"--trace", NULL}, HOME_OPTION, JSON, HELP, END};
-static const struct option for_nodes[] = {{"--zone", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_nodes[] = {
+    {"--where", "rack=b"}, {"--zone", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_web[] = {{"--listen", "10.0.0.1:4780"},
                                         {"--certificate", "web.pem"},
                                         {"--token", "token"},
@@ -124,15 +128,21 @@ const struct command cell_commands[] = {
      "  pactfs join PF04G... --listen 10.0.0.2\n"
      "  pactfs join PF04G... ~/client",
      for_join, 1, 2, command_join},
-    {"nodes", "nodes [HOST[:PORT]] [--zone] [--home HOME] [--json]", "list the nodes of the cell",
+    {"nodes",
+     "nodes [HOST[:PORT]] [--where SELECTOR] [--zone] [--home HOME] [--json]\n"
+     "       nodes label NODE [KEY=VALUE|KEY-]...",
+     "list and label the nodes of the cell",
      "HOST: asks the node there, and remembers its answer. Use it on a machine that was away\n"
      "while all nodes that it knew were replaced. --zone: prints DNS records for the "
-     "nodes.\n" CELL_HOME "\n"
+     "nodes.\n"
+     "label: sets labels, removes them (KEY-), and prints them. --where: lists the nodes whose\n"
+     "labels match; see docs/guides/labels.md.\n" CELL_HOME "\n"
      "\n"
      "  pactfs nodes\n"
      "  pactfs nodes 10.0.0.4\n"
+     "  pactfs nodes label delta rack=b gpu=yes\n"
      "  pactfs nodes --zone --home /srv/cell >> db.lab.example.org",
-     for_nodes, 0, 1, command_nodes},
+     for_nodes, 0, WORDS_MAX - 1, command_nodes},
     {"where", "where [CELL/]VOLUME|UUID [--trace] [--home HOME] [--json]",
      "where a volume is, and how it was found",
      "Prints its cell, the nodes that have replicas, and their addresses. CELL is the name of a\n"
@@ -150,10 +160,11 @@ const struct command cell_commands[] = {
      "  pactfs leave gamma",
      for_cell, 0, 1, command_leave},
     {"volume",
-     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...] [KEY=VALUE]...\n"
-     "       volume list\n"
+     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...\n"
+     "       volume list [--where SELECTOR] [--ldif [--map DN]]\n"
      "       volume show NAME [--watch]\n"
-     "       volume set NAME [--on NODE,NODE...|any] [KEY=VALUE]...\n"
+     "       volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...\n"
+     "       volume label NAME [KEY=VALUE|KEY-]...\n"
      "       volume delete NAME [--yes]\n"
      "       volume restore NAME\n"
      "       volume move NAME NODE\n"
@@ -165,12 +176,18 @@ const struct command cell_commands[] = {
      "restore undoes it within a day. move: makes NODE's replica the primary. rescue: when the\n"
      "up-to-date replicas are permanently lost, continues with the newest other one, or with\n"
      "NODE's; it says what is lost, and asks first. With preset bft, set --on replaces one\n"
-     "replica at a time, and needs the owner's key. --json works with all of them.\n" CELL_HOME "\n"
+     "replica at a time, and needs the owner's key. --json works with all of them.\n"
+     "label: sets labels, removes them (KEY-), and prints them. A SELECTOR matches labels: the\n"
+     "conditions KEY=VALUE, KEY!=VALUE, KEY and !KEY, separated by commas, must all hold. --where\n"
+     "selects volumes, and --on nodes. --ldif: prints an automount map for LDAP, with the DN of\n"
+     "--map. See docs/guides/labels.md.\n" CELL_HOME "\n"
      "\n"
      "  pactfs volume create work\n"
      "  pactfs volume create scratch replicas=2 failover=1s\n"
      "  pactfs volume create archive --contract ./archive.contract --on alpha,beta\n"
      "  pactfs volume set work replicas=5\n"
+     "  pactfs volume label work project=apollo\n"
+     "  pactfs volume list --where project=apollo,tier!=cold\n"
      "  pactfs volume show work --watch\n"
      "  pactfs volume rescue work --node beta",
      for_volume, 1, WORDS_MAX - 1, command_volume},

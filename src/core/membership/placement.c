@@ -58,6 +58,56 @@ uint32_t placement_keep(const struct placement_on *on, struct placement_node *no
     return on->count && on->count < wanted ? on->count : wanted;
 }
 
+/* 0: the node is not for this volume. */
+static uint32_t merit(const struct placement *p, uint32_t i, bool matches,
+                      const struct placement_on *before)
+{
+    const struct placement_node *node = &p->nodes[i];
+    if (node->leaving || !(matches || node->named))
+        return 0;
+    return 1u + (before->count && placement_allows(before, node->number)) + 2u * node->alive +
+           4u * has_replica(p, node->number) + 8u * node->named;
+}
+
+static bool is_listed(const struct placement_on *on, uint32_t node)
+{
+    return on->count && placement_allows(on, node);
+}
+
+static void add_sorted(struct placement_on *on, uint32_t node)
+{
+    uint32_t at = on->count++;
+    INVARIANT(on->count <= GROUP_MAX);
+    for (; at > 0 && on->nodes[at - 1] > node; at--)
+        on->nodes[at] = on->nodes[at - 1];
+    on->nodes[at] = node;
+}
+
+void placement_select(const struct placement *p, const bool *matches, struct placement_on *on)
+{
+    const struct placement_on before = *on;
+    on->count = 0;
+    while (on->count < GROUP_MAX) {
+        const struct placement_node *best = NULL;
+        uint32_t best_merit = 0;
+        for (uint32_t i = 0; i < p->node_count; i++) {
+            uint32_t m = is_listed(on, p->nodes[i].number) ? 0 : merit(p, i, matches[i], &before);
+            if (m > best_merit || (m && m == best_merit && better(&p->nodes[i], best))) {
+                best = &p->nodes[i];
+                best_merit = m;
+            }
+        }
+        if (!best)
+            break;
+        add_sorted(on, best->number);
+    }
+    for (uint32_t pass = 0; pass < 2; pass++) /* P8; nodes that leave come last */
+        for (uint32_t i = 0; i < p->count && on->count < p->wanted; i++)
+            if (!is_listed(on, p->replicas[i]) && (pass || stays(p, p->replicas[i])))
+                add_sorted(on, p->replicas[i]);
+    INVARIANT(on->count >= (p->count < p->wanted ? p->count : p->wanted));
+}
+
 uint32_t placement_missing(const struct placement_node *nodes, uint32_t count, uint32_t wanted)
 {
     uint32_t stay = 0;

@@ -15,6 +15,8 @@
  *   P6  A node that the contract names has a replica, for as long as it stays, also while it is
  *       away.
  *   P7  The primary's part does not go to a witness.
+ *   P8  Placement by labels keeps replicas on nodes that do not match, for as long as too few
+ *       nodes do: a change of labels moves replicas, and never lowers their number.
  */
 #ifndef PACTFS_CORE_GROUP_PLACEMENT_H
 #define PACTFS_CORE_GROUP_PLACEMENT_H
@@ -54,6 +56,11 @@ bool placement_allows(const struct placement_on *on, uint32_t node);
  * that its contract says. */
 uint32_t placement_keep(const struct placement_on *on, struct placement_node *nodes, uint32_t count,
                         uint32_t wanted);
+/* P8: replaces `on` by the nodes for a volume that is placed by labels, in the order of numbers.
+ * matches[i] is about placement->nodes[i]; nodes that the contract names always count. Of more than
+ * GROUP_MAX, those with a replica come first, then running ones, then those that are in `on`. */
+void placement_select(const struct placement *placement, const bool *matches,
+                      struct placement_on *on);
 /* How many of `wanted` copies have no node that could ever hold them. `nodes` are the volume's. */
 uint32_t placement_missing(const struct placement_node *nodes, uint32_t count, uint32_t wanted);
 

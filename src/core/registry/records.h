@@ -9,6 +9,7 @@
  *     volume/UUID             a volume: name, contract, replicas, identity of its store
  *     view/UUID               its current view
  *     on/UUID                 the nodes that shall have its copies, when somebody named them: "1,4"
+ *     label/...               labels of volumes and nodes, and placement by them
  *     name/NAME               the UUID of the volume of that name
  *     invite/HASH             an invitation: role, until when, used
  *     revoked/SERIAL          a certificate that is not accepted any more

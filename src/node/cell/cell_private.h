@@ -120,6 +120,8 @@ struct cell {
     struct announce *announce;  /* announce.h */
     struct located *located;    /* locate.c: where other cells are */
     struct cell_groups *groups; /* groups.h; NULL: never used */
+    struct cell_labels *labels; /* labels/labels.h */
+    struct ldap_sync *ldap;     /* labels/ldap.h */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cell/labels/labels.h"
+#include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/departed.h"
@@ -107,11 +109,14 @@ static void tick(struct env_timer *timer)
     registry_tick(cell);
     lost_tick(cell->lost);
     announce_tick(cell->announce);
+    ldap_sync_tick(cell->ldap);
     assignment_tick(cell);
     hosts_tidy(cell);
     overview_tick(cell->overview);
-    if (leads_cell(cell))
+    if (leads_cell(cell)) {
         leader_tick(cell);
+        place_tick(cell);
+    }
     renewal_list(cell);
     departed_tick(cell, cell->maintenance->ticks);
     authority_key_tick(cell, cell->maintenance->ticks);
@@ -127,6 +132,8 @@ void maintenance_begin(struct cell *cell)
     cell->overview = overview_new(cell);
     cell->lost = lost_new(cell);
     cell->announce = announce_new(cell);
+    cell->ldap = ldap_sync_new(cell);
+    labels_begin(cell);
     cell->maintenance->timer.fire = tick;
     cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, TICK_NS / 10);
 }
@@ -135,4 +142,6 @@ void maintenance_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->maintenance->timer);
     announce_end(cell->announce);
+    ldap_sync_end(cell->ldap);
+    labels_end(cell);
 }

@@ -14,6 +14,8 @@
 #include "io/json_name.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/labels/labels.h"
+#include "node/cell/labels/ldap.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/overview/overview.h"
@@ -84,16 +86,44 @@ json_t *report_nodes(struct cell *cell)
     return nodes;
 }
 
+/* With their labels, which are not for guests. */
+static json_t *selected_nodes(const struct ask *ask, const char *selector)
+{
+    json_t *nodes = report_nodes(ask->cell);
+    for (uint32_t i = ask->cell->node_count; i-- > 0;) {
+        uint32_t number = ask->cell->nodes[i].record.number;
+        const char *labels = ask->role == GATE_GUEST ? "" : labels_of_node(ask->cell, number);
+        if (selector_matches(selector, labels))
+            json_object_set_new(json_array_get(nodes, i), "labels", labels_json(labels));
+        else
+            json_array_remove(nodes, i);
+    }
+    return nodes;
+}
+
+/* "selected" tells the command that this version knows selectors. */
+static void finish_selected(struct ask *ask, json_t *answer, const char *selector)
+{
+    if (selector[0])
+        json_object_set_new(answer, "selected", json_true());
+    ask_finish(ask, answer);
+}
+
 void request_nodes(struct ask *ask)
 {
     struct cell *cell = ask->cell;
+    const char *selector = labels_asked(ask);
+    if (!selector)
+        return;
     json_t *registry = cell_registry_json(&cell->file);
     if (ask->role == GATE_GUEST) /* a guest has no business there */
         json_object_set_new(registry, "urls", json_array());
-    ask_finish(ask,
-               json_pack("{s:b, s:o, s:b, s:o}", "ok", 1, "nodes", report_nodes(cell), "current",
-                         cell->nodes_known && cell->alive_known && !registry_trouble(cell)[0],
-                         "registry", registry));
+    finish_selected(ask,
+                    json_pack("{s:b, s:o, s:b, s:o}", "ok", 1, "nodes",
+                              selected_nodes(ask, selector), "current",
+                              cell->nodes_known && cell->alive_known && !registry_trouble(cell)[0],
+                              "registry", registry),
+                    selector);
 }
 
 /* --- volumes --- */
@@ -160,6 +190,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
     json_object_set_new(line, "missing", json_number(copies_missing(cell, &volume->on, replicas)));
     if (volume->on.count)
         json_object_set_new(line, "on", places(cell, &volume->on));
+    place_report(cell, volume, line);
     if (votes)
         json_object_set_new(line, "votes", votes);
     if (is_lazy(volume))
@@ -186,7 +217,8 @@ static int by_key(const void *a, const void *b)
 }
 
 /* The caller's. */
-static struct listed *listed_after(const struct ask *ask, const char *after, size_t *count)
+static struct listed *listed_after(const struct ask *ask, const char *after, const char *selector,
+                                   size_t *count)
 {
     const struct cell *cell = ask->cell;
     size_t room = 0;
@@ -200,7 +232,9 @@ static struct listed *listed_after(const struct ask *ask, const char *after, siz
         record_uuid_print(v->record.identity.uuid, uuid);
         snprintf(one->key, sizeof one->key, "%s %s", v->record.name, uuid);
         one->volume = v;
-        *count += v->text && !v->gone && volume_shown(v, ask->role) && strcmp(one->key, after) > 0;
+        *count += v->text && !v->gone && volume_shown(v, ask->role) &&
+                  strcmp(one->key, after) > 0 &&
+                  selector_matches(selector, labels_of_volume(cell, v));
     }
     qsort(list, *count, sizeof *list, by_key);
     return list;
@@ -210,13 +244,17 @@ void request_volume_list(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     const char *after = json_get_string(ask->json, "after");
+    const char *selector = labels_asked(ask);
+    if (!selector)
+        return;
     size_t count, bytes = 0, i = 0;
-    struct listed *list = listed_after(ask, after ? after : "", &count);
+    struct listed *list = listed_after(ask, after ? after : "", selector, &count);
     json_t *volumes = json_array();
     for (; i < count && (!after || bytes < PART_MOST); i++) {
         struct places_view view;
         places_look(cell, list[i].volume, &view);
         json_t *line = volume_line(cell, &view);
+        json_object_set_new(line, "labels", labels_json(labels_of_volume(cell, list[i].volume)));
         bytes += after ? json_dumpb(line, NULL, 0, JSON_COMPACT) : 0;
         json_array_append_new(volumes, line);
     }
@@ -225,7 +263,7 @@ void request_volume_list(struct ask *ask)
     if (i < count)
         json_object_set_new(answer, "next", json_string(list[i - 1].key));
     free(list);
-    ask_finish(ask, answer);
+    finish_selected(ask, answer, selector);
 }
 
 /* Of thousands of volumes, for machines that ask every few seconds. */
@@ -607,5 +645,6 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "load", overview_load(cell->overview));
+    ldap_sync_report(cell->ldap, json);
     ask_finish(ask, json);
 }

@@ -7,10 +7,11 @@
  *   anybody who has a code
  *     enrol {secret, role, name, address, requests}     certificates for a new machine
  *   guests; of volumes they see those that are open to guests
- *     nodes                                             the cell's
+ *     nodes {where?}                                    the cell's; `where` is a label selector
  *     resolve {volume}                                  what an agent needs to mount it
- *     volume-list {after?}                              with "after", in parts: see report.c
+ *     volume-list {after?, where?}                      with "after", in parts: see report.c
  *     volume-show {volume}, explain {volume}
+ *     labels {volume | node}                            a node's are not for guests
  *     names                                             those that mount by themselves
  *     renew {pem, certificate}                          a new certificate for the same owner
  *     status {led?}                                     this node, to a guest little of it; with
@@ -25,7 +26,9 @@
  *     invite {role, minutes, uid}, certificates, revoke {serial}, leave {node}
  *     guests                                            that are connected, to any node
  *     volume-create {name, contract, replicas?}, volume-set {volume, contract, was?, on?},
+ *                                                       nodes by number, or one label selector
  *     volume-delete {volume}, volume-restore {volume, name?}, volume-move {volume, to},
+ *     label {volume | node, changes}                    "KEY=VALUE" sets, "KEY-" removes
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
  *     scrub {volume, node?}, clean {volume}, agree {volume}
@@ -55,6 +58,7 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
+#include "node/cell/labels/labels.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
@@ -134,6 +138,7 @@ static const struct row rows[] = {
     {"resolve", GATE_GUEST, true, request_resolve},
     {"volume-list", GATE_GUEST, true, request_volume_list},
     {"names", GATE_GUEST, true, request_names},
+    {"labels", GATE_GUEST, true, request_labels},
     {"volume-show", GATE_GUEST, true, request_volume_show},
     {"explain", GATE_GUEST, true, request_volume_show},
     {"renew", GATE_GUEST, true, request_renew},
@@ -145,6 +150,7 @@ static const struct row rows[] = {
     {"revoke", GATE_ADMINISTRATOR, false, request_revoke},
     {"guests", GATE_ADMINISTRATOR, true, request_guests},
     {"leave", GATE_ADMINISTRATOR, true, request_leave},
+    {"label", GATE_ADMINISTRATOR, true, request_label},
     {"volume-create", GATE_ADMINISTRATOR, true, request_volume_create},
     {"volume-set", GATE_ADMINISTRATOR, true, request_volume_set},
     {"volume-delete", GATE_ADMINISTRATOR, true, request_volume_delete},

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,12 +24,14 @@ static _Noreturn void become(const char *const *words, int in, int out)
     _exit(HELPER_MISSING);
 }
 
-/* A file in memory with the text, to be read from its beginning. */
+/* A file in memory with the text, to be read from its beginning. Programs warn of a
+ * password file that others may read. */
 static int file_with(const char *text)
 {
     int fd = memfd_create("pactfs", MFD_CLOEXEC);
     size_t len = strlen(text);
-    if (fd >= 0 && (write(fd, text, len) != (ssize_t)len || lseek(fd, 0, SEEK_SET) != 0)) {
+    if (fd >= 0 && (fchmod(fd, 0600) != 0 || write(fd, text, len) != (ssize_t)len ||
+                    lseek(fd, 0, SEEK_SET) != 0)) {
         close(fd);
         return -1;
     }

@@ -12,6 +12,7 @@
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/labels/labels.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
@@ -41,6 +42,7 @@ struct order {
     struct record_volume record;
     struct contract contract;
     struct placement_on on; /* volume-set: as well */
+    const char *selector;   /* that `on` stands for, or NULL */
     bool elsewhere;         /* volume-set: `on` is new */
     uint8_t charter[CHARTER_BYTES];
 };
@@ -103,12 +105,7 @@ static enum err expect(struct edit *edit, struct order *order, struct record_vol
 /* Where the copies shall be is kept beside the record, which older nodes would write without it. */
 static void put_on(struct edit *edit, const struct order *order)
 {
-    char key[REGISTRY_KEY_MAX + 1];
-    key_of(key, "on", order);
-    if (order->on.count)
-        edit_put(edit, key, volume_on_print(&order->on, &edit->arena));
-    else
-        edit_delete(edit, key);
+    place_put(edit, order->uuid, &order->on, order->selector);
 }
 
 /* The name is this volume's: in the change that says so in its record. */
@@ -124,12 +121,20 @@ static void put_name(struct edit *edit, const struct order *order, const char *n
 
 /* --- create --- */
 
+/* The label selector that a request has in place of node numbers, or NULL. */
+static const char *selector_in(const json_t *list)
+{
+    return json_array_size(list) == 1 ? json_string_value(json_array_get(list, 0)) : NULL;
+}
+
 /* Nodes that were asked for by number: all known, none twice. False: the question was failed. */
 static bool named_nodes(struct ask *ask, const json_t *list, struct placement_on *on)
 {
     size_t i;
     json_t *entry;
     on->count = 0;
+    if (selector_in(list))
+        return true;
     json_array_foreach((json_t *)(uintptr_t)list, i, entry)
     {
         struct cell_node *node = cell_node(ask->cell, (uint32_t)json_integer_value(entry));
@@ -156,7 +161,11 @@ static bool choose(struct order *order)
     struct store_error why;
     if (!named_nodes(ask, json_object_get(ask->json, "replicas"), on))
         return false;
-    enum err err = places_sound(ask->cell, contract, on, &why);
+    order->selector = selector_in(json_object_get(ask->json, "replicas"));
+    const struct place_wish wish = {order->selector, contract, NULL};
+    enum err err = wish.selector ? place_choose(ask->cell, &wish, on, &why) : OK;
+    if (err == OK)
+        err = places_sound(ask->cell, contract, on, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         return false;
@@ -250,6 +259,7 @@ static void begin_charter(struct order *order)
     }
     wish.charter.salt = record->identity.salt;
     wish.charter.created = record->identity.created;
+    order->selector = NULL; /* labels choose the first replicas, and move none */
     order->on.count = 0;
     for (uint32_t node = 1; node <= RECORD_NODE_LAST; node++)
         for (uint32_t i = 0; i < record->replica_count; i++)
@@ -403,6 +413,20 @@ void request_volume_create(struct ask *ask)
 
 /* --- set --- */
 
+/* By the request's selector; or by the volume's own, to take in a new witness. */
+static enum err select_places(struct order *order, const struct cell_volume *volume,
+                              const struct contract *contract, bool new_witness,
+                              struct store_error *why)
+{
+    struct cell *cell = order->ask->cell;
+    const json_t *on = json_object_get(order->ask->json, "on");
+    const char *own = place_selector(cell, volume);
+    order->selector = json_is_array(on) ? selector_in(on) : new_witness && own[0] ? own : NULL;
+    order->elsewhere = json_is_array(on) || order->selector;
+    const struct place_wish wish = {order->selector, contract, volume};
+    return wish.selector ? place_choose(cell, &wish, &order->on, why) : OK;
+}
+
 static enum err set_make(struct edit *edit)
 {
     struct order *order = (struct order *)edit;
@@ -429,6 +453,8 @@ static enum err set_make(struct edit *edit)
     bool new_witness = volume->sound && strcasecmp(volume->contract.witness, contract.witness) != 0;
     if (err == OK && new_witness)
         err = places_witness_may_move(edit->cell, volume, &contract, &why);
+    if (err == OK)
+        err = select_places(order, volume, &contract, new_witness, &why);
     if (err == OK && (order->elsewhere || new_witness))
         err =
             places_sound(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
@@ -486,7 +512,6 @@ void request_volume_set(struct ask *ask)
         return;
     struct order *order = order_new(ask, volume, set_make, set_done);
     order->on = named;
-    order->elsewhere = json_is_array(on);
     if (take_contract(order, &order->contract))
         edit_begin(&order->edit);
     else

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * ldap_settings.c: see ldap_settings.h.
+ */
+#include "core/labels/ldap_settings.h"
+
+#include "core/base/saved.h"
+#include "core/labels/ldif.h"
+
+#define OPTION_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789,=_./-"
+
+enum key { KEY_URI, KEY_MAP, KEY_BIND, KEY_PASSWORD, KEY_STARTTLS, KEY_WHERE, KEY_OPTIONS, KEYS };
+
+static const char *const key_names[KEYS] = {"uri",      "map",   "bind",   "password",
+                                            "starttls", "where", "options"};
+
+static char *trim(char *text)
+{
+    text += strspn(text, " \t");
+    size_t len = strlen(text);
+    while (len && (text[len - 1] == ' ' || text[len - 1] == '\t'))
+        text[--len] = '\0';
+    return text;
+}
+
+static char *unquote(char *value)
+{
+    size_t len = strlen(value);
+    if (len < 2 || value[0] != '"' || value[len - 1] != '"')
+        return value;
+    value[len - 1] = '\0';
+    return value + 1;
+}
+
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static enum err take(enum key key, const char *value, struct ldap_settings *out,
+                     struct store_error *why)
+{
+    char *const fields[KEYS] = {[KEY_URI] = out->uri,
+                                [KEY_BIND] = out->bind,
+                                [KEY_PASSWORD] = out->password,
+                                [KEY_WHERE] = out->where,
+                                [KEY_OPTIONS] = out->map.options};
+    if (!value[0] || strlen(value) >= LDAP_VALUE_MAX)
+        return err_say(why, ERR_USAGE, "'%s' needs a value of 1 to %u bytes.", key_names[key],
+                       LDAP_VALUE_MAX - 1);
+    if (fields[key])
+        memcpy(fields[key], value, strlen(value) + 1);
+    if (key == KEY_URI && !begins(value, "ldap://") && !begins(value, "ldaps://") &&
+        !begins(value, "ldapi://"))
+        return err_say(why, ERR_USAGE, "'uri' must begin with ldap://, ldaps:// or ldapi://.");
+    if (key == KEY_OPTIONS && value[strspn(value, OPTION_LETTERS)])
+        return err_say(why, ERR_USAGE, "'options' are mount options without blanks, as ro,nosuid.");
+    if (key == KEY_STARTTLS) {
+        out->starttls = ldif_compare(value, "yes") == 0;
+        if (!out->starttls && ldif_compare(value, "no") != 0)
+            return err_say(why, ERR_USAGE, "'starttls' is yes or no.");
+    }
+    if (key == KEY_MAP)
+        return ldap_map_name(&out->map, value, why);
+    return key == KEY_WHERE ? selector_check(value, why) : OK;
+}
+
+static enum err take_line(char *line, bool given[KEYS], struct ldap_settings *out,
+                          struct store_error *why)
+{
+    char *equals = strchr(line, '=');
+    if (!line[0] || line[0] == '#')
+        return OK;
+    if (equals)
+        *equals = '\0';
+    for (enum key key = 0; equals && key < KEYS; key++) {
+        if (ldif_compare(trim(line), key_names[key]) != 0)
+            continue;
+        if (given[key])
+            return err_say(why, ERR_USAGE, "'%s' is set twice.", key_names[key]);
+        given[key] = true;
+        return take(key, unquote(trim(equals + 1)), out, why);
+    }
+    return err_say(why, ERR_USAGE,
+                   "Write KEY = VALUE, with one of the keys uri, map, bind, password, starttls, "
+                   "where and options.");
+}
+
+static enum err take_lines(struct text *plain, bool given[KEYS], struct ldap_settings *out,
+                           struct store_error *error)
+{
+    struct store_error why = {""};
+    unsigned number = 1;
+    for (size_t at = 0, len; at < plain->len; at += len + 1, number++) {
+        char *line = plain->data + at;
+        len = strcspn(line, "\n");
+        line[len] = '\0';
+        if (take_line(trim(line), given, out, &why) != OK)
+            return err_say(error, ERR_USAGE, LDAP_SETTINGS_FILE ", line %u: %s", number, why.text);
+    }
+    return OK;
+}
+
+enum err ldap_settings_parse(struct bytes saved, struct ldap_settings *out,
+                             struct store_error *error)
+{
+    struct text plain = {0};
+    bool given[KEYS] = {false};
+    memset(out, 0, sizeof *out);
+    bool is_text = saved_text(saved, &plain) && strlen(text_string(&plain)) == plain.len;
+    enum err err = is_text ? take_lines(&plain, given, out, error)
+                           : err_say(error, ERR_USAGE, LDAP_SETTINGS_FILE " is not a text file.");
+    text_free(&plain);
+    if (err != OK)
+        return err;
+    if (!given[KEY_URI] || !given[KEY_MAP])
+        return err_say(error, ERR_USAGE, LDAP_SETTINGS_FILE " needs the keys 'uri' and 'map'.");
+    if (given[KEY_BIND] != given[KEY_PASSWORD])
+        return err_say(error, ERR_USAGE,
+                       LDAP_SETTINGS_FILE " needs both 'bind' and 'password', or neither.");
+    if (!given[KEY_STARTTLS]) /* a password must not travel unencrypted by default */
+        out->starttls = begins(out->uri, "ldap://");
+    return OK;
+}

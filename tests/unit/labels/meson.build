@@ -1,0 +1,1 @@
+test('labels', executable('labels_test', 'labels_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
