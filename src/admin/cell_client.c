@@ -16,6 +16,7 @@
 #include "io/tls/transport.h"
 #include "node/cell/machines/discovery.h"
 #include "node/cell/machines/setup.h"
+#include "node/discovery/ring_file.h"
 
 /* --- the home --- */
 
@@ -156,6 +157,8 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
         if (home->file.nodes[i].number != home->file.node)
             addresses[count++] = home->file.nodes[i].address;
     addresses[count] = NULL;
+    if (home->file.node == 0)
+        ring_file_ask(home->path, request);
     char *text = json_dumps(request, JSON_COMPACT);
     json_decref(request);
     snprintf(dir, sizeof dir, "%s/tls", home->path);
@@ -165,8 +168,11 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
                                   .text = text,
                                   .timeout_ms = (uint32_t)work->timeout_ms};
     struct far far = {work, ""};
-    struct where_search search = {
-        .cell = home->file.name, .uuid = home->file.uuid, .note = noted, .ctx = &far};
+    struct where_search search = {.cell = home->file.name,
+                                  .uuid = home->file.uuid,
+                                  .home = home->path,
+                                  .note = noted,
+                                  .ctx = &far};
     enum err err = text ? setup_refresh(home->path, &error) : ERR_USAGE;
     if (err == OK)
         err = where_call(&search, &call, &answer, &error);
@@ -174,6 +180,8 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
     json_t *json = err == OK ? json_loads(answer, 0, NULL) : NULL;
     free(answer);
     if (json) {
+        ring_file_take(home->path, json);
+        json_object_del(json, "ring_file");
         if (far.at[0])
             remember_place(home, far.at);
         else

@@ -42,6 +42,7 @@ int command_init(const struct arguments *arguments);
 int command_join(const struct arguments *arguments);
 int command_invite(const struct arguments *arguments);
 int command_nodes(const struct arguments *arguments);
+int command_ring(const struct arguments *arguments);
 int command_leave(const struct arguments *arguments);
 int command_certificates(const struct arguments *arguments);
 int command_volume(const struct arguments *arguments);
@@ -59,5 +60,8 @@ int command_conflicts(const struct arguments *arguments);
 int command_agent(const struct arguments *arguments);
 int command_demo(const struct arguments *arguments);
 int command_help(const struct arguments *arguments);
+
+/* command_cell.c: a code as plain text, from `word` or, for "-", standard input. free() it. */
+char *read_invitation(const char *word);
 
 #endif

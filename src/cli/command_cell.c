@@ -153,7 +153,7 @@ int command_init(const struct arguments *arguments)
 
 /* "-": the code is on standard input, so that it does not show in lists of processes. Codes come by
  * mail and in files of all kinds. */
-static char *read_code(const char *word)
+char *read_invitation(const char *word)
 {
     char code[4 * INVITATION_TEXT_MAX];
     struct text plain = {0};
@@ -266,6 +266,15 @@ static void say_join_waits(const char *why)
             PROGRESS_MS / 1000, why);
 }
 
+/* Any answer tells a client how to enter the cell's ring, which it may need before the next. */
+static void learn_ring(const char *path)
+{
+    struct cell_home *home = cell_home_at(path);
+    if (home)
+        json_decref(cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS));
+    free(home);
+}
+
 static int joined(const struct arguments *arguments, const char *home,
                   const struct setup_made *made)
 {
@@ -280,6 +289,8 @@ static int joined(const struct arguments *arguments, const char *home,
                made->cell, home);
     if (!json)
         warn_of_name(home);
+    if (!made->node && made->role != ROLE_GUEST)
+        learn_ring(home);
     if (made->node && !option_given(arguments, "--no-start"))
         code = cell_start(home, json);
     if (code == EXIT_DONE && made->node && !option_given(arguments, "--no-start"))
@@ -301,7 +312,7 @@ int command_join(const struct arguments *arguments)
     char home[HOME_PATH_MAX];
     struct store_error error = {""};
     struct setup_made made;
-    char *invitation = read_code(arguments->words[0]);
+    char *invitation = read_invitation(arguments->words[0]);
     INVARIANT(invitation != NULL);
     int code = check_code(arguments, invitation);
     if (code == EXIT_DONE)

@@ -15,6 +15,7 @@ cli_sources += files(
   'command_quota.c',
   'command_record.c',
   'command_restore.c',
+  'command_ring.c',
   'command_scrub.c',
   'command_sim.c',
   'command_snapshot.c',

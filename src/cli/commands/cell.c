@@ -136,7 +136,7 @@ const struct command cell_commands[] = {
      "while all nodes that it knew were replaced. --zone: prints DNS records for the "
      "nodes.\n"
      "label: sets labels, removes them (KEY-), and prints them. --where: lists the nodes whose\n"
-     "labels match; see docs/guides/labels.md.\n" CELL_HOME "\n"
+     "labels match; see pactfs volume --help.\n" CELL_HOME "\n"
      "\n"
      "  pactfs nodes\n"
      "  pactfs nodes 10.0.0.4\n"
@@ -153,6 +153,18 @@ const struct command cell_commands[] = {
      "  pactfs where work\n"
      "  pactfs where lab.example.org/work --trace",
      for_where, 1, 1, command_where},
+    {"ring", "ring invite|join CODE|show|leave [--home HOME] [--json]",
+     "find cells without DNS, through a Chord ring of cells",
+     "The cells of a ring store each other's signed addresses, so that machines find their cell\n"
+     "after all its addresses have changed. Members get no access to each other's volumes.\n"
+     "invite: prints a code, valid for 30 minutes; the first one creates the ring. join: adds\n"
+     "this cell to the ring of the code; - reads the code from standard input. show: this cell's\n"
+     "neighbours. leave: ends its membership.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs ring invite\n"
+     "  pactfs ring join RING-PF04G...\n"
+     "  pactfs ring show",
+     for_cell, 0, 2, command_ring},
     {"leave", "leave [NODE] [--home HOME] [--json]", "remove a node from the cell",
      "Moves its replicas to other nodes first, then revokes its certificate. NODE defaults to\n"
      "this machine.\n" CELL_HOME "\n"
@@ -180,7 +192,7 @@ const struct command cell_commands[] = {
      "label: sets labels, removes them (KEY-), and prints them. A SELECTOR matches labels: the\n"
      "conditions KEY=VALUE, KEY!=VALUE, KEY and !KEY, separated by commas, must all hold. --where\n"
      "selects volumes, and --on nodes. --ldif: prints an automount map for LDAP, with the DN of\n"
-     "--map. See docs/guides/labels.md.\n" CELL_HOME "\n"
+     "--map.\n" CELL_HOME "\n"
      "\n"
      "  pactfs volume create work\n"
      "  pactfs volume create scratch replicas=2 failover=1s\n"

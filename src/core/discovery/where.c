@@ -8,8 +8,11 @@
 
 #include "core/base/assert.h"
 
-static const char *const names[] = {
-    [WHERE_KEPT] = "kept", [WHERE_DNS] = "dns", [WHERE_LAN] = "lan", [WHERE_CELL] = "cell"};
+static const char *const names[] = {[WHERE_KEPT] = "kept",
+                                    [WHERE_DNS] = "dns",
+                                    [WHERE_LAN] = "lan",
+                                    [WHERE_CELL] = "cell",
+                                    [WHERE_RING] = "ring"};
 
 const char *where_way_name(enum where_way way)
 {

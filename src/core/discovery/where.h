@@ -36,6 +36,7 @@ enum where_way {
     WHERE_DNS,  /* SRV records of the cell's name */
     WHERE_LAN,  /* multicast */
     WHERE_CELL, /* a node of another cell that this machine has joined asks for it */
+    WHERE_RING, /* the cell's own signed record, from a Chord ring of cells */
     WHERE_WAYS
 };
 #define WHERE_BIT(way) (1u << (way))

@@ -10,6 +10,7 @@
  *     view/UUID               its current view
  *     on/UUID                 the nodes that shall have its copies, when somebody named them: "1,4"
  *     label/...               labels of volumes and nodes, and placement by them
+ *     ring/...                the cell's membership in a ring of cells
  *     name/NAME               the UUID of the volume of that name
  *     invite/HASH             an invitation: role, until when, used
  *     revoked/SERIAL          a certificate that is not accepted any more

@@ -51,6 +51,7 @@ struct asking {
     SSL_CTX *ctx;
     uint64_t begun_ms, end_ms;
     int stop; /* -1: none */
+    bool hints;
     const struct transport_search *search;
     struct where where;
     int count;
@@ -243,13 +244,14 @@ static void connected(struct attempt *attempt)
         shake_hands(attempt);
 }
 
-/* Only addresses that this machine has kept itself may lead to it. Names of others may, too, so it
- * is asked of what was looked up. */
+/* Only addresses that this machine has kept itself, or that its cell has signed, may lead to it.
+ * Names of others may, too, so it is asked of what was looked up. */
 static bool may_try(const struct attempt *attempt, const struct sockaddr_storage *to)
 {
     const struct sockaddr_in *four = (const struct sockaddr_in *)to;
     const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)to;
-    if (attempt->asking->where.addresses[attempt->place].way == WHERE_KEPT)
+    enum where_way way = attempt->asking->where.addresses[attempt->place].way;
+    if ((way == WHERE_KEPT && !attempt->asking->hints) || way == WHERE_RING)
         return true;
     return to->ss_family == AF_INET6
                ? where_hint_sound(six->sin6_addr.s6_addr, sizeof six->sin6_addr)
@@ -604,6 +606,7 @@ static enum err prepare(struct asking *asking, const struct transport_call *call
     asking->end_ms = asking->begun_ms + call->timeout_ms;
     asking->stop = call->stop ? call->stop : -1;
     asking->search = call->search;
+    asking->hints = call->hints;
     where_begin(&asking->where, call->search ? call->search->ways : 0, asking->begun_ms);
     for (const char *const *address = call->addresses; *address; address++)
         where_heard(&asking->where, WHERE_KEPT, *address);

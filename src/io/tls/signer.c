@@ -193,6 +193,19 @@ void signer_free(struct signer *signer)
     free(s);
 }
 
+enum err signer_certified_key(const char *path, uint8_t key[SIGN_KEY], struct store_error *error)
+{
+    enum err err = OK;
+    size_t len = SIGN_KEY;
+    X509 *certificate = tls_read_certificate(path, &err, error);
+    const EVP_PKEY *owner = certificate ? X509_get0_pubkey(certificate) : NULL;
+    if (certificate && (!owner || !EVP_PKEY_is_a(owner, "ED25519") ||
+                        EVP_PKEY_get_raw_public_key(owner, key, &len) != 1))
+        err = tls_refuse_ssl(error, ERR_CERTIFICATE, "There is no Ed25519 key in", path);
+    X509_free(certificate);
+    return err;
+}
+
 void signer_key_print(const uint8_t key[SIGN_KEY], char out[2 * SIGN_KEY + 1])
 {
     hex_print(key, SIGN_KEY, out);

@@ -128,6 +128,7 @@ struct transport_call {
     const char *dir, *name;
     const uint8_t *fingerprint; /* 32 bytes, or NULL */
     const char *const *addresses;
+    bool hints; /* others have said them: they may not lead to this machine (hint.h) */
     const char *text;
     uint32_t timeout_ms;
     int stop; /* a descriptor: once it can be read the call is over; 0: there is none */

@@ -14,6 +14,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/requests.h"
+#include "node/cell/ring/ring.h"
 
 #define NEAREST_NAMES  256u
 #define FORWARDED_MOST 3
@@ -49,6 +50,7 @@ static void send_json(struct ask *ask, json_t *json, bool last)
 
 void ask_finish(struct ask *ask, json_t *answer)
 {
+    cell_ring_offer(ask, answer);
     send_json(ask, answer, true);
     *ask->link = ask->next;
     if (ask->next)

@@ -122,6 +122,7 @@ struct cell {
     struct cell_groups *groups; /* groups.h; NULL: never used */
     struct cell_labels *labels; /* labels/labels.h */
     struct ldap_sync *ldap;     /* labels/ldap.h */
+    struct cell_ring *ring;     /* ring/ring.h */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];
@@ -186,6 +187,7 @@ const struct gate_user *user_of(const struct cell *cell, int64_t uid);
 bool serial_revoked(const struct cell *cell, uint64_t serial);
 /* The lowest node that runs and stays: it looks after what belongs to the cell as a whole. */
 bool leads_cell(const struct cell *cell);
+uint32_t cell_leader(const struct cell *cell); /* its number; 0: not known */
 
 /* --- volumes.c --- */
 void volumes_begin(struct cell *cell);

@@ -16,6 +16,7 @@
 #include "node/cell/overview/overview.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
+#include "node/cell/ring/ring.h"
 #include "node/cell/volumes/places.h"
 
 #define TICK_NS       (1000 * CELL_MS)
@@ -134,6 +135,7 @@ void maintenance_begin(struct cell *cell)
     cell->announce = announce_new(cell);
     cell->ldap = ldap_sync_new(cell);
     labels_begin(cell);
+    cell_ring_begin(cell);
     cell->maintenance->timer.fire = tick;
     cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, TICK_NS / 10);
 }
@@ -144,4 +146,5 @@ void maintenance_end(struct cell *cell)
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     labels_end(cell);
+    cell_ring_end(cell);
 }

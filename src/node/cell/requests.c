@@ -6,6 +6,7 @@
  *
  *   anybody who has a code
  *     enrol {secret, role, name, address, requests}     certificates for a new machine
+ *     ring-admit {ticket}, ring-call {token, body}      among the cells of a ring: see ring/ring.h
  *   guests; of volumes they see those that are open to guests
  *     nodes {where?}                                    the cell's; `where` is a label selector
  *     resolve {volume}                                  what an agent needs to mount it
@@ -19,6 +20,7 @@
  *                                                       leads or has trouble with
  *   clients
  *     overview                                          the whole cell, as its nodes see it
+ *     ring-show                                         the cell's place in its ring
  *     history                                           its last hour
  *     figures {node, after?}                            what that node answers to `metrics`; with
  *                                                       "after", its mounts too: see figures.h
@@ -31,6 +33,7 @@
  *     label {volume | node, changes}                    "KEY=VALUE" sets, "KEY-" removes
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
+ *     ring-invite, ring-join {code}, ring-leave
  *     scrub {volume, node?}, clean {volume}, agree {volume}
  *     top {volume?}                                     who uses it: see node/metrics/top.h
  *   nodes, and who may use the control socket
@@ -59,6 +62,7 @@
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/ring/ring.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
@@ -133,6 +137,8 @@ struct row {
 
 static const struct row rows[] = {
     {"enrol", GATE_STRANGER, true, request_enrol},
+    {"ring-admit", GATE_STRANGER, true, request_ring_admit},
+    {"ring-call", GATE_STRANGER, false, request_ring_call},
     {"status", GATE_GUEST, false, request_status},
     {"nodes", GATE_GUEST, false, request_nodes},
     {"resolve", GATE_GUEST, true, request_resolve},
@@ -143,6 +149,7 @@ static const struct row rows[] = {
     {"explain", GATE_GUEST, true, request_volume_show},
     {"renew", GATE_GUEST, true, request_renew},
     {"overview", GATE_CLIENT, true, request_overview},
+    {"ring-show", GATE_CLIENT, true, request_ring_show},
     {"history", GATE_CLIENT, false, request_history},
     {"figures", GATE_CLIENT, false, request_figures},
     {"invite", GATE_ADMINISTRATOR, true, request_invite},
@@ -158,6 +165,9 @@ static const struct row rows[] = {
     {"volume-move", GATE_ADMINISTRATOR, true, request_volume_move},
     {"volume-rescue", GATE_ADMINISTRATOR, true, request_volume_rescue},
     {"volume-replace", GATE_ADMINISTRATOR, true, request_volume_replace},
+    {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},
+    {"ring-join", GATE_ADMINISTRATOR, true, request_ring_join},
+    {"ring-leave", GATE_ADMINISTRATOR, true, request_ring_leave},
     {"scrub", GATE_ADMINISTRATOR, true, request_scrub},
     {"clean", GATE_ADMINISTRATOR, true, request_clean},
     {"agree", GATE_ADMINISTRATOR, true, request_agree},

@@ -13,6 +13,7 @@
 #include "node/cell/machines/discovery.h"
 #include "node/client/connection.h"
 #include "node/discovery/network.h"
+#include "node/discovery/ring_file.h"
 
 #define WAVE           4u /* nodes asked at once */
 #define WAVE_NS        UINT64_C(300000000)
@@ -338,6 +339,7 @@ static void took_nodes(struct connection *connection, const json_t *answer)
     }
     if (space.total != UINT64_MAX)
         connection->space = space;
+    ring_file_take(connection->home, answer);
 }
 
 static void found_again(struct connection *connection, const json_t *answer)
@@ -357,7 +359,10 @@ static void found_again(struct connection *connection, const json_t *answer)
         return;
     }
     remote_nodes(connection->remote, connection->replicas, connection->replica_count);
-    location_ask(connection, json_pack("{s:s}", "request", "nodes"), FOLLOW_MS, took_nodes);
+    json_t *request = json_pack("{s:s}", "request", "nodes");
+    if (connection->file->node == 0) /* a node keeps the file of its own home */
+        ring_file_ask(connection->home, request);
+    location_ask(connection, request, FOLLOW_MS, took_nodes);
 }
 
 void location_follow(struct connection *connection, uint64_t now)

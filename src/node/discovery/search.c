@@ -27,7 +27,7 @@
 
 static void (*const find[WHERE_WAYS])(const struct way_question *question,
                                       struct way_answers *answers) = {
-    [WHERE_DNS] = way_dns, [WHERE_LAN] = way_lan, [WHERE_CELL] = way_cell};
+    [WHERE_DNS] = way_dns, [WHERE_LAN] = way_lan, [WHERE_CELL] = way_cell, [WHERE_RING] = way_ring};
 
 /* What a way says: an address, a note, or (neither) that it has ended. */
 struct said {
@@ -78,7 +78,7 @@ static void say(struct way_answers *answers, struct said *said)
 
 void way_found(struct way_answers *answers, const char *address, uint32_t ttl_s)
 {
-    if (!dns_address_sound(address))
+    if (answers->way != WHERE_RING && !dns_address_sound(address))
         return;
     struct said *said = zalloc(sizeof *said);
     said->address = allocated(strdup(address));
@@ -121,7 +121,7 @@ static bool searching_begin(struct searching *searching, const struct where_sear
         cell_name_plain(search->cell, searching->cell);
     searching->last = &searching->first;
     searching->question =
-        (struct way_question){searching->cell, search->uuid, eventfd(0, EFD_CLOEXEC)};
+        (struct way_question){searching->cell, search->uuid, eventfd(0, EFD_CLOEXEC), search->home};
     searching->event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_mutex_init(&searching->lock, NULL);
     return searching->event >= 0 && searching->question.stop >= 0;

@@ -4,7 +4,7 @@
  * there is. core/discovery/where.h has the law; commands, mounts, joining machines and nodes that
  * come back all ask through here.
  *
- * A way to locate a cell is a function in a file of its own (way_dns.c, way_lan.c, way_cell.c) and
+ * A way to locate a cell is a function in a file of its own (way_dns.c and the like) and
  * a line in the table of search.c. It runs in a thread, so it may wait.
  *
  * $PACTFS_WAYS names the ways that may be used, as in "kept,dns"; without it all are.
@@ -27,6 +27,7 @@ struct where_note {
 struct where_search {
     const char *cell;    /* its name; NULL: only the kept addresses are tried */
     const uint8_t *uuid; /* NULL: not known */
+    const char *home;    /* this machine's in the cell; NULL: it has none */
     void (*note)(void *ctx, const struct where_note *note); /* may be NULL */
     void *ctx;
     bool alone; /* no other program is started for it */
@@ -48,11 +49,13 @@ void where_gather(const struct where_search *search, uint32_t ways, int stop,
 struct way_question {
     const char *cell; /* plain */
     const uint8_t *uuid;
-    int stop; /* once it can be read, nobody listens any more: the way returns soon */
+    int stop;         /* once it can be read, nobody listens any more: the way returns soon */
+    const char *home; /* or NULL */
 };
 struct way_answers;
 
-/* Valid for `ttl_s` seconds. An address that can be no other machine's is left out. */
+/* Valid for `ttl_s` seconds. An address that can be no other machine's is left out, unless the
+ * cell has signed it (way_ring). */
 void way_found(struct way_answers *answers, const char *address, uint32_t ttl_s);
 /* For the notes: what was asked, and why nothing came back ("": something did). */
 void way_asked(struct way_answers *answers, const char *asked, const char *trouble);
@@ -60,5 +63,6 @@ void way_asked(struct way_answers *answers, const char *asked, const char *troub
 void way_dns(const struct way_question *question, struct way_answers *answers);
 void way_lan(const struct way_question *question, struct way_answers *answers);
 void way_cell(const struct way_question *question, struct way_answers *answers);
+void way_ring(const struct way_question *question, struct way_answers *answers);
 
 #endif

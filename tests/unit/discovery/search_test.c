@@ -49,6 +49,7 @@ static void kept_first(void **state)
     expect(&where, 1250, WHERE_ASK, "dns"); /* W2 */
     expect(&where, 1250, WHERE_ASK, "lan");
     expect(&where, 1250, WHERE_ASK, "cell");
+    expect(&where, 1250, WHERE_ASK, "ring");
     expect(&where, 1250, WHERE_WAIT, NULL);
     assert_true(where_heard(&where, WHERE_LAN, "c:1"));
     expect(&where, 1251, WHERE_TRY, "c:1"); /* beside those that are silent */
@@ -95,7 +96,7 @@ static void a_crowd(void **state)
     assert_int_equal(taken, WHERE_EACH);
     while (where_step(&where, 1300).act != WHERE_WAIT)
         tries++;
-    assert_int_equal(tries, 2 + 1); /* the other ways, and one address */
+    assert_int_equal(tries, 3 + 1); /* the other ways, and one address */
     assert_true(where_heard(&where, WHERE_LAN, "real:1"));
     expect(&where, 1300, WHERE_TRY, "real:1");
 }

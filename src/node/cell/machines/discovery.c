@@ -137,7 +137,7 @@ static enum err discover(const char *home, const struct discovering *how, struct
                                   .stop = how->stop,
                                   .refuse = refuse};
     struct where_search search = {
-        .cell = at ? NULL : file->name, .uuid = file->uuid, .alone = how->alone};
+        .cell = at ? NULL : file->name, .uuid = file->uuid, .home = home, .alone = how->alone};
     enum err err = where_call(&search, &call, &line, error);
     if (err != OK)
         return err;

@@ -49,14 +49,19 @@ bool node_alive(const struct cell *cell, uint32_t number)
     return false;
 }
 
-bool leads_cell(const struct cell *cell)
+uint32_t cell_leader(const struct cell *cell)
 {
     if (!cell->nodes_known || !cell->alive_known)
-        return false;
+        return 0;
     for (uint32_t i = 0; i < cell->node_count; i++)
         if (!cell->nodes[i].record.leaving && node_alive(cell, cell->nodes[i].record.number))
-            return cell->nodes[i].record.number == cell->file.node;
-    return false;
+            return cell->nodes[i].record.number;
+    return 0;
+}
+
+bool leads_cell(const struct cell *cell)
+{
+    return cell_leader(cell) == cell->file.node;
 }
 
 /* The node's row, made when there is room. */
