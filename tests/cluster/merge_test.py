@@ -50,7 +50,7 @@ class Merge(unittest.TestCase):
         return done.stdout
 
     def left(self):
-        return sorted(one['path'].rpartition('.md.')[0] for one in self.node.json('conflicts', 'work')['conflicts'])
+        return sorted(one['path'].partition('.')[0] if one['path'].endswith('Z.md') else '' for one in self.node.json('conflicts', 'work')['conflicts'])
 
     def test_merge(self):
         both = BEFORE.replace('one', 'ONE').replace('five', 'laptop')

@@ -19,11 +19,15 @@
 
 struct conflict {
     uint64_t dir, ino, key, ns; /* ns: when it was changed on the machine that was away */
-    uint64_t began; /* names the volume's state that this machine had seen; 0: it is not known */
+    uint64_t began; /* names the volume's state that this machine had seen, or is the inode of the
+                       common ancestor; 0: neither is known */
     uint32_t machine, other; /* where it was made; and the change that it met, or 0 */
     uint32_t fate;           /* enum apart_fate */
     bool settled;            /* what lay beside a file was removed, or renamed */
     char *name, *path;
+    /* Of a conflict copy such as "notes.alpha-2026-12-21T09.35.46Z.txt": "notes.txt" and "alpha";
+     * else NULL. */
+    char *first, *author;
 };
 
 /* A machine that was away, and came back. */
@@ -50,9 +54,6 @@ enum err conflicts_read(struct conflicts *c);
 void conflicts_drop_settled(struct conflicts *c);
 void conflicts_free(struct conflicts *c);
 const char *conflicts_machine(const struct conflicts *c, uint32_t number);
-/* The length of "notes.txt" in "notes.txt.alpha-2026-12-21T09.35.46Z", or with "-2" behind; 0: that
- * is no such name. */
-size_t conflicts_first_name(const struct conflicts *c, const char *name);
 
 enum version { VERSION_NEITHER, VERSION_NAMED, VERSION_BESIDE };
 /* Which of two versions is meant by "named", "beside", the name of a machine, or "others". */
@@ -64,8 +65,7 @@ bool conflicts_may_mean(const struct conflicts *c, const char *who); /* of any c
 
 /* Of the words behind the volume; a pattern is for the whole path, or for its last name, of what
  * lies beside a file or of the file. */
-bool conflict_meant(const struct arguments *arguments, const struct conflicts *c,
-                    const struct conflict *one);
+bool conflict_meant(const struct arguments *arguments, const struct conflict *one);
 /* --forget or --keep, of all that are meant. Sets the exit code after saying what was done. */
 enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code);
 enum err conflict_forget(struct conflicts *c, const struct conflict *one);

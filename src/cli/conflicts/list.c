@@ -15,6 +15,7 @@
 #define LIST_MOST   100000u
 #define PAGE        1024u    /* asked for at once */
 #define OTHERS      "others" /* all that were in reach of the volume */
+#define CUT_FROM    244u     /* bytes: a shorter name of a copy has all of the first one */
 #define TIME_LENGTH 20u      /* "2026-12-21T09.35.46Z" */
 
 static char *text_of(struct bytes bytes)
@@ -25,17 +26,18 @@ static char *text_of(struct bytes bytes)
 static void take_conflict(struct conflicts *c, const struct fs_entry *entry)
 {
     c->all = grow(c->all, c->count, &c->room, sizeof *c->all);
-    c->all[c->count++] =
-        (struct conflict){.dir = entry->attr.rdev,
-                          .ino = entry->attr.ino,
-                          .key = entry->attr.size,
-                          .ns = (uint64_t)entry->attr.ctime,
-                          .began = (uint64_t)entry->attr.btime,
-                          .machine = entry->attr.uid,
-                          .other = entry->attr.gid,
-                          .fate = entry->attr.nlink,
-                          .settled = entry->attr.nlink == APART_BESIDE && (entry->attr.flags & 1),
-                          .name = text_of(entry->name)};
+    c->all[c->count++] = (struct conflict){
+        .dir = entry->attr.rdev,
+        .ino = entry->attr.ino,
+        .key = entry->attr.size,
+        .ns = (uint64_t)entry->attr.ctime,
+        .began = (uint64_t)entry->attr.btime,
+        .machine = entry->attr.uid,
+        .other = entry->attr.gid,
+        .fate = entry->attr.nlink,
+        .settled = (entry->attr.nlink == APART_BESIDE || entry->attr.nlink == APART_KEPT) &&
+                   (entry->attr.flags & 1),
+        .name = text_of(entry->name)};
 }
 
 static void take_machine(struct conflicts *c, const struct fs_entry *entry)
@@ -83,6 +85,16 @@ static int latest_first(const void *a, const void *b)
     return (x->ns < y->ns) - (x->ns > y->ns);
 }
 
+static void name_first(struct conflicts *c, struct conflict *one);
+
+static void free_one(struct conflict *one)
+{
+    free(one->name);
+    free(one->path);
+    free(one->first);
+    free(one->author);
+}
+
 enum err conflicts_read(struct conflicts *c)
 {
     c->paths.errand = c->errand;
@@ -91,6 +103,8 @@ enum err conflicts_read(struct conflicts *c)
         err = read_list(c, 1, take_machine);
     if (err != OK)
         return err;
+    for (uint32_t i = 0; i < c->count; i++)
+        name_first(c, &c->all[i]);
     name_paths(c);
     if (c->count)
         qsort(c->all, c->count, sizeof *c->all, latest_first);
@@ -105,18 +119,15 @@ void conflicts_drop_settled(struct conflicts *c)
             c->all[kept++] = c->all[i];
             continue;
         }
-        free(c->all[i].name);
-        free(c->all[i].path);
+        free_one(&c->all[i]);
     }
     c->count = kept;
 }
 
 void conflicts_free(struct conflicts *c)
 {
-    for (uint32_t i = 0; i < c->count; i++) {
-        free(c->all[i].name);
-        free(c->all[i].path);
-    }
+    for (uint32_t i = 0; i < c->count; i++)
+        free_one(&c->all[i]);
     for (uint32_t i = 0; i < c->machine_count; i++)
         free(c->machines[i].name);
     inode_paths_free(&c->paths.known);
@@ -158,22 +169,86 @@ static size_t node_suffix(const char *name, size_t length)
     return digits && ends_with(name, length - digits, ".node") ? digits + 5 : 0;
 }
 
-size_t conflicts_first_name(const struct conflicts *c, const char *name)
+/* The length of ".alpha" at the end of the first `length` bytes; 0: no machine is named there. */
+static size_t machine_suffix(const struct conflicts *c, const char *name, size_t length)
 {
-    const char *last = strrchr(name, 'Z');
-    size_t length = last ? (size_t)(last - name) + 1 : 0;
-    if (length <= TIME_LENGTH + 1 || strspn(last + 1, "-0123456789") != strlen(last + 1) ||
-        name[length - TIME_LENGTH - 1] != '-' || name[length - 10] != 'T')
-        return 0;
-    length -= TIME_LENGTH + 1;
-    for (uint32_t i = 0; i <= c->machine_count; i++) {
+    size_t longest = node_suffix(name, length);
+    for (uint32_t i = 0; i < c->machine_count + c->cell->node_count + 2; i++) {
         char end[FS_NAME_MAX + 2];
-        snprintf(end, sizeof end, ".%s", i ? c->machines[i - 1].name : OTHERS);
-        if (ends_with(name, length, end))
-            return length - strlen(end);
+        uint32_t node = i - c->machine_count;
+        snprintf(end, sizeof end, ".%s",
+                 i < c->machine_count          ? c->machines[i].name
+                 : node < c->cell->node_count  ? c->cell->nodes[node].name
+                 : node == c->cell->node_count ? OTHERS
+                                               : "decided");
+        if (ends_with(name, length, end) && strlen(end) > longest)
+            longest = strlen(end);
     }
-    size_t node = node_suffix(name, length);
-    return node ? length - node : 0;
+    return longest;
+}
+
+static bool is_time(const char *text)
+{
+    static const char form[] = "-0000-00-00T00.00.00Z";
+    for (size_t i = 0; i < sizeof form - 1; i++)
+        if (form[i] == '0' ? text[i] < '0' || text[i] > '9' : text[i] != form[i])
+            return false;
+    return true;
+}
+
+/* A long name was cut short in its copy's: the directory has the whole one. */
+static void complete_name(struct conflicts *c, struct conflict *one, size_t stem, const char *end)
+{
+    uint64_t behind = 0;
+    uint32_t found = 0;
+    char *whole = NULL;
+    for (bool last = false; !last;) {
+        struct fs_op *op = &errand_request(c->errand)->op;
+        op->code = FS_READDIR;
+        op->ino = one->dir;
+        op->offset = behind;
+        op->length = PAGE;
+        last = errand_do(c->errand) != OK;
+        const struct fs_result *result = errand_result(c->errand);
+        for (uint32_t i = 0; !last && i < result->entry_count; i++) {
+            char *name = text_of(result->entries[i].name);
+            const char *time = strlen(name) > stem ? strchr(name + stem, 'T') : NULL;
+            bool fits = !strncmp(name, one->name, stem) && ends_with(name, strlen(name), end) &&
+                        !(time && time - name >= 11 && is_time(time - 11));
+            if (fits && !found++)
+                whole = name;
+            else
+                free(name);
+            behind = result->entries[i].cookie;
+        }
+        last = last || result->end || !result->entry_count;
+    }
+    if (found) { /* of several that fit, none is guessed */
+        free(one->first);
+        one->first = found == 1 ? whole : NULL;
+    }
+    if (found > 1)
+        free(whole);
+}
+
+/* Release 0.2 has put the machine and the time behind the extension. */
+static void name_first(struct conflicts *c, struct conflict *one)
+{
+    size_t time = strlen(one->name);
+    while (time > 0 && !is_time(one->name + time))
+        time--;
+    size_t machine = one->fate == APART_BESIDE ? machine_suffix(c, one->name, time) : 0;
+    if (!machine)
+        return;
+    const char *end = one->name + time + 1 + TIME_LENGTH;
+    struct text first = {0};
+    end += strspn(end, "-0123456789");
+    text_add(&first, "%.*s%s", (int)(time - machine), one->name, end);
+    one->first = allocated(strdup(text_string(&first)));
+    one->author = allocated(strndup(one->name + time - machine + 1, machine - 1));
+    text_free(&first);
+    if (strlen(one->name) >= CUT_FROM && !one->settled)
+        complete_name(c, one, time - machine, end);
 }
 
 /* --- whose version --- */
@@ -190,14 +265,12 @@ static bool is_called(const struct conflicts *c, uint32_t number, const char *wh
 enum version conflicts_version(const struct conflicts *c, const struct conflict *one,
                                const char *who)
 {
-    char author[FS_NAME_MAX + 1]; /* of the version beside */
-    size_t first = one->fate == APART_BESIDE ? conflicts_first_name(c, one->name) : 0;
-    if (!first)
+    const char *author = one->author;
+    if (!one->first)
         return VERSION_NEITHER;
     if (strcmp(who, "named") == 0 || strcmp(who, "beside") == 0)
         return who[0] == 'n' ? VERSION_NAMED : VERSION_BESIDE;
-    const char *from = one->name + first + 1, *to = strrchr(one->name, 'Z') - TIME_LENGTH;
-    snprintf(author, sizeof author, "%.*s", (int)(to - from), from);
+
     bool own = is_called(c, one->machine, author), met = is_called(c, one->other, author);
     bool beside = strcmp(author, who) == 0 || (own && is_called(c, one->machine, who)) ||
                   (met && is_called(c, one->other, who));

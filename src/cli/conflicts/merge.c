@@ -103,7 +103,7 @@ enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments,
     }
     for (uint32_t i = 0; i < c->count && err == OK; i++)
         if (c->all[i].fate == APART_BESIDE && !c->all[i].settled &&
-            conflict_meant(arguments, c, &c->all[i]))
+            conflict_meant(arguments, &c->all[i]))
             err = merge_one(c, &c->all[i], procedure, &o);
     if (err == OK) {
         say(&o);

@@ -126,6 +126,8 @@ static enum err read_file(struct conflicts *c, uint64_t ino, uint64_t txn, struc
 static bool read_before(struct conflicts *c, const struct conflict *one, struct pair *v)
 {
     struct text *before = &v->texts[MERGED_BEFORE];
+    if (one->began && one->began < 2 * APART_INO) /* no time is that early */
+        return read_file(c, one->began, 0, before) == OK;
     if (!open_state(c, one->began))
         return false;
     if (read_file(c, v->named, c->state_txn, before) == OK ||
@@ -146,9 +148,9 @@ static enum err look_up(struct conflicts *c, uint64_t dir, struct bytes name, ui
 
 enum err pair_read(struct conflicts *c, const struct conflict *one, struct pair *out)
 {
-    size_t length = conflicts_first_name(c, one->name);
-    *out = (struct pair){.name = {(const uint8_t *)one->name, length}};
-    enum err err = length ? look_up(c, one->dir, bytes_from(one->name), &out->beside) : ERR_NOENT;
+    *out = (struct pair){.name = bytes_from(one->first ? one->first : "")};
+    enum err err =
+        one->first ? look_up(c, one->dir, bytes_from(one->name), &out->beside) : ERR_NOENT;
     if (err == OK && out->beside != one->ino)
         err = ERR_NOENT;
     if (err == OK)
@@ -216,25 +218,72 @@ static enum err remove_name(struct conflicts *c, uint64_t dir, const char *name,
     return errand_do(c->errand);
 }
 
-static enum err make_like(struct conflicts *c, const struct pair *v, uint64_t dir, const char *name,
-                          uint64_t *ino)
+/* Access control lists are among them. The mode follows from those, so they come last. */
+static enum err copy_attributes(struct conflicts *c, uint64_t from, uint64_t to)
 {
-    ask(c, FS_GETATTR, v->named, 0);
+    static const uint8_t no_list[] = {2, 0, 0, 0}; /* takes away what the directory has given */
+    struct text names = {0}, value = {0};
+    struct fs_op *op = ask(c, FS_SETXATTR, to, 0);
+    op->name = bytes_from("system.posix_acl_access");
+    op->value = (struct bytes){no_list, sizeof no_list};
+    enum err err = errand_do(c->errand);
+    ask(c, FS_LISTXATTR, from, 0);
+    if (err == OK && (err = errand_do(c->errand)) == OK)
+        text_add_bytes(&names, errand_result(c->errand)->value.data,
+                       errand_result(c->errand)->value.len);
+    for (size_t at = 0; err == OK && at < names.len; at += strlen(names.data + at) + 1) {
+        if (!strcmp(names.data + at, "security.capability")) /* as with any write */
+            continue;
+        ask(c, FS_GETXATTR, from, 0)->name = bytes_from(names.data + at);
+        if ((err = errand_do(c->errand)) != OK)
+            break;
+        text_clear(&value);
+        text_add_bytes(&value, errand_result(c->errand)->value.data,
+                       errand_result(c->errand)->value.len);
+        op = ask(c, FS_SETXATTR, to, 0);
+        op->name = bytes_from(names.data + at);
+        op->value = (struct bytes){(const uint8_t *)text_string(&value), value.len};
+        err = errand_do(c->errand);
+    }
+    text_free(&names);
+    text_free(&value);
+    return err;
+}
+
+/* PERM: the caller cannot give it that owner, and nobody else shall become the owner. */
+static enum err copy_rights(struct conflicts *c, uint64_t from, uint64_t to)
+{
+    ask(c, FS_GETATTR, from, 0);
     enum err err = errand_do(c->errand);
     const struct fs_attr like = errand_result(c->errand)->attr;
+    if (err == OK)
+        err = copy_attributes(c, from, to);
     if (err != OK)
         return err;
-    struct fs_op *op = ask(c, FS_MKNOD, dir, 0);
-    op->name = bytes_from(name);
-    op->mode = like.mode;
-    err = errand_do(c->errand);
-    *ino = errand_result(c->errand)->attr.ino;
-    if (err != OK || geteuid() != 0)
-        return err;
-    op = ask(c, FS_SETATTR, *ino, 0);
+    struct fs_op *op = ask(c, FS_SETATTR, to, 0);
     op->set = FS_SET_UID | FS_SET_GID | FS_SET_MODE;
     op->attr = like;
     return errand_do(c->errand);
+}
+
+/* Private, until it has the file's rights. */
+static enum err make_draft(struct conflicts *c, uint64_t dir, const char *name, uint64_t *ino)
+{
+    struct fs_op *op = ask(c, FS_MKNOD, dir, 0);
+    op->name = bytes_from(name);
+    op->mode = S_IFREG | 0600;
+    enum err err = errand_do(c->errand);
+    *ino = err == OK ? errand_result(c->errand)->attr.ino : 0;
+    return err;
+}
+
+/* A new file could not have its other names, or its owner. */
+static bool must_stay(struct conflicts *c, uint64_t ino)
+{
+    ask(c, FS_GETATTR, ino, 0);
+    const struct fs_attr *attr =
+        errand_do(c->errand) == OK ? &errand_result(c->errand)->attr : NULL;
+    return attr && (attr->nlink > 1 || (geteuid() != 0 && attr->uid != geteuid()));
 }
 
 /* Where there are no transactions: as editors save a file. */
@@ -244,9 +293,15 @@ static enum err replace_by_name(struct conflicts *c, const struct conflict *one,
     char draft[40];
     uint64_t ino = 0;
     snprintf(draft, sizeof draft, ".merged-%016llx", (unsigned long long)new_txn());
-    enum err err = make_like(c, v, one->dir, draft, &ino);
+    if (must_stay(c, v->named)) {
+        enum err written = replace(c, v, merged, 0);
+        return written == OK ? remove_name(c, one->dir, one->name, 0) : written;
+    }
+    enum err err = make_draft(c, one->dir, draft, &ino);
     if (err == OK)
         err = write_file(c, ino, 0, merged);
+    if (err == OK)
+        err = copy_rights(c, v->named, ino);
     if (err == OK)
         err = look_again(c, v, 0);
     if (err == OK) {

@@ -20,19 +20,18 @@ static bool fits(const char *pattern, const char *path)
 }
 
 /* The path of the file beside which it lies. False: it lies beside none. */
-static bool file_of(const struct conflicts *c, const struct conflict *one, struct text *out)
+static bool file_of(const struct conflict *one, struct text *out)
 {
-    size_t length = one->fate == APART_BESIDE ? conflicts_first_name(c, one->name) : 0;
-    if (length)
-        text_add(out, "%.*s", (int)(strlen(one->path) - strlen(one->name) + length), one->path);
-    return length != 0;
+    if (one->first)
+        text_add(out, "%.*s%s", (int)(strlen(one->path) - strlen(one->name)), one->path,
+                 one->first);
+    return one->first != NULL;
 }
 
-bool conflict_meant(const struct arguments *arguments, const struct conflicts *c,
-                    const struct conflict *one)
+bool conflict_meant(const struct arguments *arguments, const struct conflict *one)
 {
     struct text file = {0};
-    bool beside = file_of(c, one, &file), meant = arguments->word_count == 1;
+    bool beside = file_of(one, &file), meant = arguments->word_count == 1;
     for (unsigned i = 1; i < arguments->word_count && !meant; i++)
         meant = fits(arguments->words[i], one->path) ||
                 (beside && fits(arguments->words[i], text_string(&file)));
@@ -71,11 +70,6 @@ static const struct fs_attr *look_up(struct conflicts *c, uint64_t dir, struct b
     return errand_do(c->errand) == OK ? &errand_result(c->errand)->attr : NULL;
 }
 
-static struct bytes first_name(const struct conflicts *c, const struct conflict *one)
-{
-    return (struct bytes){(const uint8_t *)one->name, conflicts_first_name(c, one->name)};
-}
-
 /* The version that lies beside takes the file's place, or else it goes. */
 static enum err keep_one(struct conflicts *c, const struct conflict *one, enum version stays)
 {
@@ -85,7 +79,7 @@ static enum err keep_one(struct conflicts *c, const struct conflict *one, enum v
     op->name = bytes_from(one->name);
     if (stays == VERSION_BESIDE) {
         op->ino2 = one->dir;
-        op->name2 = first_name(c, one);
+        op->name2 = bytes_from(one->first);
     }
     return errand_do(c->errand);
 }
@@ -126,11 +120,11 @@ static enum err choose(struct conflicts *c, const struct conflict *one, struct s
 {
     struct text file = {0};
     const struct fs_attr *attr = look_up(c, one->dir, bytes_from(one->name));
-    if (!attr || attr->ino != one->ino || !file_of(c, one, &file))
+    if (!attr || attr->ino != one->ino || !file_of(one, &file))
         return OK; /* there is no choice, or no more */
     enum version stays = conflicts_version(c, one, s->who);
     bool folder = S_ISDIR(attr->mode);
-    const struct fs_attr *named = look_up(c, one->dir, first_name(c, one));
+    const struct fs_attr *named = look_up(c, one->dir, bytes_from(one->first));
     const char *why = no_choice(stays, folder && (named || stays == VERSION_NAMED), named);
     const char *goes = stays == VERSION_NAMED ? one->path : named ? text_string(&file) : NULL;
     enum err err = why || s->dry ? OK : keep_one(c, one, stays);
@@ -176,7 +170,7 @@ enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments
                          .left_paths = json_array()};
     enum err err = OK;
     for (uint32_t i = 0; i < c->count && !err; i++)
-        if (conflict_meant(arguments, c, &c->all[i]))
+        if (conflict_meant(arguments, &c->all[i]))
             err = (s.who ? choose : forget)(c, &c->all[i], &s);
     if (err == OK)
         say(&s);

@@ -28,6 +28,7 @@ struct rm_options {
     const struct store_identity *identity; /* of the volume */
     const struct contract *contract;       /* copied */
     uint32_t uid, gid;                     /* of the root directory, when it is made */
+    const char *name; /* of the node, for conflict copies; copied. May be NULL */
     /* Something worth a line in the log of the node happened; never called from inside a call. May
      * be NULL. */
     void (*say)(void *ctx, const char *line);

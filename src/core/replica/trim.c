@@ -89,7 +89,8 @@ static bool goes(const struct trim_pass *pass, const struct object_key *key,
     struct trace trace;
     if (trace_decode(version->value, &trace) != OK)
         return false; /* a scrub will say so */
-    bool number = key->sub == TRACE_ALIAS && trace.left != LEFT_REMOVED;
+    bool number = (key->sub == TRACE_ALIAS && trace.left != LEFT_REMOVED) ||
+                  (key->sub & ~TRACE_HASH) == TRACE_REROUTED;
     return trace.order <= pass->floor && !(number && is_known_by(pass, &trace));
 }
 

@@ -34,6 +34,7 @@ static void came_back(struct call *call)
         return;
     kept_end(call);
     session_answered(call);
+    opened_answered(call);
     if (!call->request.op.txn)
         ahead_note(call);
 }
@@ -69,6 +70,7 @@ static struct call *take(struct mount *mount)
     /* 0: whoever executes it knows the time, the same for all machines. */
     call->request.op.now = mount->options.shared ? 0 : file_time();
     call->room = 0;
+    call->follows = false;
     call->writes = 0;
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
     call->since_ns = mount->now_ns;

@@ -32,14 +32,16 @@ void mount_number_closes(struct mount *mount, const char *machine)
 
 void closing_begun(struct mount *mount, struct fuse_file_info *fi, uint64_t ino, uint32_t who)
 {
-    if (!mount->options.machine || (fi->flags & O_ACCMODE) == O_RDONLY)
+    bool follows = mount->options.shared && !mount->options.editions; /* opened_follow */
+    if ((!mount->options.machine && !follows) || (fi->flags & O_ACCMODE) == O_RDONLY)
         return;
     struct opened *opened = opened_find(mount, fi->fh); /* judged.c may have noted it */
     if (!opened)
         opened = opened_add(mount, fi->fh, ino);
     opened->pid = who;
     mount->session_looked[who & (LOSERS - 1)].opened = fi->fh;
-    fi->noflush = 0;
+    if (mount->options.machine)
+        fi->noflush = 0;
 }
 
 /* open(2) with O_TRUNC empties the file by name, behind the opening. */

@@ -35,6 +35,7 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct f
         op->flags = accessed_flag(call, (uint32_t)fi->flags);
     call->request.into = call->buffer->data + BUFFER_HEADER;
     session_through(call, fi);
+    opened_follow(call, fi);
     if (!call->mount->ahead || !ahead_read(call))
         call_run(call, reply_data);
 }

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/replica/open_version.h"
+
 struct call;
 struct mount;
 struct edition;
@@ -21,11 +23,12 @@ struct opened {
     RB_ENTRY(opened) link;
     uint64_t file; /* its number: fuse_file_info.fh */
     uint64_t ino;
-    struct edition *edition; /* what it shows, see session.c; or NULL */
-    struct fs_handle handle; /* judged.c */
-    uint32_t pid;            /* the thread that opened it */
-    bool writes;             /* it is open for writing */
-    bool written;            /* since the last version was made: closing.c */
+    struct edition *edition;     /* what it shows, see session.c; or NULL */
+    struct fs_handle handle;     /* judged.c */
+    struct open_version version; /* that it has used last */
+    uint32_t pid;                /* the thread that opened it */
+    bool writes;                 /* it is open for writing */
+    bool written;                /* since the last version was made: closing.c */
 };
 RB_HEAD(opened_files, opened);
 
@@ -35,6 +38,11 @@ uint64_t opened_number(struct mount *mount, int flags);
  * say that it is durable, it runs when that is so. */
 void opened_change(struct call *call, const struct fuse_file_info *fi,
                    void (*reply)(struct call *call));
+
+/* The call, which is about contents, goes to the version that this open file has used; and when it
+ * has its answer, the file notes which that is. NULL: it is a truncation by name, or by open(2). */
+void opened_follow(struct call *call, const struct fuse_file_info *fi);
+void opened_answered(struct call *call);
 
 /* A new one, zero but for its number and inode. */
 struct opened *opened_add(struct mount *mount, uint64_t file, uint64_t ino);

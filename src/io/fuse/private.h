@@ -81,8 +81,8 @@ struct call {
     struct publishing publishing;
     void (*published)(struct call *call);
     struct edition *leaves;
-    bool opening;
-    int opens, tries; /* O_*; how often it may be tried */
+    bool opening, follows; /* follows: the version of `file`, see opened.h */
+    int opens, tries;      /* O_*; how often it may be tried */
     enum err failed;
 };
 

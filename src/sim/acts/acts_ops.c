@@ -18,6 +18,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/fs/inode.h"
+#include "core/replica/open_version.h"
 #include "core/rule/request.h"
 #include "sim/acts/acts.h"
 #include "workload/workload.h"
@@ -251,6 +252,14 @@ static void op_book(struct deed *deed, const struct acts_file *file, uint32_t va
 }
 
 /* Each client is a program that locks whole files, and does not wait. */
+/* Where a file may become two, a register is the one that has the name. */
+static void by_name(struct deed *deed)
+{
+    struct fs_op *op = &deed->request.op;
+    if (open_version_applies(op))
+        open_version_show(op, (struct open_version){op->ino, OPEN_VERSION_BY_NAME});
+}
+
 static void op_lock(struct deed *deed, uint64_t ino, enum act_code code)
 {
     struct fs_op *op = &deed->request.op;
@@ -276,9 +285,11 @@ static void op_of_key(struct deed *deed, const struct history_act *act)
     switch ((enum act_code)act->code) {
     case ACT_READ:
         op_read_key(deed);
+        by_name(deed);
         break;
     case ACT_WRITE:
         op_write_text(deed, file->ino, offset_of(deed->acts, file->ino), act->args[0]);
+        by_name(deed);
         break;
     case ACT_APPEND:
         op_append(deed, file, act->args[0]);

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/replica/reconcile/trace.h"
 #include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
@@ -96,20 +97,33 @@ static void check_latency(struct run *run)
 
 /* --- orphans --- */
 
-static bool count_one(void *ctx, const struct object_key *key, const struct object_version *version)
+static bool find_one(void *ctx, const struct object_key *key, const struct object_version *version)
 {
-    (void)key;
     (void)version;
-    ++*(uint32_t *)ctx;
-    return true;
+    *(uint64_t *)ctx = key->sub;
+    return false;
 }
 
+/* The inode that a trace names; 0: there is none. */
+static uint64_t traced(struct store *store, uint64_t ino, uint64_t part)
+{
+    struct object_version version;
+    struct trace trace;
+    bool there = store_get(store, trace_key(ino, part), STAMP_MAX, &version) == OK &&
+                 version.present && trace_decode(version.value, &trace) == OK;
+    return there ? trace.ino : 0;
+}
+
+/* But the common ancestors of conflicts, which nobody resolves here. */
 static bool no_orphans_at(struct cluster_node *node)
 {
-    uint32_t count = 0;
-    enum err err =
-        store_scan(node->store, OBJECT_ORPHAN, 0, 0, UINT64_MAX, STAMP_MAX, count_one, &count);
-    return err == OK && count == 0;
+    struct store *store = node->store;
+    for (uint64_t from = 0, ino = 0;; from = ino + 1, ino = 0) {
+        if (store_scan(store, OBJECT_ORPHAN, 0, from, UINT64_MAX, STAMP_MAX, find_one, &ino) != OK)
+            return false;
+        if (!ino || traced(store, traced(store, ino, TRACE_KEPT_FOR), TRACE_CONTEST) != ino)
+            return !ino;
+    }
 }
 
 /* Replicas that answer alone also reclaim alone. */

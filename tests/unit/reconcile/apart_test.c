@@ -13,80 +13,7 @@
 #include "../mutants.h"
 #include "machines.h"
 #include "rooms.h"
-
-struct row {
-    const char *name, *before, *a, *b; /* what is there; what A does, and B, later */
-    const char *then;                  /* what is there in the end */
-    const char *b_first;               /* the same when B comes back first; NULL: no difference */
-};
-
-static const struct row rows[] = {
-    {"edit and edit", "w f old", "w f a", "w f b", "f=b f~A=a", NULL},
-    {"edit and the same edit", "w f old", "w f new", "w f new", "f=new", NULL},
-    {"append and append", "w f old", "a f a", "a f b", "f=oldab", "f=oldba"},
-    {"append and cut", "w f old", "a f a", "t f", "f= f~A=olda", "f=a"},
-    {"two parts of a file", "w f 12345", "p f a", "p f bb", "f=bb345 f~A=a2345", NULL},
-    {"save by a new file, and edit", "w f old", "s f a", "w f b", "f=b f~A=a", NULL},
-    {"edit, and save by a new file", "w f old", "w f a", "s f b", "f=b f~A=a", NULL},
-    {"two saves by new files", "w f old", "s f a", "s f b", "f=b f~A=a", NULL},
-    {"save by a new file, and rename", "w f old", "s f a", "mv f g", "g=a", NULL},
-    {"save with the old one moved away, and rename", "w f old", "e f a", "mv f g", "g=a", NULL},
-    {"edit and delete", "w f old", "w f a", "rm f", "f=a", NULL},
-    {"delete and edit", "w f old", "rm f", "w f b", "f=b", NULL},
-    {"chmod and delete", "w f old", "chmod 600 f", "rm f", "", NULL},
-    {"create inside and remove all", "mk d;w d/x 1", "w d/new a", "rmr d", "d/ d/new=a", NULL},
-    {"remove all and create inside", "mk d;w d/x 1", "rmr d", "w d/new b", "d/ d/new=b", NULL},
-    {"move a directory and remove it", "mk d;w d/x 1", "mv d e", "rmr d", "e/ e/x=1", NULL},
-    {"remove a directory and move it", "mk d;w d/x 1", "rmr d", "mv d e", "e/ e/x=1", NULL},
-    {"move a directory, remove a file in it", "mk d;w d/x 1", "mv d e", "rm d/x", "e/", NULL},
-    {"move a file out and remove all", "mk d;w d/x 1;w d/y 2", "mv d/x x", "rmr d", "x=1", NULL},
-    {"move a directory in, and remove all", "mk d;mk d/e;mk h;w h/x 1", "mv h d/h", "rmr d",
-     "d/ d/h/ d/h/x=1", NULL},
-    {"move a directory further in, and remove all", "mk d;mk d/e;mk h;w h/x 1", "mv h d/e/h",
-     "rmr d", "d/ d/e/ d/e/h/ d/e/h/x=1", NULL},
-    {"move a directory within, and remove all", "mk d;mk d/e;w d/e/x 1", "mv d/e d/f", "rmr d",
-     "d/ d/f/ d/f/x=1", NULL},
-    {"edit below, and remove all", "mk d;mk d/e;w d/e/x 1;w d/y 2", "w d/e/x a", "rmr d",
-     "d/ d/e/ d/e/x=a", NULL},
-    {"edit inside, and a file in its place", "mk d;w d/x 1", "w d/x a", "rmr d;w d b",
-     "d/ d/x=a d~B=b", NULL},
-    {"edit inside, and a link in its place", "mk d;w d/x 1", "w d/x a", "rmr d;sy z d",
-     "d/ d/x=a d~B>z", NULL},
-    {"create and create", "", "w x a", "w x b", "x=b x~A=a", NULL},
-    {"create the same", "", "w x 1", "w x 1", "x=1", NULL},
-    {"two directories of one name", "", "mk x;w x/a 1", "mk x;w x/b 2", "x/ x/a=1 x/b=2", NULL},
-    {"two trees of one name", "", "mk x;mk x/y;w x/y/f a", "mk x;mk x/y;w x/y/f b",
-     "x/ x/y/ x/y/f=b x/y/f~A=a", NULL},
-    {"a directory and a file of one name", "", "mk x;w x/f 1", "w x b", "x/ x/f=1 x~B=b", NULL},
-    {"a file and a directory of one name", "", "w x a", "mk x;w x/f 1", "x/ x/f=1 x~A=a", NULL},
-    {"two names for a file", "w f 1", "mv f g", "mv f h", "h=1", NULL},
-    {"two places for a directory", "mk d;mk a;mk b;w d/x 1", "mv d a/d", "mv d b/d",
-     "a/ b/ b/d/ b/d/x=1", NULL},
-    {"a directory moves, and an edit follows", "mk d;w d/x 1", "mv d e", "w d/x b", "e/ e/x=b",
-     NULL},
-    {"each into the other", "mk a;mk b", "mv a b/a", "mv b a/b", "b/ b/a/", "a/ a/b/"},
-    {"case changes, and edit", "w README 1", "mv README Readme", "w README b", "Readme=b", NULL},
-    {"each removes one of two names", "w a 1;ln a b", "rm a", "rm b", "b=1", "a=1"},
-    {"edit through one name, remove the other", "w a 1;ln a b", "w a a", "rm b", "a=a", NULL},
-    {"retarget and retarget", "sy old l", "ls a l", "ls b l", "l>b l~A>a", NULL},
-    {"retarget alike", "sy old l", "ls new l", "ls new l", "l>new", NULL},
-    {"chmod and edit", "w f 1", "chmod 600 f", "w f b", "f=b[600]", NULL},
-    {"bits of a mode", "w f 1", "chmod 600 f", "chmod 664 f", "f=1[620]", NULL},
-    {"an attribute", "w f 1", "attr a f", "attr b f", "f=1{b}", NULL},
-    {"an owner and another", "w f 1", "chown 7 f", "chown 8 f", "f=1(8)", NULL},
-    {"an unknown owner", "w f 1", "chown 123456 f", "w f b", "f=b(123456)", NULL},
-    {"a right is withdrawn", "w f 1;chmod 666 f", "chmod 600 f", "as 9;w f b", "f=1[600]",
-     "f=b[600]"},
-    {"set-id over contents of others", "w f 1", "chmod 4755 f", "w f b", "f=b[755]", NULL},
-    {"moved, then put back", "w f 1;mk d", "mv f d/f;mv d/f f", "w f b", "d/ f=b", NULL},
-    {"moved on by its loser", "w f 1", "mv f g", "mv f h;mv h i", "i=1", NULL},
-    {"goes on with its own version", "w f 1", "w f a;w f aa", "w f b", "f=b f~A=aa", NULL},
-    {"removes its own version", "w f 1", "w f a;rm f", "w f b", "f=b", NULL},
-    {"exchanged contents", "w f 1;w g 2", "mv f x;mv g f;mv x g", "w f b", "f=2 g=b", NULL},
-    {"made and removed", "", "w x 1;rm x;mk d;w d/y 2;rmr d", "w z b", "z=b", NULL},
-    {"a tree is removed, one file changed", "mk d;w d/a 1;w d/b 2;mk d/e;w d/e/c 3", "rmr d",
-     "w d/b b", "d/ d/b=b", NULL},
-};
+#include "rows.h"
 
 static struct world world;
 
@@ -114,7 +41,7 @@ static void rows_follow(void **state)
 {
     uint32_t wrong = 0;
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+    for (size_t i = 0; i < row_count; i++)
         wrong += (try_row(&rows[i], false) ? 0u : 1u) + (try_row(&rows[i], true) ? 0u : 1u);
     assert_int_equal(wrong, 0);
 }
@@ -126,7 +53,7 @@ static void goes_on_with_its_own(void **state)
     static const char *const later[][2] = {
         {"w f aa", "f=aa f~B=b"},         {"rm f", "f=b"},
         {"a f a", "f=aa f~B=b"},          {"s f aa", "f=aa f~B=b"},
-        {"mv f g;w g aa", "g=aa g~B=b"},  {"chmod 600 f", "f=b[600] f~A=a"},
+        {"mv f g;w g aa", "g=aa g~B=b"},  {"chmod 600 f", "f=b[600] f~A=a[600]"},
         {"w f aa;w f aaa", "f=aaa f~B=b"}};
     char tree[4096];
     (void)state;
@@ -163,7 +90,7 @@ static void may_not_come_back(void **state)
     play(&world, 1, "as 9;w f aa");
     machine_return_folded(&world, 1);
     print_tree(&world.volume, tree, sizeof tree);
-    assert_string_equal(tree, "f=b[600] f~A=aa[666]");
+    assert_string_equal(tree, "f=b[600] f~A=aa[600]");
     world_end(&world);
 }
 
@@ -179,14 +106,14 @@ static void find_beside(struct fixture *f, char name[256])
     }
 }
 
-/* Its version comes back to the name only when others have left alone what lies beside. */
+/* Nothing that others have done to its conflict copy is lost when it goes on with its version. */
 static void others_touch_its_own(void **state)
 {
-    static const char *const cases[][2] = {{"a %s x", "f=b f~A=aa f~A~V=ax"},
-                                           {"attr q %s", "f=b f~A=aa{q}"},
-                                           {"chmod 600 %s", "f=b f~A=aa[600]"},
+    static const char *const cases[][2] = {{"a %s x", "f=aa f~A=ax f~V=b"},
+                                           {"attr q %s", "f=aa{q} f~V=b"},
+                                           {"chmod 600 %s", "f=aa[600] f~V=b"},
                                            {"mv %s k", "f=b k=aa"},
-                                           {"rm %s", "f=b f~A=aa"},
+                                           {"rm %s", "f=aa f~V=b"},
                                            {"mv %s f", "f=aa"}};
     char tree[4096], name[256] = "", script[512];
     (void)state;
@@ -451,7 +378,7 @@ static void comes_back_without_traces(void **state)
     play(&world, 2, "mv f g");
     machine_return_folded(&world, 1);
     print_tree(&world.volume, tree, sizeof tree);
-    assert_string_equal(tree, "f=new f~A=a");
+    assert_string_equal(tree, "f=a f~V=new");
     machine_return_folded(&world, 2);
     print_tree(&world.volume, tree, sizeof tree);
     assert_string_equal(tree, "f=new g=a");

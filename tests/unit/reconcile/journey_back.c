@@ -40,7 +40,7 @@ void soon_ready_again(void **state)
     char text[16];
     (void)state;
     uint32_t compared = m->compared;
-    for (uint32_t i = 0; i < 10; i++) {
+    for (uint32_t i = 0; i < rounds(10); i++) {
         cut_until_alone(j, 0);
         snprintf(text, sizeof text, "text %u", i);
         machine_put(other, note, 0, text);
@@ -186,7 +186,7 @@ void cut_off_again(void **state)
         struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
         uint64_t note = machine_make(other, "note"), patience = 2 * j->contract.failover_ns;
         sim_advance(j->sim, 2 * SECOND);
-        for (uint32_t i = 0; i < 25; i++) {
+        for (uint32_t i = 0; i < rounds(25); i++) {
             machine_cut(m, true);
             machine_put(other, note, 0, i % 2 ? "one" : "two");
             sim_advance(j->sim, chance_below(&j->chance, 3000) * MS);
@@ -306,7 +306,7 @@ void stopped_while_it_rejoins(void **state)
     struct journey *j = journey_begun(20);
     struct machine *m = &j->machines[0];
     (void)state;
-    for (uint32_t i = 0; i < 20; i++) {
+    for (uint32_t i = 0; i < rounds(20); i++) {
         journey_wait(j, all_together, "it is back");
         cut_until_alone(j, 0);
         sim_advance(j->sim, SECOND);
@@ -577,4 +577,22 @@ void known_by_another_number(void **state)
     machine_expect(other, note, "third");
     m->open = 0;
     journey_over(j);
+}
+
+uint64_t machine_find(struct machine *m, const char *name)
+{
+    struct request request = {0};
+    const struct fs_op op = {.code = FS_LOOKUP, .ino = FS_ROOT_INO, .name = bytes_from(name)};
+    assert_int_equal(machine_ask(m, &request, &op), OK);
+    uint64_t ino = request.result.attr.ino;
+    request_end(&request);
+    request_free(&request);
+    return ino;
+}
+
+bool journey_is_long;
+
+uint32_t rounds(uint32_t all)
+{
+    return journey_is_long ? all : 2;
 }

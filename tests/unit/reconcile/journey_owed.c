@@ -75,7 +75,7 @@ void answered_early_made_late(void **state)
     machine_expect(other, note, "earlier");
     machine_cut(alone, false);
     journey_wait(j, all_together, "it is back");
-    machine_expect(other, note, "later  ");
+    machine_expect(other, machine_find(other, "note"), "later  ");
     assert_int_equal(journey_told(j, &number), 1);
     journey_over(j);
 }

@@ -74,7 +74,7 @@ void sets_are_one(void **state)
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     uint64_t git = make_in(other, FS_ROOT_INO, FS_MKDIR, ".git"), number;
     uint64_t head = make_file(other, git, "HEAD", "base"),
-             index = make_file(other, git, "index", "base"),
+             config = make_file(other, git, "config", "base"),
              refs = make_in(other, git, FS_MKDIR, "refs");
     make_file(other, refs, "main", "base");
     (void)state;
@@ -92,16 +92,16 @@ void sets_are_one(void **state)
     machine_put(m, head, 0, "mine");
     make_file(m, refs, "new", "mine");
     make_file(m, make_in(m, git, FS_MKDIR, "objects"), "1", "mine");
-    machine_put(other, index, 0, "theirs");
+    machine_put(other, config, 0, "theirs");
     machine_cut(m, false);
     journey_wait(j, all_together, "it is back");
     machine_expect(other, head, "more");
-    machine_expect(other, index, "theirs");
+    machine_expect(other, config, "theirs");
     expect_in(other, refs, "new", "");
     uint64_t beside = find_in(other, FS_ROOT_INO, ".git.", 5);
     assert_int_not_equal(beside, 0);
     expect_in(other, beside, "HEAD", "mine");
-    expect_in(other, beside, "index", "base");
+    expect_in(other, beside, "config", "base");
     uint64_t below = find_in(other, beside, "refs", 4);
     expect_in(other, below, "main", "base");
     expect_in(other, below, "new", "mine");

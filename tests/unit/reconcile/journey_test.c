@@ -16,8 +16,9 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/reconcile/take.h"
 
-#define SEEDS   6u
-#define YEAR_NS (INT64_C(365) * 86400 * 1000000000)
+#define SEEDS      1u
+#define LONG_SEEDS 6u
+#define YEAR_NS    (INT64_C(365) * 86400 * 1000000000)
 
 static uint64_t first = 1, count = SEEDS;
 
@@ -237,7 +238,8 @@ static void transactions(void **state)
     machine_put(m, note, 0, "alone");
     machine_cut(m, false);
     journey_wait(j, all_together, "it is back");
-    machine_expect(other, note, "alone");
+    machine_expect(other, machine_find(other, "note"), "alone");
+    machine_expect(other, note, "together"); /* who has it open keeps its version */
     assert_int_equal(journey_told(j, &number), 1);
     journey_over(j);
 }
@@ -387,7 +389,7 @@ static void answered_by_the_copy(void **state)
     struct journey *j = journey_begun(9);
     struct machine *m = &j->machines[0];
     (void)state;
-    for (uint32_t i = 0; i < 20; i++) {
+    for (uint32_t i = 0; i < rounds(20); i++) {
         wait_until_asked(j);
         had = store_last_stamp(m->store);
         sim_run_until(j->sim, copy_goes_on, m, 10 * MS);
@@ -401,7 +403,7 @@ static void carried_out_unheard(void **state)
 {
     struct journey *j = journey_begun(10);
     (void)state;
-    for (uint32_t i = 0; i < 20; i++) {
+    for (uint32_t i = 0; i < rounds(20); i++) {
         wait_until_asked(j);
         for (uint32_t node = 1; node <= NODES; node++)
             sim_net_cut(j->sim, node, j->machines[0].number, true);
@@ -526,7 +528,7 @@ static void cut_off_while_returning(void **state)
     char name[16];
     (void)state;
     cut_until_alone(j, 0);
-    for (uint32_t i = 0; i < 2 * BATCH_MOST; i++) {
+    for (uint32_t i = 0; i < rounds(2) * BATCH_MOST; i++) {
         snprintf(name, sizeof name, "m%u", i);
         machine_make(m, name);
     }
@@ -653,7 +655,7 @@ static void any_journeys(uint64_t seeds, struct journey *(*begin)(uint64_t seed)
 {
     for (uint64_t seed = first; seed < first + seeds; seed++) {
         struct journey *j = begin(seed);
-        if (count > SEEDS)
+        if (count > LONG_SEEDS)
             fprintf(stderr, "seed %llu\n", (unsigned long long)seed);
         if (seed % 2 && !j->behind)
             spoil_network(j);
@@ -676,7 +678,7 @@ static void anything(void **state)
 static void anything_in_part(void **state)
 {
     (void)state;
-    any_journeys(count > SEEDS ? count : 2, journey_in_part);
+    any_journeys(count == LONG_SEEDS ? 2 : count, journey_in_part);
 }
 
 /* Which of the tests notices a mutant; the others take their time. */
@@ -778,6 +780,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(away_beyond_the_contract),
         cmocka_unit_test(anything),
     };
+    journey_is_long = getenv("PACTFS_SOAK") || argc > 1;
+    count = journey_is_long ? LONG_SEEDS : SEEDS;
     if (argc >= 3 && argv[1][0] != '-') {
         first = strtoull(argv[1], NULL, 10);
         count = strtoull(argv[2], NULL, 10);

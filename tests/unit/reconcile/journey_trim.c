@@ -17,7 +17,7 @@ static bool count_trace(void *ctx, const struct object_key *key,
 {
     uint32_t *count = ctx;
     (void)version;
-    *count += trace_is_key(key);
+    *count += trace_is_key(key) && (key->sub & ~TRACE_HASH) != TRACE_REROUTED; /* AT4 */
     return trace_is_key(key);
 }
 

@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/offline/apart_open.h"
 #include "core/client/offline/apart_private.h"
 #include "core/replica/offline/rejoin.h"
 
@@ -49,6 +50,7 @@ static void inner_done(struct request *request)
         return;
     }
     names_learn(a, request);
+    open_tell(a, request);
     request->done(request);
 }
 
@@ -62,6 +64,7 @@ static bool ask_inner(struct apart_agent *a, struct request *request,
     request_pop(request);
     a->in_inner--;
     names_learn(a, request);
+    open_tell(a, request);
     return true;
 }
 
@@ -74,6 +77,8 @@ static bool execute(struct executor *executor, struct request *request)
         apart_wait(a, request);
         return false;
     }
+    if (open_is_old(a, request))
+        return open_follow(a, request);
     if (tentative_tells(a, request))
         return true;
     if (a->state != APART_TOGETHER)
@@ -268,6 +273,7 @@ static void joined(struct store_sync *sync, enum err err)
     a->ends = a->joining = false;
     if (err != OK)
         a->options.failed(a->options.ctx, err);
+    a->returned = a->kept.level > a->returned ? a->kept.level : a->returned;
     a->silent = true;
     follower_hold(a->options.follower, false);
     apart_turn(a, APART_TOGETHER);
@@ -435,6 +441,7 @@ struct apart_agent *apart_new(const struct apart_options *options)
     log_load(a);
     struct stamp last = store_last_stamp(options->store);
     a->born = a->kept.alone || follower_has_own(last) ? a->kept.seen : last.time;
+    a->returned = a->born ? a->born : 1;
     if (a->kept.alone) {
         follower_hold(options->follower, true);
         locks_part(a);

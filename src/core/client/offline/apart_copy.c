@@ -3,6 +3,7 @@
  * apart_copy.c: what the copy is asked while the primary is out of reach.
  */
 #include "core/base/mark.h"
+#include "core/client/offline/apart_open.h"
 #include "core/client/offline/apart_private.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
@@ -58,6 +59,7 @@ static void copy_ended(struct apart_agent *a, struct request *request)
     request->record = NULL;
     a->in_copy--;
     names_learn(a, request);
+    open_tell(a, request);
     bool unused = request->err != OK && request->op.new_ino && !request->answered;
     if (unused && number_of_change(request->op.new_ino) == log_last(a))
         a->next--;

@@ -8,6 +8,7 @@
  *   apart_log.c        what is done on the copy, as it is written down and read again
  *   apart_names.c      under which name programs found an inode
  *   apart_number.c     the machine's number, and those of inodes that it makes
+ *   apart_open.c       files that are open across a return
  *   apart_owed.c       what was answered before the primary made it
  *   apart_return.c     how it goes to the primary
  *   apart_search.c     names for what comes without one
@@ -107,6 +108,7 @@ struct apart_agent {
     uint64_t born;        /* P5 */
     uint64_t told, tells; /* P5: what it has seen, as it said; as it says now */
     uint64_t tell_at;
+    uint64_t returned; /* apart_open.c: the place in the order of the last return, or start */
     struct apart_round round;
     uint64_t fates[APART_FATE_COUNT];
     /* What was under way when it was cut off. */

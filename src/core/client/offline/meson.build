@@ -5,6 +5,7 @@ core_sources += files(
   'apart_log.c',
   'apart_names.c',
   'apart_number.c',
+  'apart_open.c',
   'apart_owed.c',
   'apart_return.c',
   'apart_search.c',

@@ -336,6 +336,21 @@ static bool is_refused(const struct fs_op *op)
     }
 }
 
+/* It is the common ancestor of versions that have not been merged yet. */
+static enum err is_ancestor(struct journal *j, struct workspace *ws, uint64_t ino, bool *yes)
+{
+    struct object_version version;
+    struct trace trace = {0};
+    enum err err = look(j, ws, trace_key(ino, TRACE_KEPT_FOR), &version);
+    *yes = false;
+    if (err != OK || !version.present || trace_decode(version.value, &trace) != OK)
+        return err;
+    err = look(j, ws, trace_key(trace.ino, TRACE_CONTEST), &version);
+    *yes = err == OK && version.present && trace_decode(version.value, &trace) == OK &&
+           trace.ino == ino;
+    return err;
+}
+
 /* A file without a name: only when nobody can come who knows it under one (LZ5). There may be many,
  * and while a replica is away the updates are not looked through for each of them again and again.
  */
@@ -345,7 +360,8 @@ static enum err reclaim(struct journal *j, struct workspace *ws, const struct fs
     *result = (struct fs_result){0};
     bool known =
         (j->count > LOOKED_MOST || journal_touches(j, op->ino)) && !MUTANT(lazy_reclaims_early);
-    return known ? OK : run(j, ws, op, result);
+    enum err err = known ? OK : is_ancestor(j, ws, op->ino, &known);
+    return known || err != OK ? err : run(j, ws, op, result);
 }
 
 /* LZ6: it was asked elsewhere, too, and has taken effect. */
@@ -459,7 +475,10 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     ws_rollback(ws, mark);
     if (!told)
         return OK;
-    return make_known(j, ws, &change, again ? NULL : call, result);
+    err = describes_versions(j) ? describe_versions(j, ws, &change) : OK;
+    if (err == OK)
+        err = make_known(j, ws, &change, again ? NULL : call, result);
+    return err == OK ? describe_token(j, ws, op, result) : err;
 }
 
 /* A transaction commits: nothing that it has read is another now, and so everybody can do anew what
@@ -514,15 +533,19 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
         return read_committed(j, ws, &op, result);
     if (asks_state(&op))
         return tell_state(j, ws, &op, result);
+    enum err err = describe_open(j, ws, &op);
+    if (err != OK)
+        return err;
     if (fs_only_reads(&op)) {
         fs_forget_atime(&op);
-        return run_known(j, ws, &op, result);
+        err = run_known(j, ws, &op, result);
+        return err == OK ? describe_token(j, ws, &op, result) : err;
     }
     if (op.code == FS_RECLAIM)
         return reclaim(j, ws, &op, result);
     if (op.code == FS_FORMAT)
         return run(j, ws, &op, result);
-    enum err err = call && call->session ? answer_again(j, ws, call, result, &done) : OK;
+    err = call && call->session ? answer_again(j, ws, call, result, &done) : OK;
     if (err != OK || done)
         return err;
     if (commits)

@@ -4,6 +4,7 @@
  * given, and what is forgotten.
  */
 #include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/merging.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +16,12 @@
 #include "core/replica/gossip/removed.h"
 #include "core/replica/reconcile/log.h"
 
-#define STATE_FORM 1u
-#define LOAD_MOST  4096u /* records that are looked for at once */
-#define TRIM_MOST  REMOVED_MOST
-#define STATE_FIX  49u /* bytes, and the past */
+#define STATE_FORM  1u
+#define LOAD_MOST   4096u /* records that are looked for at once */
+#define RERUNS_MOST 4u    /* of one commit, before what is done so far is committed */
+#define STEPS_MOST  1024u /* that are forgotten at once */
+#define TRIM_MOST   REMOVED_MOST
+#define STATE_FIX   49u /* bytes, and the past */
 
 STATIC_ASSERT(STATE_FIX + PAST_BYTES(PAST_MOST) <= OBJECT_VALUE_MAX, "it is one object");
 
@@ -42,6 +45,7 @@ enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key b
                     uint32_t chunk, const uint8_t **data)
 {
     enum err err;
+    j->attempt.read += CHUNK_SIZE;
     while ((err = ws_get_chunk(ws, block, chunk, data)) == ERR_NEED && at_hand(j, ws))
         continue;
     return err;
@@ -181,6 +185,7 @@ static void copy_state(struct state *to, const struct state *from)
     to->when = from->when;
     to->numbered = from->numbered;
     to->decided = from->decided;
+    to->stepping = from->stepping;
     to->past = (struct past){from->past.floor, from->past.count, room};
     memcpy(room, from->past.last, from->past.count * sizeof *room);
 }
@@ -194,6 +199,7 @@ void plan_forget(struct journal *j)
             free(record->plan.touches.list);
         record->plan.touches = record->touches;
         record->plan.applied = record->applied;
+        record->plan.steps = record->steps;
         moved |= record->plan.number != record->number;
         record->plan.number = record->number;
         record->plan.differs = false;
@@ -206,6 +212,8 @@ void plan_forget(struct journal *j)
     if (moved)
         sort(j);
     j->low = j->unapplied ? 0 : j->count;
+    j->attempt.read = 0;
+    j->attempt.some = false;
     copy_state(&j->plan, &j->state);
 }
 
@@ -272,6 +280,7 @@ void journal_committed(struct journal *j)
     bool gone = false;
     if (j->plan.commits == j->state.commits)
         return; /* it was none of the journal's */
+    j->attempt.reruns = 0;
     for (uint32_t i = 0; i < j->planned_count; i++) {
         struct record *record = j->planned[i];
         if (record->touches.list != record->plan.touches.list)
@@ -279,6 +288,7 @@ void journal_committed(struct journal *j)
         j->unapplied += record->plan.fresh;
         j->unapplied += (uint32_t)record->applied - (uint32_t)record->plan.applied;
         record->touches = record->plan.touches;
+        record->steps = record->plan.steps;
         record->applied = record->plan.applied;
         record->number = record->plan.number;
         record->plan.differs = record->plan.fresh = false;
@@ -327,12 +337,25 @@ static enum err load_number(struct journal *j, struct workspace *ws, uint64_t se
     return c.bad || !*out ? ERR_CORRUPT : OK;
 }
 
+static enum err load_steps(struct journal *j, struct workspace *ws, uint64_t seq, struct steps *out)
+{
+    struct object_version version;
+    enum err err = look(j, ws, blob_key(BLOB_STEPS, seq), &version);
+    if (err != OK || !version.present)
+        return err;
+    struct cursor c = cursor_over(version.value.data, version.value.len);
+    out->first = get_u64(&c);
+    out->count = get_u64(&c);
+    return c.bad ? ERR_CORRUPT : OK;
+}
+
 /* Not what it writes, nor what that has replaced: all of them together may be more than memory. */
 static enum err load_update(struct journal *j, struct workspace *ws, uint64_t seq)
 {
     struct object_version version;
     struct stamp id;
     struct blob blob, undo;
+    struct steps steps = {0};
     uint64_t number = 0;
     struct object_key key = blob_key(BLOB_UNDO, seq);
     enum err err = blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), UPDATE_ID_BYTES, &blob);
@@ -342,6 +365,8 @@ static enum err load_update(struct journal *j, struct workspace *ws, uint64_t se
         err = blob_peek(j, ws, key, 0, &undo);
     if (err == OK)
         err = load_number(j, ws, seq, &number);
+    if (err == OK)
+        err = load_steps(j, ws, seq, &steps);
     if (err != OK)
         return err;
     if (update_id(blob.body, &id) != OK)
@@ -350,6 +375,7 @@ static enum err load_update(struct journal *j, struct workspace *ws, uint64_t se
     record->seq = seq;
     record->id = id;
     record->number = record->plan.number = number;
+    record->steps = record->plan.steps = steps;
     record->applied = record->plan.applied = version.present;
     if (record->applied && undo.head.len) {
         record->touches.count = (uint32_t)(undo.head.len / sizeof *record->touches.list);
@@ -460,16 +486,48 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
         j->plan.decided = update.id.time;
     struct record *record = plan_insert(j, update.id);
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    j->plan.stepping.seq = 0; /* it may come before that one */
     j->status.taken++;
     journal_saw(j, change.when.time);
     return j->options.judges ? verdict_note(j, ws, record, &update) : OK;
+}
+
+struct backlog *journal_backlog(struct journal *j)
+{
+    return &j->backlog;
+}
+
+void journal_defer(struct journal *j, bool defers)
+{
+    j->defers = defers;
+}
+
+/* Whoever waits for an object begins the commit anew. So that this does not take quadratic time and
+ * memory, what is done so far is committed after some attempts. */
+static enum err take_effect(struct journal *j, struct workspace *ws, bool *all)
+{
+    bool whole = true, more = false;
+    enum err err = undo_stray_steps(j, ws, &whole);
+    if (err == OK && whole)
+        err = commit_decided(j, ws, &more);
+    if (err == OK && whole && !more && j->options.judges && j->parted && !j->plan.stepping.seq)
+        err = verdict_find(j, ws, &more);
+    if (err != OK || !whole || more || (!j->planned_count && !j->unapplied))
+        return err;
+    j->attempt.some = false;
+    err = settle(j, ws, all);
+    if (err != ERR_NEED || ++j->attempt.reruns < RERUNS_MOST || !j->attempt.some)
+        return err;
+    ws_rollback(ws, j->attempt.mark);
+    ws_clear_needs(ws);
+    return OK;
 }
 
 static enum err take(struct journal *j, struct workspace *ws, struct bytes bytes,
                      struct fs_result *result)
 {
     struct updates updates = {0};
-    bool all = false, more = false;
+    bool all = false;
     *result = (struct fs_result){0};
     enum err err = plan_begin(j, ws);
     j->parted = j->unapplied > 0;
@@ -478,17 +536,12 @@ static enum err take(struct journal *j, struct workspace *ws, struct bytes bytes
     uint32_t taken = 0; /* the others with the next commit */
     while (err == OK && taken < updates.count && ws->bytes < j->options.most_bytes)
         err = take_one(j, ws, updates.list[taken++]);
-    if (err == OK && taken == updates.count)
-        err = commit_decided(j, ws, &more);
-    if (err == OK && j->options.judges && j->parted)
-        err = verdict_find(j, ws, &more);
-    if (err == OK && !j->planned_count && !j->unapplied)
-        return OK;
-    if (err == OK && !more)
-        err = settle(j, ws, &all);
-    if (err != OK)
+    bool later = j->defers || taken < updates.count;
+    if (err == OK && !later)
+        err = take_effect(j, ws, &all);
+    if (err != OK || (!j->planned_count && (j->defers || !j->unapplied)))
         return err;
-    result->again = !all || taken < updates.count;
+    result->again = (!all && !j->defers) || taken < updates.count;
     plan_end(j, ws);
     return OK;
 }
@@ -573,9 +626,51 @@ static enum err forget_removed(struct journal *j, struct workspace *ws,
     return err == OK ? settle(j, ws, &all) : err;
 }
 
+/* Has every update up to this time its final place? */
+static bool is_final(const struct journal *j, const struct journal_floor *floor, uint64_t time)
+{
+    for (uint32_t i = j->count; j->options.commits && i > 0 && !j->records[i - 1]->number; i--)
+        if (j->records[i - 1]->id.time <= time)
+            return false;
+    return time <= floor->time;
+}
+
+/* LZ5. What was made without the updates up to a floor is here, but may be replayed again until the
+ * floor has passed it too, and then needs their undo data. A removal may need what a concurrent
+ * move had not seen, so a floor waits twice. */
+static struct journal_floor ripe_floor(struct journal *j, const struct journal_floor *floor)
+{
+    struct ripening *first = &j->ripening[0], *second = &j->ripening[1];
+    struct journal_floor ripe = {j->state.past.floor, floor->committed};
+    if (is_final(j, floor, j->state.time))
+        return *floor;
+    if (second->floor && is_final(j, floor, second->known)) {
+        ripe.time = second->floor > ripe.time ? second->floor : ripe.time;
+        second->floor = 0;
+    }
+    if (!second->floor && first->floor && is_final(j, floor, first->known)) {
+        *second = (struct ripening){first->floor, j->state.time};
+        first->floor = 0;
+    }
+    if (!first->floor)
+        *first = (struct ripening){floor->time, j->state.time};
+    return ripe;
+}
+
+/* *left: so many more may go in this commit. */
+static enum err forget_steps(struct journal *j, struct workspace *ws, struct record *record,
+                             uint32_t *left)
+{
+    enum err err = OK;
+    for (; err == OK && record->plan.steps.count && *left; --*left)
+        err = drop_step(j, ws, record, false);
+    return err;
+}
+
 static enum err trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
                      struct fs_result *result)
 {
+    uint32_t steps = STEPS_MOST;
     struct removed removed = {0};
     uint32_t count = 0;
     *result = (struct fs_result){0};
@@ -586,7 +681,10 @@ static enum err trim(struct journal *j, struct workspace *ws, const struct journ
     if (j->options.judges && !verdict_may_forget(j, floor->time))
         return OK;
     for (; count < j->count && may_go(j, j->records[count], floor); count++) {
-        result->again = count == TRIM_MOST;
+        err = forget_steps(j, ws, j->records[count], &steps);
+        if (err != OK)
+            return err;
+        result->again = count == TRIM_MOST || !steps;
         if (result->again)
             break;
         err = forget(j, ws, j->records[count], &removed);
@@ -607,7 +705,11 @@ enum err journal_trim(struct journal *j, struct workspace *ws, const struct jour
                       struct fs_result *result)
 {
     uint64_t mark = ws_mark(ws);
-    enum err err = trim(j, ws, floor, result);
+    plan_forget(j);
+    struct journal_floor ripe = ripe_floor(j, floor);
+    enum err err = trim(j, ws, &ripe, result);
+    if (err == ERR_NEED || err == ERR_CONFLICT) /* it is asked again, and is still ripe then */
+        j->ripening[1] = j->ripening[1].floor ? j->ripening[1] : (struct ripening){ripe.time, 0};
     if (err != OK)
         ws_rollback(ws, mark);
     return err;

@@ -22,6 +22,7 @@
 
 #include "core/contract/traits.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/deeds.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/replica/primary_backup/active/hosted.h"
@@ -130,7 +131,7 @@ static bool at_hand(void *ctx, struct workspace *ws)
 
 static void open_journal(struct lazy *l)
 {
-    journal_free(l->journal);
+    struct journal *old = l->journal;
     l->journal = journal_new(&(struct journal_options){
         .volume = replica_volume(l->replica),
         .node = l->group.net->self,
@@ -142,6 +143,8 @@ static void open_journal(struct lazy *l)
         .judges = l->orderer != NULL,
         .at_hand = at_hand,
         .ctx = l});
+    journal_set_machine(l->journal, old ? journal_machine(old) : NULL);
+    journal_free(old);
     work_load(l);
 }
 
@@ -429,6 +432,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     decide_begin(l);
     assigned(&l->face, NULL, 0);
     open_journal(l);
+    journal_set_machine(l->journal, options->name);
     l->tick.fire = tick;
     l->env->ops->timer_start(l->env, &l->tick, l->timing.heartbeat / 4);
     *out = &l->face;

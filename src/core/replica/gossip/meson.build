@@ -3,6 +3,7 @@ core_sources += files(
   'author.c',
   'blob.c',
   'call.c',
+  'describe.c',
   'gossip.c',
   'journal.c',
   'lazy.c',
@@ -14,6 +15,7 @@ core_sources += files(
   'trial.c',
   'undo.c',
   'update.c',
+  'view.c',
   'whole.c',
   'work.c',
 )

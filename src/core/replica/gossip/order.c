@@ -13,27 +13,94 @@
 
 static bool is_full(const struct journal *j, const struct workspace *ws)
 {
-    return ws->bytes >= j->options.most_bytes;
+    return ws->bytes >= j->options.most_bytes || j->attempt.read >= 4 * j->options.most_bytes;
+}
+
+/* The workspace could be committed as it is. */
+static void note_progress(struct journal *j, const struct workspace *ws)
+{
+    j->attempt.mark = ws_mark(ws);
+    j->attempt.some = true;
+}
+
+static void put_steps(struct journal *j, struct workspace *ws, struct record *record,
+                      struct steps steps)
+{
+    uint8_t value[16] = {0};
+    struct cursor c = cursor_over(value, sizeof value);
+    put_u64(&c, steps.first);
+    put_u64(&c, steps.count);
+    if (steps.count)
+        ws_put(ws, blob_key(BLOB_STEPS, record->seq), (struct bytes){value, sizeof value});
+    else
+        ws_delete(ws, blob_key(BLOB_STEPS, record->seq));
+    plan_record(j, record);
+    record->plan.steps = steps;
 }
 
 /* --- undoing --- */
 
+static enum err put_back(struct journal *j, struct workspace *ws, uint64_t seq)
+{
+    struct blob undo;
+    enum err err = blob_get(j, ws, blob_key(BLOB_UNDO, seq), &undo);
+    return err == OK ? undo_apply(j, ws, undo.body, 0) : err;
+}
+
+enum err drop_step(struct journal *j, struct workspace *ws, struct record *record, bool undoes)
+{
+    struct steps steps = {record->plan.steps.first, record->plan.steps.count - 1};
+    enum err err = undoes ? put_back(j, ws, steps.first + steps.count) : OK;
+    if (err == OK)
+        err = blob_delete(j, ws, blob_key(BLOB_UNDO, steps.first + steps.count));
+    if (err != OK)
+        return err;
+    put_steps(j, ws, record, steps);
+    j->attempt.read += BLOCK_SIZE / 4; /* it takes no bytes, but a place in the record */
+    note_progress(j, ws);
+    return OK;
+}
+
+/* Some may be left when the workspace is full. */
+static enum err undo_steps(struct journal *j, struct workspace *ws, struct record *record)
+{
+    enum err err = OK;
+    while (err == OK && record->plan.steps.count && !is_full(j, ws))
+        err = drop_step(j, ws, record, true);
+    return err;
+}
+
+enum err undo_stray_steps(struct journal *j, struct workspace *ws, bool *all)
+{
+    *all = true;
+    for (uint32_t i = j->count; i > 0 && *all; i--) {
+        struct record *record = j->records[i - 1];
+        if (record->plan.applied || !record->plan.steps.count ||
+            record->seq == j->plan.stepping.seq)
+            continue;
+        enum err err = drop_step(j, ws, record, true);
+        if (err == OK)
+            err = undo_steps(j, ws, record);
+        if (err != OK)
+            return err;
+        *all = !record->plan.steps.count;
+    }
+    return OK;
+}
+
 static enum err undo(struct journal *j, struct workspace *ws, struct record *record)
 {
-    struct object_key key = blob_key(BLOB_UNDO, record->seq);
-    struct blob undo;
     INVARIANT(record->plan.applied);
-    enum err err = blob_get(j, ws, key, &undo);
+    enum err err = put_back(j, ws, record->seq);
     if (err == OK)
-        err = undo_apply(j, ws, undo.body, 0);
-    if (err == OK)
-        err = blob_delete(j, ws, key);
+        err = blob_delete(j, ws, blob_key(BLOB_UNDO, record->seq));
     if (err != OK)
         return err;
     plan_record(j, record);
     record->plan.applied = false;
     j->status.undone++;
-    return OK;
+    note_progress(j, ws);
+    return undo_steps(j, ws, record);
 }
 
 /* Which later ones touch what this one touches, or what one of them does? A bit for each. */
@@ -82,9 +149,12 @@ static enum err undo_later(struct journal *j, struct workspace *ws, uint32_t at,
 {
     bool *meets = find_later(j, at, touches, count);
     enum err err = *count > 1 ? fetch_later(j, ws, at, meets) : OK;
-    for (uint32_t i = j->count - 1; err == OK && i > at && !is_full(j, ws); i--)
-        if (meets[i - at])
+    bool some = false; /* one at least, however much the trial has read */
+    for (uint32_t i = j->count - 1; err == OK && i > at && !(some && is_full(j, ws)); i--)
+        if (meets[i - at]) {
             err = undo(j, ws, j->records[i]);
+            some = true;
+        }
     free(meets);
     return err;
 }
@@ -97,8 +167,11 @@ enum err undo_with_later(struct journal *j, struct workspace *ws, uint32_t at, b
         free(find_later(j, at, &j->records[at]->plan.touches, &left));
         j->low = at < j->low ? at : j->low;
     }
-    *all = left == 0;
-    return err == OK && *all ? undo(j, ws, j->records[at]) : err;
+    *all = left == 0 && !(count && is_full(j, ws)); /* the last one may have steps left */
+    if (err == OK && *all)
+        err = undo(j, ws, j->records[at]);
+    *all = *all && !j->records[at]->plan.steps.count;
+    return err;
 }
 
 /* --- taking effect --- */
@@ -112,13 +185,30 @@ static enum err take_effect(struct journal *j, struct workspace *ws, struct reco
         return err;
     for (size_t i = 0; i < trial->writes.count; i++)
         ws_write(ws, &trial->writes.items[i], false);
-    blob.head = (struct bytes){(const uint8_t *)trial->touches.list,
-                               trial->touches.count * sizeof *trial->touches.list};
-    blob_put(ws, blob_key(BLOB_UNDO, record->seq), &blob);
+    if (record->plan.steps.count)
+        touches_add(&trial->touches, &record->plan.touches);
     plan_record(j, record);
-    record->plan.applied = true;
+    if (record->plan.touches.list != record->touches.list)
+        free(record->plan.touches.list);
     record->plan.touches = trial->touches;
     trial->touches = (struct touches){0};
+    j->plan.stepping.seq = trial->outcome.waits ? record->seq : 0;
+    j->plan.stepping.task = trial->task;
+    if (trial->outcome.waits) {
+        struct steps steps = record->plan.steps;
+        steps.first = steps.count ? steps.first : j->plan.next + 1;
+        INVARIANT(steps.first + steps.count == j->plan.next + 1); /* nothing came between */
+        steps.count++;
+        blob_put(ws, blob_key(BLOB_UNDO, ++j->plan.next), &blob);
+        put_steps(j, ws, record, steps);
+        note_progress(j, ws);
+        return OK;
+    }
+    blob.head = (struct bytes){(const uint8_t *)record->plan.touches.list,
+                               record->plan.touches.count * sizeof(uint64_t)};
+    blob_put(ws, blob_key(BLOB_UNDO, record->seq), &blob);
+    record->plan.applied = true;
+    note_progress(j, ws);
     j->status.fates[trial->outcome.fate]++;
     return OK;
 }
@@ -143,7 +233,7 @@ static enum err fetch_undone(struct journal *j, struct workspace *ws)
 enum err settle(struct journal *j, struct workspace *ws, bool *all)
 {
     *all = false;
-    enum err missing = j->unapplied ? fetch_undone(j, ws) : OK;
+    enum err missing = j->unapplied && !j->plan.stepping.seq ? fetch_undone(j, ws) : OK;
     if (missing != OK)
         return missing;
     for (bool some = false;; some = true) {

@@ -7,7 +7,9 @@
  *   call.c     what was asked for twice
  *   trial.c    an update as it would take effect now
  *   ruled.c    an update that finds out by itself what it changes
- *   whole.c    a file as an author had it who did not see what others wrote
+ * describe.c which versions of files an author means
+ *   view.c     files and directories as an author had them
+ *   whole.c    a small file as its author had it: for updates of release 0.2, and transactions
  *   commit.c   the committed order
  *   level.c    changes that have to be decided first
  *   final.c    the volume without what has no final place yet
@@ -24,27 +26,21 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/gossip/call.h"
+#include "core/replica/gossip/describe.h"
 #include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/bundle.h"
-
-/* --- touch.c --- */
-
-/* Hashes of names, in order; the lowest bits say how it is touched. malloc'ed. */
-struct touches {
-    uint64_t *list;
-    uint32_t count;
-};
-/* Of what was read and written in the workspace. */
-struct touches touches_of(struct workspace *ws, const struct write_set *writes);
-/* Does it matter which of them is first? */
-bool touches_meet(const struct touches *a, const struct touches *b);
-void touches_add(struct touches *to, const struct touches *more);
-/* Does an update with these write an object of this kind and inode? */
-bool touches_writes_in(const struct touches *touches, const struct object_key *range);
-/* Does an update with these write the object? */
-bool touches_writes(const struct touches *touches, const struct object_key *key);
+#include "core/replica/gossip/touch.h"
+#include "core/replica/gossip/undo.h"
 
 /* --- the records, in memory --- */
+
+/* An update that needs a task (reconcile/replay.h) takes effect in steps. Each but the last has
+ * its undo data under a number of its own. */
+struct steps {
+    uint64_t first, count;
+};
 
 /* An update. What a workspace has done to it counts when that is committed. */
 struct record {
@@ -52,11 +48,13 @@ struct record {
     struct stamp id;
     struct touches touches;
     uint64_t number; /* of the decision by which it has its final place; 0: none yet */
+    struct steps steps;
     bool applied;
     struct deed *deed; /* by which it is judged; NULL, unless options.judges */
     struct {
         struct touches touches;
         uint64_t number;
+        struct steps steps;
         bool applied, fresh, gone; /* fresh: it is not committed; gone: it is forgotten */
         bool differs;
     } plan;
@@ -69,6 +67,10 @@ struct state {
     uint64_t when;     /* by the clocks: when the latest that is known was made */
     uint64_t numbered; /* LZ7: so many decisions have taken effect */
     uint64_t decided;  /* the time of the last decision */
+    struct {
+        uint64_t seq; /* of the update that has taken some of its steps; 0: none has */
+        struct apart_task task;
+    } stepping; /* in memory alone: after a start, the steps are undone and taken anew */
     struct past past;
     struct stamp room[PAST_MOST]; /* of `past` */
 };
@@ -97,6 +99,18 @@ struct journal {
     } turn;
     struct bytes made; /* the last update that was made here, while its workspace has it */
     struct journal_status status;
+    char machine[APART_MACHINE_MAX + 1];
+    bool defers;
+    struct backlog backlog;
+    struct {
+        uint32_t reruns; /* since the last commit, for want of objects */
+        uint64_t read;   /* bytes of chunks */
+        uint64_t mark;   /* of the workspace, behind the last whole step */
+        bool some;       /* there was one */
+    } attempt;
+    struct ripening {
+        uint64_t floor, known; /* what was known when the floor was that */
+    } ripening[2];             /* journal.c */
 };
 
 /* --- author.c --- */
@@ -132,7 +146,15 @@ enum err look_range(struct journal *j, struct workspace *ws, const struct ws_ran
 /* --- blob.c --- */
 
 #define LAZY_INO (UINT64_C(3) << 62) /* no inode has such a number */
-enum blob_part { BLOB_STATE, BLOB_UPDATE, BLOB_UNDO, BLOB_CALL, BLOB_NUMBER, BLOB_DEED };
+enum blob_part {
+    BLOB_STATE,
+    BLOB_UPDATE,
+    BLOB_UNDO,
+    BLOB_CALL,
+    BLOB_NUMBER,
+    BLOB_DEED,
+    BLOB_STEPS
+};
 struct object_key blob_key(enum blob_part part, uint64_t seq);
 struct blob {
     struct bytes head, body; /* of the head a few thousand bytes */
@@ -149,44 +171,13 @@ enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key ke
                    struct blob *out);
 enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key key);
 
-/* --- undo.c --- */
-
-/* What the writes will replace, in `ws`; in its arena. */
-enum err undo_note(struct journal *j, struct workspace *ws, const struct write_set *writes,
-                   struct bytes *out);
-/* Puts it back: all of it, or what belongs to one inode (0: all). */
-enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, uint64_t only);
-/* The same of all objects of that kind and inode, in a workspace that need not have them. */
-enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct object_key *range);
-
-/* --- call.c: LZ6 --- */
-
-/* What became of the last calls of a client's slot: an object. */
-#define MADE_MOST 16u
-struct called {
-    struct update_call call; /* the last */
-    struct bytes reply;
-    uint32_t count;
-    struct {
-        uint64_t serial, ino;
-    } made[MADE_MOST]; /* inodes, by the last calls that made one */
-};
-struct object_key called_key(const struct update_call *call);
-struct bytes called_encode(const struct called *called, struct arena *arena);
-/* Is the object about this call, or a later one of the slot? Else *out is as before the slot's
- * next call. */
-bool called_before(const struct object_version *version, const struct update_call *call,
-                   struct called *out);
-/* The inode that the call has made; 0: it is not known any more. */
-uint64_t called_made(const struct called *called, const struct update_call *call);
-void called_makes(struct called *called, uint64_t serial, uint64_t ino);
-
 /* --- trial.c, whole.c --- */
 
 struct trial {
     struct apart_outcome outcome;
     struct write_set writes; /* of j->lab */
     struct touches touches;  /* the caller's */
+    struct apart_task task;  /* with outcome.waits: this was a step, and so it goes on */
 };
 /* What would the update do in `ws` as it is? */
 enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out);
@@ -244,6 +235,10 @@ enum err read_committed(struct journal *j, struct workspace *ws, const struct fs
  * of them. */
 enum err undo_with_later(struct journal *j, struct workspace *ws, uint32_t at, bool *all);
 
+/* Steps of updates that will not go on with them are undone. *all: none is left. */
+enum err undo_stray_steps(struct journal *j, struct workspace *ws, bool *all);
+/* Drops the undo data of the last step; `undoes`: after applying it. */
+enum err drop_step(struct journal *j, struct workspace *ws, struct record *record, bool undoes);
 /* All that is planned takes effect in its order. *all: nothing is left to be done. */
 enum err settle(struct journal *j, struct workspace *ws, bool *all);
 

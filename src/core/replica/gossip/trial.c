@@ -105,16 +105,21 @@ static bool is_impossible(enum err err)
     return err >= ERR_NOENT && err <= ERR_TXTBSY;
 }
 
-static enum err replay(struct journal *j, struct workspace *ws, const struct apart_change *change,
-                       struct stamp id, struct apart_outcome *out)
+static struct apart apart_of(struct journal *j, const struct apart_change *change, struct stamp id)
 {
-    struct apart apart = {.ws = &j->lab,
+    return (struct apart){.versions = change->versions != NULL,
+                          .ws = &j->lab,
                           .volume = j->options.volume,
                           .order = id.time,
                           .cause = id,
                           .trimmed = change->past ? 0 : UINT64_MAX}; /* AP9 */
+}
+
+static enum err replay_with(struct journal *j, struct workspace *ws, const struct apart *apart,
+                            const struct apart_change *change, struct apart_outcome *out)
+{
     for (;;) {
-        enum err err = apart_replay(&apart, change, out);
+        enum err err = apart_replay(apart, change, out);
         if (is_impossible(err)) {
             *out = (struct apart_outcome){.fate = APART_IMPOSSIBLE};
             return OK;
@@ -127,10 +132,33 @@ static enum err replay(struct journal *j, struct workspace *ws, const struct apa
     }
 }
 
+static enum err replay(struct journal *j, struct workspace *ws, const struct apart_change *change,
+                       struct stamp id, struct apart_outcome *out)
+{
+    struct apart apart = apart_of(j, change, id);
+    return replay_with(j, ws, &apart, change, out);
+}
+
+/* The next step of the update's task; without one, the update itself, which may ask for one. */
+static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t at,
+                             const struct apart_change *change, struct trial *out)
+{
+    const struct record *record = j->records[at];
+    struct apart apart = apart_of(j, change, record->id);
+    apart.task = &out->task;
+    if (j->plan.stepping.seq == record->seq)
+        out->task = j->plan.stepping.task;
+    enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
+    if (err != OK || !out->task.kind)
+        return err;
+    out->outcome = (struct apart_outcome){.waits = true};
+    return view_step(j, ws, at, &apart, change);
+}
+
 static bool is_worth_telling(enum apart_fate fate)
 {
     return fate == APART_BESIDE || fate == APART_OVERRULED || fate == APART_IMPOSSIBLE ||
-           fate == APART_FORBIDDEN || fate == APART_ANEW;
+           fate == APART_FORBIDDEN || fate == APART_ANEW || fate == APART_COMBINED;
 }
 
 /* As replica/reconcile/take.c does it for machines that return. */
@@ -283,6 +311,7 @@ static enum err keep_aside(struct journal *j, struct workspace *ws, struct attem
     struct stamp id = j->records[at]->id;
     const struct past *past = change->past;
     change->past = NULL;
+    change->versions = NULL;
     enum err err = replay(j, ws, change, id, out);
     if (err != OK || out->fate != APART_WHOLE)
         return err;
@@ -359,14 +388,16 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
     bool several = err == OK && bundle_is(update.change);
     if (several && !recall.again)
         err = try_bundle(j, ws, at, &update, &out->outcome);
+    else if (err == OK && !recall.again && change.versions)
+        err = try_versions(j, ws, at, &change, out);
     else if (err == OK && !recall.again && !update_only_orders(&update))
         err = try_change(j, ws, at, &change, &out->outcome);
     if (err != OK)
         return err;
     INVARIANT(out->outcome.fate != APART_WHOLE);
-    if (update.call.session && !recall.again)
+    if (update.call.session && !recall.again && !out->outcome.waits)
         note_call(j, &update, &change, &recall.called);
-    if (is_worth_telling(out->outcome.fate))
+    if (is_worth_telling(out->outcome.fate) && !out->outcome.listed)
         tell_people(j, &change, record->id, &out->outcome);
     out->writes = ws_write_set(&j->lab);
     out->touches = touches_of(&j->lab, &out->writes);

@@ -5,8 +5,6 @@
  */
 #include "core/replica/gossip/private.h"
 
-enum was { WAS_ABSENT, WAS_VALUE, WAS_CHUNKS };
-
 #define ITEM_BYTES 26u /* before its value */
 
 /* An object that was written, and which of its chunks. */
@@ -112,16 +110,9 @@ enum err undo_note(struct journal *j, struct workspace *ws, const struct write_s
 
 /* --- putting it back --- */
 
-struct item {
-    struct object_key key;
-    enum was was;
-    uint32_t chunks, lost;
-    struct bytes value;
-};
-
-static bool get_item(struct cursor *c, struct item *out)
+static bool get_item(struct cursor *c, struct undo_item *out)
 {
-    *out = (struct item){.key.kind = get_u8(c)};
+    *out = (struct undo_item){.key.kind = get_u8(c)};
     out->key.ino = get_u64(c);
     out->key.sub = get_u64(c);
     out->was = (enum was)get_u8(c);
@@ -133,7 +124,7 @@ static bool get_item(struct cursor *c, struct item *out)
     return !c->bad && out->was <= WAS_CHUNKS;
 }
 
-static void put_chunks(struct workspace *ws, const struct item *item)
+static void put_chunks(struct workspace *ws, const struct undo_item *item)
 {
     const uint8_t *data = item->value.data;
     for (uint32_t i = 0, end; i < BLOCK_CHUNKS; i = end) {
@@ -156,7 +147,7 @@ static bool belongs_to(const struct object_key *key, uint64_t ino)
     return !ino || (key->ino & ~(UINT64_C(1) << 63)) == ino;
 }
 
-static void put_back(struct workspace *ws, const struct item *item)
+static void put_back(struct workspace *ws, const struct undo_item *item)
 {
     if (item->was == WAS_CHUNKS)
         put_chunks(ws, item);
@@ -170,7 +161,7 @@ enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct 
 {
     struct cursor c = cursor_over(undo.data, undo.len);
     while (cursor_left(&c)) {
-        struct item item;
+        struct undo_item item;
         if (!get_item(&c, &item))
             return ERR_CORRUPT;
         if (item.key.kind == range->kind && item.key.ino == range->ino)
@@ -184,7 +175,7 @@ enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, 
     struct cursor c = cursor_over(undo.data, undo.len);
     while (cursor_left(&c)) {
         struct object_version now;
-        struct item item;
+        struct undo_item item;
         if (!get_item(&c, &item))
             return ERR_CORRUPT;
         if (!belongs_to(&item.key, only))
@@ -193,6 +184,21 @@ enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, 
         if (err != OK)
             return err;
         put_back(ws, &item);
+    }
+    return OK;
+}
+
+enum err undo_find(struct bytes undo, struct object_key key, struct undo_item *out)
+{
+    struct cursor c = cursor_over(undo.data, undo.len);
+    *out = (struct undo_item){0};
+    while (cursor_left(&c)) {
+        struct undo_item item;
+        if (!get_item(&c, &item))
+            return ERR_CORRUPT;
+        if (item.key.kind == key.kind && item.key.ino == key.ino && item.key.sub >= key.sub &&
+            (!out->key.kind || item.key.sub < out->key.sub))
+            *out = item;
     }
     return OK;
 }

@@ -9,8 +9,10 @@
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/transaction.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/merging.h"
 
-#define GIVE_MOST (512u << 10) /* bytes in one message, or one update */
+#define DEFER_FACTOR 4u
+#define GIVE_MOST    (512u << 10) /* bytes in one message, or one update */
 
 /* --- how operations are carried out --- */
 
@@ -92,6 +94,46 @@ static void run(struct work *work, const struct fs_op *op)
         end(work);
 }
 
+/* --- backlogs --- */
+
+/* Each message of a backlog may come before all that was done here, which is then undone and
+ * redone. After such a pass, further messages are only stored, for some multiple of the time that
+ * it took. So a merge takes time in proportion to its size. */
+
+static uint64_t undone_so_far(const struct lazy *l)
+{
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    return status.undone;
+}
+
+static bool backlog_waits(const struct lazy *l)
+{
+    struct backlog *backlog = journal_backlog(l->journal);
+    uint64_t now = now_ns(l);
+    return now < backlog->until && now - backlog->heard < l->timing.failover / 4;
+}
+
+static void backlog_begin(struct lazy *l, bool defers)
+{
+    struct backlog *backlog = journal_backlog(l->journal);
+    backlog->began = defers ? 0 : now_ns(l);
+    backlog->undone = undone_so_far(l);
+    journal_defer(l->journal, defers);
+}
+
+static void backlog_end(struct lazy *l, const struct neighbour *from)
+{
+    struct backlog *backlog = journal_backlog(l->journal);
+    uint64_t now = now_ns(l), took = now - backlog->began;
+    uint64_t most = took > l->timing.failover ? took : l->timing.failover;
+    backlog->heard = now;
+    if (backlog->began && undone_so_far(l) > backlog->undone)
+        backlog->until = now + (DEFER_FACTOR * took < most ? DEFER_FACTOR * took : most);
+    if (from && past_covers(journal_past(l->journal), &from->has))
+        backlog->until = 0;
+}
+
 /* --- what follows --- */
 
 static void loaded(struct work *work)
@@ -114,6 +156,7 @@ static void taken(struct work *work)
     struct neighbour *from = neighbour_find(l, work->node);
     free((void *)(uintptr_t)work->bytes.data);
     work->bytes = (struct bytes){0};
+    backlog_end(l, from);
     bool same = work->request.err == l->refused; /* they come again and again */
     l->refused = work->request.err;
     if (l->refused != OK) {
@@ -171,8 +214,11 @@ void work_load(struct lazy *l)
 
 void work_settle(struct lazy *l)
 {
-    if (!l->take.busy) /* it has to end, also on a full disk: what is held back there is for that */
-        run(&l->take, &(struct fs_op){.code = FS_REMOVEXATTR});
+    if (l->take.busy || backlog_waits(l))
+        return;
+    backlog_begin(l, false);
+    /* It has to end, also on a full disk: what is held back there is for that. */
+    run(&l->take, &(struct fs_op){.code = FS_REMOVEXATTR});
 }
 
 void work_take(struct lazy *l, uint32_t from, struct bytes updates)
@@ -183,6 +229,7 @@ void work_take(struct lazy *l, uint32_t from, struct bytes updates)
     memcpy(copy, updates.data, updates.len);
     l->take.bytes = (struct bytes){copy, updates.len};
     l->take.node = from;
+    backlog_begin(l, from != l->group.net->self && backlog_waits(l));
     run(&l->take, &(struct fs_op){.code = FS_WRITE, .flags = FS_WRITE_CHANGES});
 }
 

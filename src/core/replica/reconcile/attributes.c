@@ -4,7 +4,7 @@
  * own.
  */
 #include "core/replica/reconcile/merge.h"
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 #define SET_ID    06000u
 #define SET_TIMES (FS_SET_ATIME | FS_SET_MTIME | FS_SET_ATIME_NOW | FS_SET_MTIME_NOW)
@@ -17,7 +17,8 @@ static enum err begin(struct replay *r, uint64_t *ino, struct inode *inode)
     enum err err = resolve(r, ino);
     if (err == OK)
         err = get_inode(r, *ino, inode);
-    if (err == ERR_STALE || (err == OK && inode->nlink == 0)) {
+    if (err == ERR_STALE ||
+        (err == OK && inode->nlink == 0 && (r->change->nameless || !keeps_versions(r)))) {
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
         *ino = 0;
         return OK;
@@ -53,6 +54,24 @@ static uint32_t merged_mode(const struct replay *r, uint32_t now, bool knows_con
     return MUTANT(apart_mode_as_whole) ? mine : (now & FS_PERM & ~changed) | (mine & changed);
 }
 
+static enum err set_attributes(struct replay *r, struct fs_op *op, bool knows_contents)
+{
+    struct trace theirs = {0}, rights = trace_here(r);
+    bool versions = keeps_versions(r);
+    enum err err = versions ? trace_get(r->ws, op->ino, TRACE_RIGHTS, &theirs) : OK;
+    if (err == OK)
+        err = act(r, op);
+    if (err != OK || !versions)
+        return err;
+    if ((op->set & FS_SET_MODE) && !seen(r, &theirs) &&
+        ((op->attr.mode ^ r->change->op.attr.mode) & FS_PERM))
+        tell_fate(r, APART_COMBINED, theirs.when);
+    rights.fate = 1; /* write.c: another's version is under way */
+    if (!knows_contents && (op->set & (FS_SET_MODE | FS_SET_UID | FS_SET_GID)))
+        trace_put(r->ws, op->ino, TRACE_RIGHTS, &rights);
+    return OK;
+}
+
 enum err replay_setattr(struct replay *r)
 {
     struct fs_op op = r->change->op;
@@ -76,7 +95,7 @@ enum err replay_setattr(struct replay *r)
     if (!seen(r, &contents)) /* others' contents have their own times */
         op.set &= ~(uint32_t)(SET_TIMES | FS_SET_SEALED);
     if (op.set)
-        return act(r, &op);
+        return set_attributes(r, &op, seen(r, &contents));
     if (r->out->fate == APART_DONE)
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
     return OK;
@@ -87,11 +106,6 @@ enum err replay_setattr(struct replay *r)
 static bool is_acl(struct bytes name)
 {
     return name.len > 17 && !memcmp(name.data, "system.posix_acl_", 17);
-}
-
-static bool same(struct bytes a, struct bytes b)
-{
-    return a.len == b.len && (a.len == 0 || !memcmp(a.data, b.data, a.len));
 }
 
 /* Entry by entry. */
@@ -126,7 +140,7 @@ enum err replay_xattr(struct replay *r)
     struct bytes now = there ? r->result.value : (struct bytes){0};
     if (err != OK && err != ERR_NODATA)
         return err;
-    bool as_wanted = op.code == FS_SETXATTR ? there && same(now, op.value) : !there;
+    bool as_wanted = op.code == FS_SETXATTR ? there && same_bytes(now, op.value) : !there;
     err = decide(r, op.ino, trace_attribute(&op.name), as_wanted, &changes);
     if (err != OK)
         return err;

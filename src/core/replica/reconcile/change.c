@@ -7,10 +7,11 @@
 #include "core/fs/inode.h"
 #include "core/replica/reconcile/log.h"
 
-#define CHANGE_FORM  1u
-#define CHANGE_FIXED 256u
-#define GROUPS_MOST  1024u
-#define PIECES_MOST  65536u
+#define CHANGE_FORM     1u
+#define CHANGE_VERSIONS 2u /* the form with apart_versions, which release 0.2 refuses */
+#define CHANGE_FIXED    256u
+#define GROUPS_MOST     1024u
+#define PIECES_MOST     65536u
 
 /* --- what it was --- */
 
@@ -80,7 +81,7 @@ static bool rename_of(struct apart_change *out, const struct fs_result *result)
 bool change_of(struct workspace *ws, const struct fs_op *op, const struct fs_result *result,
                struct apart_change *out)
 {
-    const uint32_t atimes = FS_SET_ATIME | FS_SET_ATIME_NOW;
+
     *out = (struct apart_change){.op = *op};
     out->op.owner = NULL;
     switch (op->code) {
@@ -114,7 +115,7 @@ bool change_of(struct workspace *ws, const struct fs_op *op, const struct fs_res
             return contents_of(out, op->ino, &result->attr);
         take_before(ws, out);
         out->after = rights_of(&result->attr);
-        return result->attr.nlink > 0 && (op->set & ~atimes);
+        return result->attr.nlink > 0 && op->set;
     case FS_SETXATTR:
     case FS_REMOVEXATTR:
         take_before(ws, out);
@@ -251,11 +252,51 @@ static const struct apart_contents *get_contents(struct cursor *c, struct arena 
     return contents;
 }
 
+static void put_versions(struct cursor *c, const struct apart_versions *versions)
+{
+    put_text(c, versions->machine);
+    put_u8(c, versions->copy);
+    put_u8(c, (uint8_t)versions->count);
+    for (uint32_t i = 0; i < versions->count; i++) {
+        const struct apart_known *known = &versions->known[i];
+        put_u64(c, known->ino);
+        put_u64(c, known->root);
+        put_u64(c, known->original);
+        put_u64(c, known->base.time);
+        put_u32(c, known->base.node);
+    }
+    for (uint32_t i = 0; i < APART_COMPANIONS; i++)
+        put_u64(c, versions->companions[i]);
+}
+
+static const struct apart_versions *get_versions(struct cursor *c, struct arena *arena)
+{
+    struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
+    struct bytes name = get_text(c, APART_MACHINE_MAX);
+    versions->machine = name;
+    versions->copy = get_u8(c) != 0;
+    versions->count = get_u8(c);
+    c->bad |= versions->count > APART_KNOWN ||
+              (name.len && (memchr(name.data, '/', name.len) || memchr(name.data, 0, name.len)));
+    for (uint32_t i = 0; !c->bad && i < versions->count; i++) {
+        struct apart_known *known = &versions->known[i];
+        known->ino = get_u64(c);
+        known->root = get_u64(c);
+        known->original = get_u64(c);
+        known->base.time = get_u64(c);
+        known->base.node = get_u32(c);
+    }
+    for (uint32_t i = 0; i < APART_COMPANIONS; i++)
+        versions->companions[i] = get_u64(c);
+    return versions;
+}
+
 static size_t size_of(const struct apart_change *change)
 {
     size_t size = CHANGE_FIXED + 4 * (size_t)change->op.cred.group_count + change->op.name.len +
                   change->op.name2.len + change->op.value.len + change->acl.len +
-                  change->set_name.len + 20;
+                  change->set_name.len + 20 +
+                  (change->versions ? sizeof *change->versions + APART_MACHINE_MAX : 0);
     for (uint32_t i = 0; change->contents && i < change->contents->count; i++)
         size += 12 + change->contents->pieces[i].bytes.len;
     return size;
@@ -266,7 +307,7 @@ struct bytes change_encode(const struct apart_change *change, struct arena *aren
     size_t room = size_of(change);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     const uint8_t *start = c.at;
-    put_u8(&c, CHANGE_FORM);
+    put_u8(&c, change->versions ? CHANGE_VERSIONS : CHANGE_FORM);
     put_u64(&c, change->when.time);
     put_u32(&c, change->when.node);
     put_u64(&c, change->seen);
@@ -288,6 +329,8 @@ struct bytes change_encode(const struct apart_change *change, struct arena *aren
         put_u64(&c, change->set_dir);
         put_text(&c, change->set_name);
     }
+    if (change->versions)
+        put_versions(&c, change->versions);
     INVARIANT(!c.bad);
     return (struct bytes){start, room - cursor_left(&c)};
 }
@@ -309,7 +352,8 @@ static bool is_sound(const struct apart_change *change)
     case FS_LINK:
         return change->subject > FS_ROOT_INO && op->ino && change->spare > FS_ROOT_INO;
     case FS_WRITE:
-        return op->ino > FS_ROOT_INO && change->spare > FS_ROOT_INO;
+        return op->ino > FS_ROOT_INO && change->spare > FS_ROOT_INO &&
+               (change->contents || !change->versions);
     case FS_SETATTR:
     case FS_SETXATTR:
     case FS_REMOVEXATTR:
@@ -350,7 +394,9 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
         change.set_dir = get_u64(&c);
         change.set_name = get_text(&c, FS_NAME_MAX);
     }
-    if (c.bad || cursor_left(&c) || form != CHANGE_FORM || !is_sound(&change))
+    if (form == CHANGE_VERSIONS)
+        change.versions = get_versions(&c, arena);
+    if (c.bad || cursor_left(&c) || (form != CHANGE_FORM && !change.versions) || !is_sound(&change))
         return ERR_DECODE;
     *out = change;
     return OK;

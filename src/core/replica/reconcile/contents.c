@@ -2,7 +2,7 @@
  *
  * contents.c: what files hold: one part, which is never mixed (AP2, AP3, AP7).
  */
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 #define SAME_MOST (1u << 20) /* larger ones are not compared: they count as different */
 #define COPY_MOST (1u << 20) /* of a file, in one record */
@@ -23,6 +23,12 @@ enum err get_contents(struct replay *r, uint64_t ino, struct trace *out)
         err = trace_get(r->ws, ino, TRACE_APPENDED, &appended);
     if (err == OK && seen(r, out) && !seen(r, &appended))
         *out = appended;
+    struct trace_list others = {0};
+    if (err == OK && seen(r, out) && appended.fate) /* write.c */
+        err = trace_each(r->ws, ino, TRACE_APPENDS, &others);
+    for (uint32_t i = 0; err == OK && i < others.count; i++)
+        if (!seen(r, &others.traces[i]))
+            *out = others.traces[i];
     return err;
 }
 
@@ -60,7 +66,9 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
         err = act_quietly(r, &op);
     }
     r->wrote = ino;
-    return err == OK ? note_contents(r, ino, contents->appends) : err;
+    if (err != OK || is_legacy(r->apart))
+        return err ? err : note_contents(r, ino, contents->appends);
+    return version_note_contents(r, ino, r->change->contents && r->change->contents->appends);
 }
 
 /* --- comparing --- */
@@ -358,8 +366,7 @@ static enum err find_file(struct replay *r, uint64_t *ino, bool *revived)
     return OK;
 }
 
-/* Nothing is left of the file. */
-static enum err write_anew(struct replay *r)
+enum err write_anew(struct replay *r)
 {
     struct link link;
     if (!r->change->contents->whole) {
@@ -389,7 +396,7 @@ static enum err write_anew(struct replay *r)
 /* Has the volume itself been asked for this, and done it? The author's kernel lets one program
  * append to a file at a time, so the trace stands for one change, and goes with it: the next that
  * nobody has heard of may not have been done. */
-static enum err was_appended(struct replay *r, uint64_t ino, bool *yes)
+enum err was_appended(struct replay *r, uint64_t ino, bool *yes)
 {
     struct trace mine = {0};
     bool asked = r->change->maybe && r->change->contents->appends && !MUTANT(apart_appends_twice);
@@ -440,8 +447,7 @@ static enum err write_nameless(struct replay *r)
     return err == ERR_STALE ? OK : err;
 }
 
-/* AP8: whoever writes as root, and knew the file's mode, leaves its set-id bits. */
-static enum err keep_set_id(struct replay *r, uint64_t ino)
+enum err keep_set_id(struct replay *r, uint64_t ino)
 {
     struct trace rights;
     if (!r->change->past || r->change->op.cred.uid != 0)
@@ -479,6 +485,8 @@ static enum err replay_file(struct replay *r)
         return write_nameless(r);
     if (is_late(r))
         return late_contents(r);
+    if (keeps_versions(r))
+        return version_write(r);
     enum err err = look_at_parted(r, &parted);
     if (err != OK || parted.back)
         return err ? err : come_back(r, &parted);

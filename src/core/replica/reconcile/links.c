@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "core/base/date.h"
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 #define RESTORED_MOST 10000u /* names that come back with one change, in one record */
 #define HOPS_MOST     4096u  /* a name moves no more often while a machine is away */
@@ -16,7 +16,7 @@ enum err resolve(struct replay *r, uint64_t *ino)
     for (uint32_t i = 0; i < HOPS_MOST; i++) {
         struct trace alias;
         enum err err = trace_get(r->ws, *ino, TRACE_ALIAS, &alias);
-        if (err != OK || !trace_is(&alias))
+        if (err != OK || !trace_is(&alias) || (alias.left && keeps_versions(r)))
             return err;
         *ino = alias.ino;
     }
@@ -68,7 +68,7 @@ static enum err hop(struct replay *r, struct whereabouts *at, bool *more)
     struct trace left;
     uint64_t ino = at->link.ino;
     enum err err = trace_get(r->ws, at->link.dir, trace_name(&at->link.name, ino), &left);
-    if (err == OK && !trace_is(&left))
+    if (err == OK && !trace_is(&left) && !keeps_versions(r))
         err = find_left(r, &at->link, &ino, &left);
     *more = false;
     if (err != OK || !trace_is(&left) || left.ino != ino || left.left == LEFT_REMOVED)
@@ -121,7 +121,7 @@ static enum err bring_back_one(struct replay *r, const struct link *link)
     return bring_back(r, link, true);
 }
 
-static enum err bring_back_rest(struct replay *r, uint64_t dir)
+enum err bring_back_rest(struct replay *r, uint64_t dir)
 {
     struct trace_list left;
     enum err err = trace_each(r->ws, dir, TRACE_LEFT, &left);
@@ -132,7 +132,9 @@ static enum err bring_back_rest(struct replay *r, uint64_t dir)
     }
     for (uint32_t i = 0; err == OK && i < left.count; i++) {
         const struct trace *trace = &left.traces[i];
-        if (trace->left == LEFT_REMOVED && !seen(r, trace))
+        bool unknown =
+            r->mover ? seen(r, trace) && !past_has(r->mover, trace->other) : !seen(r, trace);
+        if (trace->left == LEFT_REMOVED && unknown)
             err = bring_back_one(r, &(struct link){dir, trace->name, trace->ino});
     }
     return err;
@@ -160,9 +162,28 @@ enum err bring_back(struct replay *r, const struct link *link, bool whole)
     inode.ctime = r->plain.now;
     inode_touch(&r->call, place.dir);
     ws_delete(r->ws, key_orphan(inode.ino));
+    if (keeps_versions(r))
+        drop_trace(r, inode.ino, TRACE_ALIAS);
     inode_put(&r->call, place.dir);
     inode_put(&r->call, &inode);
     return whole && inode_is_dir(&inode) ? bring_back_rest(r, inode.ino) : OK;
+}
+
+/* AV5: what was meant for a private directory does not come into a more open one. */
+static enum err succeed_directory(struct replay *r, uint64_t *dir, const struct link *there,
+                                  const struct inode *inode)
+{
+    struct inode old;
+    enum err err = keeps_versions(r) ? get_inode(r, *dir, &old) : ERR_STALE;
+    if (err == OK && !rights_compatible(inode, &old))
+        return OK;
+    if (err == OK)
+        err = rights_merge(r, there, &old);
+    if (err != OK && err != ERR_STALE)
+        return err;
+    stand_for(r, *dir, there->ino);
+    *dir = there->ino;
+    return OK;
 }
 
 /* AP5: who removed a directory, and has made another one of that name, has both as one. */
@@ -188,10 +209,8 @@ static enum err find_successor(struct replay *r, uint64_t *dir)
         err = look_up(r, above, gone.name, &there);
     if (err == OK && there)
         err = get_inode(r, there, &inode);
-    if (err == OK && there && inode_is_dir(&inode)) {
-        stand_for(r, *dir, there);
-        *dir = there;
-    }
+    if (err == OK && there && inode_is_dir(&inode))
+        err = succeed_directory(r, dir, &(struct link){above, gone.name, there}, &inode);
     return err == ERR_STALE ? OK : err;
 }
 
@@ -212,24 +231,54 @@ enum err revive(struct replay *r, uint64_t ino)
         err = revive(r, link.dir);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    struct trace alias = {0};
+    if (err == OK && keeps_versions(r)) {
+        place.when = r->change->when;
+        err = trace_get(r->ws, ino, TRACE_ALIAS, &alias);
+    }
     if (err == OK)
         err = claim(r, &(struct claim){&link, inode_is_dir(&inode), place.when});
+    if (err == OK && keeps_versions(r) && !seen(r, &gone) && !trace_is(&alias))
+        list_put(r, &link, APART_KEPT, gone.when);
     return err == OK ? bring_back(r, &link, false) : err;
 }
 
 /* --- where nothing is left --- */
 
-/* "notes.txt.alpha-2026-12-21T09.35.46Z": from the change itself, so all machines name it alike. A
+#define EXTENSION_MOST 12u
+#define JOURNAL_ROOM   8u /* for "-journal" behind the name of a database */
+
+struct label {
+    char machine[96]; /* and the time */
+    size_t extension, most;
+};
+
+/* The length of ".md", or of ".tar.gz"; 0: the name has none. */
+static size_t extension_of(struct bytes name)
+{
+    size_t len = 1;
+    while (len < name.len && len <= EXTENSION_MOST && name.data[name.len - len] != '.')
+        len++;
+    if (len == 1 || len >= name.len || len > EXTENSION_MOST)
+        return 0;
+    bool tar = name.len > len + 4 && !memcmp(name.data + name.len - len - 4, ".tar", 4);
+    return tar ? len + 4 : len;
+}
+
+/* "notes.alpha-2026-12-21T09.35.46Z.txt": from the change itself, so all machines name it alike. A
  * letter of several bytes is not cut. */
-static struct bytes name_beside(struct replay *r, struct bytes name, const char *machine,
+static struct bytes name_beside(struct replay *r, struct bytes name, const struct label *label,
                                 uint32_t number)
 {
-    char end[128];
+    char end[160];
     uint8_t *out = arena_alloc(&r->ws->arena, FS_NAME_MAX);
-    int length = snprintf(end, sizeof end, ".%s", machine);
+    int length = snprintf(end, sizeof end, ".%s", label->machine);
     if (number > 1)
         length += snprintf(end + length, sizeof end - (size_t)length, "-%u", (unsigned)number);
-    size_t room = FS_NAME_MAX - (size_t)length, kept = name.len < room ? name.len : room;
+    name.len -= label->extension;
+    memcpy(end + length, name.data + name.len, label->extension);
+    length += (int)label->extension;
+    size_t room = label->most - (size_t)length, kept = name.len < room ? name.len : room;
     while (kept < name.len && kept > 0 && (name.data[kept] & 0xc0) == 0x80)
         kept--;
     memcpy(out, name.data, kept);
@@ -239,13 +288,13 @@ static struct bytes name_beside(struct replay *r, struct bytes name, const char 
 
 /* Free names have no others behind them, but for some that people have removed. So the search goes
  * up in steps that double, and then halves what is left: it asks for few of many. */
-static enum err first_free(struct replay *r, struct link *link, const char *machine)
+static enum err first_free(struct replay *r, struct link *link, const struct label *label)
 {
     struct bytes name = link->name;
     uint32_t taken = 0, free = 0, number = 1;
     while (free != taken + 1) {
         uint64_t there;
-        enum err err = look_up(r, link->dir, name_beside(r, name, machine, number), &there);
+        enum err err = look_up(r, link->dir, name_beside(r, name, label, number), &there);
         if (err != OK || (there && number == SAME_MOST))
             return err == OK ? ERR_EXIST : err;
         taken = there ? number : taken;
@@ -254,27 +303,40 @@ static enum err first_free(struct replay *r, struct link *link, const char *mach
                  : 2 * number < SAME_MOST ? 2 * number
                                           : SAME_MOST;
     }
-    link->name = name_beside(r, name, machine, free);
+    link->name = name_beside(r, name, label, free);
     return OK;
 }
 
-enum err free_name_beside(struct replay *r, struct link *link, struct stamp when)
+enum err name_of_copy(struct replay *r, struct link *link, struct stamp when, bool is_dir)
 {
-    struct trace machine;
-    char made[96], time[DATE_TIME_MAX];
-    enum err err = trace_get(r->ws, 0, TRACE_MACHINE | when.node, &machine);
+    struct label label = {.most = FS_NAME_MAX};
+    struct trace machine = {0};
+    char time[DATE_TIME_MAX];
+    if (!is_legacy(r->apart) && !is_dir)
+        label = (struct label){.extension = extension_of(link->name),
+                               .most = FS_NAME_MAX - JOURNAL_ROOM};
+    enum err err =
+        r->apart->versions ? trace_get(r->ws, 0, TRACE_NODE | when.node >> 16, &machine) : OK;
+    if (err == OK && !machine.name.len)
+        err = trace_get(r->ws, 0, TRACE_MACHINE | when.node, &machine);
     if (err != OK)
         return err;
     if (!machine.name.len) /* it was in reach */
         machine.name = bytes_from("others");
     date_time_print(stamp_wall_ns(when) / 1000000000, time);
-    snprintf(made, sizeof made, "%.*s-%s", (int)(machine.name.len < 60 ? machine.name.len : 60),
-             (const char *)machine.name.data, time);
-    return first_free(r, link, made);
+    snprintf(label.machine, sizeof label.machine, "%.*s-%s",
+             (int)(machine.name.len < 60 ? machine.name.len : 60), (const char *)machine.name.data,
+             time);
+    return first_free(r, link, &label);
+}
+
+enum err free_name_beside(struct replay *r, struct link *link, struct stamp when)
+{
+    return name_of_copy(r, link, when, true);
 }
 
 /* The directory of this machine for what has no place left: in the root, made when it is needed. */
-static enum err enter_last_resort(struct replay *r, uint64_t *dir)
+enum err enter_last_resort(struct replay *r, uint64_t *dir)
 {
     struct trace trace;
     uint64_t part = TRACE_BESIDE | r->change->when.node;
@@ -360,6 +422,8 @@ enum err claim(struct replay *r, const struct claim *c)
     struct link there = {.dir = c->link->dir, .name = c->link->name};
     struct stamp other;
     struct inode inode;
+    if (keeps_versions(r))
+        return contest_claim(r, c);
     enum err err = look_up(r, there.dir, there.name, &there.ino);
     if (err != OK || !there.ino)
         return err;

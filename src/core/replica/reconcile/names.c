@@ -2,7 +2,7 @@
  *
  * names.c: making, linking and moving, as AP1 and AP5 say it.
  */
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 /* --- making --- */
 
@@ -42,6 +42,10 @@ static enum err is_one(struct replay *r, uint64_t there, bool *yes)
                                              : FS_REG;
     if ((inode.mode & FS_TYPE) != type)
         return OK;
+    if (type == FS_DIR && keeps_versions(r))
+        return OK; /* merge_directory */
+    if (type == FS_REG && keeps_versions(r))
+        return OK; /* contest.c hides one of two equal files */
     if (type == FS_REG) {
         bool another;
         err = is_another(r, there, &another);
@@ -64,6 +68,32 @@ static enum err become(struct replay *r, uint64_t ino, uint64_t there)
     tell_fate(r, APART_NOTHING, STAMP_ZERO);
     r->out->ino = there;
     return OK;
+}
+
+/* AP5, AV5. */
+static enum err merge_directory(struct replay *r, const struct link *there, bool *yes)
+{
+    struct inode inode, mine;
+    enum err err = get_inode(r, there->ino, &inode);
+    if (err != OK || !inode_is_dir(&inode) || MUTANT(apart_merges_nothing))
+        return err;
+    err = rights_of_new(r, there->dir, &mine);
+    *yes = err == OK && rights_compatible(&inode, &mine);
+    return *yes ? rights_merge(r, there, &mine) : err;
+}
+
+/* What its author may not make there any more is made in a directory of its own. */
+static enum err may_make(struct replay *r, struct link *link, bool *no)
+{
+    enum err err = forbidden(r, link->dir, PERM_W | PERM_X, no);
+    if (err != OK || !*no || !keeps_versions(r))
+        return err;
+    struct stamp other = r->out->other;
+    *no = false;
+    tell_fate(r, APART_DONE, STAMP_ZERO);
+    err = enter_last_resort(r, &link->dir);
+    list_put(r, link, APART_FORBIDDEN, other);
+    return err;
 }
 
 /* Programs have it open, and nobody else ever sees it. */
@@ -133,12 +163,13 @@ enum err replay_make(struct replay *r)
         err = enter(r, &link.dir);
     if (err != OK || no)
         return err;
-    if (err == OK)
-        err = forbidden(r, link.dir, PERM_W | PERM_X, &no);
+    err = may_make(r, &link, &no);
     if (err == OK && !no)
         err = look_up(r, link.dir, link.name, &there);
     if (err == OK && there)
         err = is_one(r, there, &one);
+    if (err == OK && there && op.code == FS_MKDIR && keeps_versions(r))
+        err = merge_directory(r, &(struct link){link.dir, link.name, there}, &one);
     if (err != OK || no)
         return err;
     if (one)
@@ -179,13 +210,18 @@ enum err replay_link(struct replay *r)
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
         return OK;
     }
-    err = claim(r, &(struct claim){&link, false, r->change->when});
+    if (!inode.nlink && keeps_versions(r))
+        err = contest_leave(r, link.ino); /* it may be hidden */
+    if (err == OK)
+        err = claim(r, &(struct claim){&link, false, r->change->when});
     op = (struct fs_op){.code = FS_LINK, .ino = link.ino, .ino2 = link.dir, .name2 = link.name};
     if (err != OK)
         return err;
     if (inode.nlink || (inode.flags & INODE_LINKABLE))
         return act(r, &op);
     err = bring_back(r, &link, false);
+    if (err == OK && keeps_versions(r))
+        list_put(r, &link, APART_KEPT, STAMP_ZERO);
     if (err == OK)
         apart_note(r->apart, r->change->when, &op, &r->result);
     return err;
@@ -265,7 +301,8 @@ static enum err move_there(struct replay *r, struct move *m)
         uint64_t replaced = r->change->replaced;
         err = resolve(r, &replaced);
         if (err == OK && m->there == replaced)
-            err = may_go(r, m->there, r->change->links, &goes);
+            err =
+                may_go(r, &(struct link){m->to.dir, m->to.name, m->there}, r->change->links, &goes);
     }
     if (err == OK && !goes)
         err = drop_copy(r, m, &dropped);
@@ -305,6 +342,8 @@ enum err replay_rename(struct replay *r)
     bool no = false;
     if (r->change->op.flags & (FS_RENAME_EXCHANGE | FS_RENAME_WHITEOUT))
         return replay_special(r);
+    if (keeps_versions(r))
+        return version_rename(r);
     enum err err = open_move(r, &m, &no);
     if (err != OK || no)
         return err;

@@ -7,6 +7,7 @@
 struct noting {
     struct workspace *ws;
     struct trace trace; /* of the change, nothing else */
+    bool versions;      /* for the rules of versions.h */
 };
 
 static void note(const struct noting *n, uint64_t ino, uint64_t part)
@@ -64,6 +65,11 @@ static void note_moved(const struct noting *n, const struct fs_op *op,
     trace.left = LEFT_MOVED;
     trace_put(n->ws, op->ino, trace_name(&op->name, to.ino), &trace);
     note_place(n, &to, LEFT_MOVED);
+    struct trace origin = n->trace;
+    origin.dir = from.dir;
+    origin.name = from.name;
+    if (n->versions)
+        trace_put(n->ws, to.ino, TRACE_FROM | origin.when.node, &origin);
     if (op->flags & FS_RENAME_EXCHANGE) {
         trace.ino = from.ino;
         trace.dir = from.dir;
@@ -99,12 +105,14 @@ static void note_attribute(const struct noting *n, const struct fs_op *op)
 void apart_note(const struct apart *apart, struct stamp when, const struct fs_op *op,
                 const struct fs_result *result)
 {
-    struct noting n = {apart->ws, {.when = when, .order = apart->order, .other = apart->cause}};
+    struct noting n = {
+        apart->ws, {.when = when, .order = apart->order, .other = apart->cause}, !is_legacy(apart)};
     switch (op->code) {
     case FS_WRITE:
         if (op->life && (op->flags & FS_WRITE_APPEND))
             note(&n, op->ino, TRACE_APPENDER | op->life);
-        note(&n, op->ino, TRACE_CONTENTS);
+        note(&n, op->ino,
+             n.versions && (op->flags & FS_WRITE_APPEND) ? TRACE_APPENDED : TRACE_CONTENTS);
         break;
     case FS_FALLOCATE:
         note(&n, op->ino, TRACE_CONTENTS);
@@ -120,6 +128,8 @@ void apart_note(const struct apart *apart, struct stamp when, const struct fs_op
     case FS_MKDIR:
     case FS_SYMLINK:
         note_place(&n, &(struct link){op->ino, op->name, result->attr.ino}, 0);
+        if (n.versions)
+            note(&n, result->attr.ino, TRACE_BORN);
         break;
     case FS_LINK:
         note_place(&n, &(struct link){op->ino2, op->name2, op->ino}, LEFT_MOVED);

@@ -29,6 +29,8 @@ struct link {
     uint64_t ino;
 };
 
+#define CONTESTS_MOST 32u /* that one change settles; in further ones the holder stays */
+
 struct replay {
     const struct apart *apart;
     const struct apart_change *change;
@@ -43,6 +45,17 @@ struct replay {
     struct link room;  /* AP9, AP10: the directory that was made for it; ino 0: none was */
     uint64_t set;      /* AP10: what change->set is here */
     bool aside;        /* the author's version of the set lies beside */
+    /* Of versions.h: */
+    bool incomplete;   /* drop_trace has needs */
+    bool set_touched;  /* others have changed the set */
+    uint64_t named;    /* op.ino as its author said it */
+    uint64_t ancestor; /* of the versions that meet; 0: none is kept */
+    struct link contests[CONTESTS_MOST];
+    uint32_t contest_count, settled;
+    struct {
+        uint64_t ino, from, print;
+    } changed;                /* compare.c */
+    const struct past *mover; /* what comes back is what this one had not seen removed; or NULL */
 };
 
 enum where {
@@ -67,11 +80,23 @@ static inline bool later(struct stamp a, struct stamp b)
 
 /* --- replay.c --- */
 
+void replay_begin(struct replay *r, const struct apart *apart, const struct apart_change *change,
+                  struct apart_outcome *out);
+/* Replicas of release 0.2 replay the change too, and all must come to the same result. */
+static inline bool is_legacy(const struct apart *apart)
+{
+    return apart->cause.time && !apart->versions;
+}
+
 /* fs_apply to its end, with the author's time; leaves traces as of `when`. */
 enum err act_as(struct replay *r, struct fs_op *op, struct stamp when);
 enum err act(struct replay *r, struct fs_op *op);
 /* The same for what a person did not ask for: no traces. */
 enum err act_quietly(struct replay *r, struct fs_op *op);
+/* If it is there. Where that is not known yet, the replay ends with NEED. */
+void drop_trace(struct replay *r, uint64_t ino, uint64_t part);
+/* As trace_put, of one that the same commit may drop again. */
+void keep_trace(struct replay *r, uint64_t ino, uint64_t part, const struct trace *trace);
 void tell_fate(struct replay *r, enum apart_fate fate, struct stamp other);
 /* BESIDE: the link is that of what lies there. */
 void tell_beside(struct replay *r, const struct link *link, struct stamp other);
@@ -110,6 +135,12 @@ enum err claim(struct replay *r, const struct claim *claim);
 enum err displace(struct replay *r, const struct link *link, struct stamp when);
 /* link->name becomes one for what lies beside it, made from a change. */
 enum err free_name_beside(struct replay *r, struct link *link, struct stamp when);
+/* The same; that of a file keeps its extension. */
+enum err name_of_copy(struct replay *r, struct link *link, struct stamp when, bool is_dir);
+/* What was removed in the directory by those who did not see this change comes back. */
+enum err bring_back_rest(struct replay *r, uint64_t dir);
+/* The author's directory for what has no place left. */
+enum err enter_last_resort(struct replay *r, uint64_t *dir);
 
 /* --- one function for each kind of change --- */
 
@@ -130,7 +161,11 @@ enum err replay_xattr(struct replay *r);
 void want_entry(struct replay *r, uint64_t ino);
 
 /* AP4: may this inode lose a name of which the author thought that there were `links`? */
-enum err may_go(struct replay *r, uint64_t ino, uint32_t links, bool *yes);
+enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool *yes);
+/* Was the directory, or one above it, moved by somebody whom the author had not seen? */
+enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes);
+/* Of all that the author saw in the directory. */
+enum err remove_all_seen(struct replay *r, uint64_t dir);
 
 /* --- contents.c --- */
 
@@ -145,6 +180,12 @@ enum err settle_contents(struct replay *r, uint64_t ino, const struct trace *the
 enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents);
 /* The author's contents, into its own version, or one that it has seen. */
 enum err write_own(struct replay *r, uint64_t ino);
+/* Nothing is left of the file. */
+enum err write_anew(struct replay *r);
+/* Has the volume itself been asked for this append, and done it? */
+enum err was_appended(struct replay *r, uint64_t ino, bool *yes);
+/* AP8: whoever writes as root, and knew the file's mode, leaves its set-id bits. */
+enum err keep_set_id(struct replay *r, uint64_t ino);
 /* An empty file of that name with the rights of another one, but for those that a change of the
  * contents takes away. */
 enum err make_like(struct replay *r, uint64_t ino, struct link *link, struct stamp when);
@@ -159,6 +200,11 @@ static inline bool is_late(const struct replay *r)
     return r->aside || (!r->change->past && r->change->seen < r->apart->trimmed &&
                         !MUTANT(apart_late_as_others));
 }
+/* Do the rules of versions.h hold for the change? */
+static inline bool keeps_versions(const struct replay *r)
+{
+    return !is_legacy(r->apart) && !is_late(r);
+}
 enum err replay_late(struct replay *r);
 /* An empty directory for its author, with the rights of `of`. */
 enum err make_room(struct replay *r, uint64_t of, struct link *link);
@@ -171,6 +217,7 @@ enum err replay_in_set(struct replay *r, bool *asked);
 enum err open_set(struct replay *r, uint64_t set, uint64_t *room);
 /* Does anything lie beside a database without which it is none? */
 enum err has_journal(struct replay *r, const struct link *link, bool *yes);
+struct bytes name_with_end(struct arena *arena, struct bytes name, const char *end);
 enum err late_contents(struct replay *r);
 
 /* --- parted.c --- */

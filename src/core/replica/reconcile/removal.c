@@ -2,12 +2,13 @@
  *
  * removal.c: AP4: a removal takes what its author saw, where it was.
  */
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 #define LISTED 256u
 
-enum err may_go(struct replay *r, uint64_t ino, uint32_t links, bool *yes)
+enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool *yes)
 {
+    uint64_t ino = link->ino;
     struct trace contents, place;
     struct inode inode;
     *yes = false;
@@ -18,20 +19,23 @@ enum err may_go(struct replay *r, uint64_t ino, uint32_t links, bool *yes)
         err = get_inode(r, ino, &inode);
     if (err != OK)
         return err;
-    if (!seen(r, &place))
+    bool other_name = keeps_versions(r) && !inode_is_dir(&inode) && inode.nlink > 1 &&
+                      !same_place(link, &(struct link){place.dir, place.name, ino});
+    if (!seen(r, &place) && !other_name)
         *yes = false; /* somebody else put it there */
     else if (inode_is_dir(&inode))
         *yes = inode.entries == 0;
     else
         *yes = inode.nlink > 1 || ((seen(r, &contents) || MUTANT(apart_removes_changed)) &&
                                    (links <= 1 || MUTANT(apart_removes_last_name)));
+    if (other_name && !seen(r, &place) && links <= 1) /* the file was to go with this name */
+        list_put(r, &(struct link){place.dir, place.name, ino}, APART_KEPT, place.when);
     if (!*yes)
         r->out->other = contents.when;
     return OK;
 }
 
-/* Was the directory, or one above it, moved by somebody whom the author had not seen? */
-static enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes)
+enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes)
 {
     *yes = false;
     while (dir != FS_ROOT_INO && !MUTANT(apart_removes_moved)) {
@@ -65,8 +69,6 @@ static enum err find_own(struct replay *r, struct link *link)
     return err;
 }
 
-static enum err empty(struct replay *r, uint64_t dir);
-
 static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
 {
     bool is_dir = (entry->attr.mode & FS_TYPE) == FS_DIR, goes;
@@ -74,9 +76,9 @@ static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_ent
     enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
     if (err != OK || !seen(r, &place) || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
         return err; /* its author does not know that it is here, nor wants what is below to go */
-    err = is_dir ? empty(r, entry->attr.ino) : OK;
+    err = is_dir ? remove_all_seen(r, entry->attr.ino) : OK;
     if (err == OK)
-        err = may_go(r, entry->attr.ino, 1, &goes);
+        err = may_go(r, &(struct link){dir, entry->name, entry->attr.ino}, 1, &goes);
     struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
     return err == OK && goes ? act(r, &op) : err;
 }
@@ -89,8 +91,7 @@ void want_entry(struct replay *r, uint64_t ino)
     ws_want(r->ws, trace_key(ino, TRACE_APPENDED));
 }
 
-/* Of all that its author saw in it, as one by one. */
-static enum err empty(struct replay *r, uint64_t dir)
+enum err remove_all_seen(struct replay *r, uint64_t dir)
 {
     uint64_t from = 0;
     for (bool end = false; !end;) {
@@ -132,9 +133,9 @@ enum err replay_remove(struct replay *r)
     if (err == OK)
         err = forbidden(r, at.link.dir, PERM_W | PERM_X, &no);
     if (err == OK && !no && !carried && r->change->tree)
-        err = empty(r, link.ino);
+        err = remove_all_seen(r, link.ino);
     if (err == OK && !no)
-        err = may_go(r, link.ino, r->change->links, &goes);
+        err = may_go(r, &at.link, r->change->links, &goes);
     if (err != OK || no)
         return err;
     if (!goes || carried) {

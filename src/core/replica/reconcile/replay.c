@@ -2,7 +2,7 @@
  *
  * replay.c: one change of a machine that was apart; the law is in replay.h.
  */
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 const char *apart_fate_text(enum apart_fate fate)
 {
@@ -22,6 +22,8 @@ const char *apart_fate_text(enum apart_fate fate)
                          "is undone",
         [APART_SPARED] = "the transaction did not fit in with what others had done meanwhile, and "
                          "is undone: what it wrote is in this directory",
+        [APART_COMBINED] = "two machines set different permissions, and it has only what both "
+                           "allow or one granted",
         [APART_ANEW] = "after what others had done, a rule came to another result than before",
     };
     return (unsigned)fate < APART_FATE_COUNT ? texts[fate] : "unknown";
@@ -56,6 +58,22 @@ void tell_beside(struct replay *r, const struct link *link, struct stamp other)
 
 /* --- doing something --- */
 
+void keep_trace(struct replay *r, uint64_t ino, uint64_t part, const struct trace *trace)
+{
+    struct object_version version;
+    r->incomplete |= ws_get(r->ws, trace_key(ino, part), &version) != OK;
+    trace_put(r->ws, ino, part, trace);
+}
+
+void drop_trace(struct replay *r, uint64_t ino, uint64_t part)
+{
+    struct object_version version;
+    if (ws_get(r->ws, trace_key(ino, part), &version) != OK)
+        r->incomplete = true;
+    else if (version.present)
+        ws_delete(r->ws, trace_key(ino, part));
+}
+
 enum err act_quietly(struct replay *r, struct fs_op *op)
 {
     op->cred = r->plain.cred;
@@ -72,7 +90,8 @@ enum err act_as(struct replay *r, struct fs_op *op, struct stamp when)
     enum err err = act_quietly(r, op);
     if (err == OK)
         apart_note(r->apart, when, op, &r->result);
-    return err;
+    bool removes = op->code == FS_UNLINK || op->code == FS_RMDIR;
+    return err == OK && removes && keeps_versions(r) ? contest_leave(r, r->result.attr.ino) : err;
 }
 
 enum err act(struct replay *r, struct fs_op *op)
@@ -104,12 +123,9 @@ enum err forbidden(struct replay *r, uint64_t ino, uint32_t mask, bool *yes)
 
 /* --- which function --- */
 
-static enum err replay_one(struct replay *r)
+static enum err replay_kind(struct replay *r)
 {
-    bool asked = false;
-    enum err err = r->change->set && !MUTANT(apart_mixes_sets) ? replay_in_set(r, &asked) : OK;
-    if (err != OK || asked)
-        return err;
+    bool versions = keeps_versions(r);
     if (r->change->op.code == FS_TMPFILE)
         return replay_make_nameless(r);
     if (is_late(r) && r->change->op.code != FS_WRITE)
@@ -125,17 +141,64 @@ static enum err replay_one(struct replay *r)
         return replay_rename(r);
     case FS_UNLINK:
     case FS_RMDIR:
-        return replay_remove(r);
+        return versions ? version_remove(r) : replay_remove(r);
     case FS_WRITE:
         return replay_contents(r);
     case FS_SETATTR:
-        return replay_setattr(r);
+        return versions ? version_attributes(r) : replay_setattr(r);
     case FS_SETXATTR:
     case FS_REMOVEXATTR:
-        return replay_xattr(r);
+        return versions ? version_attributes(r) : replay_xattr(r);
     default:
         return ERR_INVAL;
     }
+}
+
+/* The change names the versions that its author had. */
+static enum err route(struct replay *r, struct apart_change *change)
+{
+    enum fs_code code = change->op.code;
+    bool removes = code == FS_UNLINK || code == FS_RMDIR || code == FS_RENAME;
+    if (fs_makes_inode(code) || change->nameless)
+        return OK;
+    enum err err = version_route(r, removes ? &change->subject : &change->op.ino);
+    return err == OK && change->replaced ? version_route(r, &change->replaced) : err;
+}
+
+/* Conflict copies are named after the node. */
+static enum err note_machine(struct replay *r)
+{
+    const struct apart_versions *versions = r->change->versions;
+    uint64_t part = TRACE_NODE | r->change->when.node >> 16;
+    struct trace trace;
+    if (!versions || !versions->machine.len || !(r->change->when.node >> 16))
+        return OK;
+    enum err err = trace_get(r->ws, 0, part, &trace);
+    if (err == OK && !same_bytes(trace.name, versions->machine))
+        trace_put(r->ws, 0, part, &(struct trace){.when = {1, 0}, .name = versions->machine});
+    return err;
+}
+
+static enum err replay_one(struct replay *r, struct apart_change *change)
+{
+    bool asked = false, in_set = change->set && !MUTANT(apart_mixes_sets);
+    enum err err = note_machine(r);
+    if (err == OK && in_set && !change->versions)
+        err = replay_in_set(r, &asked);
+    in_set &= change->versions && keeps_versions(r);
+    if (err == OK && in_set)
+        err = together_enter(r, change);
+    if (err == OK && !asked && keeps_versions(r))
+        err = route(r, change);
+    if (err != OK || asked)
+        return err;
+    err = replay_kind(r);
+    r->change = change;
+    if (err == OK && r->wrote && change->op.code == FS_WRITE && !is_legacy(r->apart))
+        err = version_reroute(r, r->named, r->wrote);
+    if (err == OK && in_set)
+        err = together_leave(r);
+    return err == OK ? contests_settle(r) : err;
 }
 
 /* Errors that say that the tree is not as the author had it. */
@@ -165,21 +228,37 @@ static bool is_impossible(enum err err)
     }
 }
 
+void replay_begin(struct replay *r, const struct apart *apart, const struct apart_change *change,
+                  struct apart_outcome *out)
+{
+    *r = (struct replay){.named = change->op.ino,
+                         .apart = apart,
+                         .change = change,
+                         .out = out,
+                         .ws = apart->ws,
+                         .plain = {.cred = change->op.cred, .now = change->op.now},
+                         .spare = change->spare};
+    *out = (struct apart_outcome){0};
+    r->plain.cred.checked = true;
+    r->plain.cred.cap_fsetid = false; /* AP8 */
+    r->call = (struct fs_call){apart->ws, apart->volume, &r->plain, &r->result, false};
+}
+
 enum err apart_replay(const struct apart *apart, const struct apart_change *change,
                       struct apart_outcome *out)
 {
-    struct replay r = {.apart = apart,
-                       .change = change,
-                       .out = out,
-                       .ws = apart->ws,
-                       .plain = {.cred = change->op.cred, .now = change->op.now},
-                       .spare = change->spare};
+    struct apart_change routed = *change;
+    struct replay r;
     uint64_t mark = ws_mark(apart->ws);
-    *out = (struct apart_outcome){0};
-    r.plain.cred.checked = true;
-    r.plain.cred.cap_fsetid = false; /* AP8 */
-    r.call = (struct fs_call){apart->ws, apart->volume, &r.plain, &r.result, false};
-    enum err err = replay_one(&r);
+    replay_begin(&r, apart, &routed, out);
+    enum err err = replay_one(&r, &routed);
+    if (r.incomplete)
+        err = ERR_NEED;
+    if (err == ERR_AGAIN) { /* more is needed first: of the author, or of a task */
+        ws_rollback(apart->ws, mark);
+        out->waits = apart->task != NULL;
+        return OK;
+    }
     INVARIANT(err != ERR_NEED || apart->ws->need_count > 0);
     if (err == OK && r.call.contradiction)
         err = ERR_CORRUPT;

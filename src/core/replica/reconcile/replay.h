@@ -29,7 +29,7 @@
  *        own change was made.
  *   AP6  What cannot happen any more, or what its author may not do any more, changes nothing, and
  *        is told.
- *   AP7  Appending claims no part: both are there.
+ *   AP7  Appending claims no part against appending: both are there.
  *   AP8  A set-id bit never covers contents that whoever set it had not seen.
  *   AP9  Of who was away for too long (trim.h) nobody knows what it would destroy: what it wrote
  *        goes into a directory of its own, in the same places as in the tree, and nothing else that
@@ -59,6 +59,28 @@ struct apart_contents {
 
 struct apart_rights {
     uint32_t mode, uid, gid;
+};
+
+/* What an author with a vector clock says of an inode that it names. */
+struct apart_known {
+    uint64_t ino;
+    uint64_t root;     /* of which it is a branch; 0: it is none */
+    uint64_t original; /* of which it is a copy in a branch of a set; 0: it is none */
+    struct stamp base; /* the last change of its contents */
+};
+
+#define APART_KNOWN       7u
+#define APART_COMPANIONS  2u
+#define APART_MACHINE_MAX 60u
+
+/* A change with this is replayed by the rules of versions.h, which release 0.2 does not have. So is
+ * each change of an offline client, because one primary replays it for all. */
+struct apart_versions {
+    struct bytes machine; /* the name of the author's node */
+    bool copy;            /* the file is a conflict copy for the author */
+    uint32_t count;
+    struct apart_known known[APART_KNOWN];
+    uint64_t companions[APART_COMPANIONS]; /* of the set: see set_companion; 0: none, or empty */
 };
 
 /* One change, as its author made it: an operation of the file service that worked. `op.now` is
@@ -94,6 +116,7 @@ struct apart_change {
     bool aside;    /* it is no change: the author's version of the set comes whole, to lie beside */
     bool last;     /* and this is the last of it */
     uint64_t spare; /* two numbers for inodes, from here on: never used, of the author's own */
+    const struct apart_versions *versions; /* or NULL */
 };
 
 enum apart_fate {
@@ -111,6 +134,7 @@ enum apart_fate {
     APART_UNDONE, /* a transaction, by replica/gossip/optimistic: of what it did nothing is left */
     APART_SPARED, /* likewise; what it wrote is at `dir` and `name` */
     APART_ANEW,   /* a rule: it has come to another end than its author was told */
+    APART_COMBINED, /* permissions are neither side's: AV5 of versions.h */
     APART_FATE_COUNT
 };
 
@@ -119,6 +143,41 @@ struct apart_outcome {
     uint64_t ino, dir;  /* WHOLE: the file that was to be changed; or 0 */
     struct bytes name;  /* lives until ws_reset */
     struct stamp other; /* the change that it met; ZERO: none */
+    bool listed;        /* the list of conflicts has it already */
+    bool waits;         /* nothing was done: it is replayed again after apart.task */
+};
+
+#define APART_PAIRS 4u
+
+/* Work that a replay needs first, and that is too much for one commit. All zero: there is none. */
+struct apart_task {
+    enum { TASK_NONE, TASK_BRANCH, TASK_ANCESTOR } kind; /* NONE: only a comparison goes on */
+    uint64_t source;
+    struct stamp rival;
+    bool barred, begun;
+    uint64_t top, subdirectories;     /* the copy */
+    uint64_t dir, dir_source, cookie; /* where it goes on in a tree */
+    struct apart_copying {
+        uint64_t source, ino, block, chunks;
+        uint32_t append;
+    } file;
+    struct apart_compared {
+        uint64_t pair[2], equal;
+    } compared[APART_PAIRS];
+};
+
+/* The volume as the author of a change had it. Each function is as fs_apply. */
+struct inode;
+struct apart_view {
+    /* Size, chunks and mtime count. *rival: the first unseen change of the contents. */
+    enum err (*inode)(void *ctx, uint64_t ino, struct inode *out, struct stamp *rival);
+    /* NULL: a hole. */
+    enum err (*block)(void *ctx, struct object_key key, const uint8_t *chunks[BLOCK_CHUNKS]);
+    /* The next append behind the rival that it had seen, from *at on; data NULL: there is none. */
+    enum err (*append)(void *ctx, uint64_t ino, uint32_t *at, struct bytes *out);
+    /* The next bucket of a directory, from key->sub on; it may be empty. */
+    enum err (*bucket)(void *ctx, struct object_key *key, struct bytes *value, bool *found);
+    void *ctx;
 };
 
 #define APART_SETS 16u
@@ -136,6 +195,8 @@ struct apart {
                             first: nobody else has changed them; or NULL */
     uint64_t trimmed;    /* up to this order they may be missing: who has not seen that is late */
     bool sets;           /* AP10: the author's machine knows what APART_SET asks for */
+    bool versions;       /* with `cause`: the change has apart_change.versions */
+    struct apart_task *task; /* with `cause`; NULL: what needs one is impossible */
 };
 
 /* OK: *out says what became of it; the workspace has grown by that. NEED, as fs_apply. Another
@@ -148,6 +209,26 @@ enum err apart_replay(const struct apart *apart, const struct apart_change *chan
  * that give an answer in steps, once behind each. */
 void apart_note(const struct apart *apart, struct stamp when, const struct fs_op *op,
                 const struct fs_result *result);
+
+/* One step of apart->task, whose kind is NONE after the last. */
+enum err apart_fork_step(const struct apart *apart, const struct apart_change *change,
+                         const struct apart_view *view);
+
+/* The last change of an inode's contents. */
+struct trace;
+enum err version_head(struct workspace *ws, uint64_t ino, struct trace *out);
+/* *ino becomes the inode that it is hidden behind, if there is one. */
+enum err version_shown(struct workspace *ws, uint64_t *ino);
+/* *ino becomes the version that a file which is open on `node` goes on with. `token`: the last
+ * change of the contents that was read or written through it. */
+enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token, uint32_t node);
+
+/* The name of one of the files that go with the set of a change; empty: it has none. */
+struct bytes set_companion(struct arena *arena, const struct apart_change *change, uint32_t which);
+/* The length of "-wal" or the like at the end of a name; 0: it is no journal's. */
+size_t set_journal_end(struct bytes name);
+/* Does a change of this name, at the top of a set, not count as a change of the set? */
+bool set_is_volatile(struct bytes set_name, struct bytes name);
 
 const char *apart_fate_text(enum apart_fate fate); /* a sentence without a full stop; static */
 

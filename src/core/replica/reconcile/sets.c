@@ -6,7 +6,7 @@
  * The set's trace of a machine says that the machine's version lies beside, and whether all of it
  * is there. From then on whatever the machine changes in the set goes there, as in late.c.
  */
-#include "core/replica/reconcile/private.h"
+#include "core/replica/reconcile/versions.h"
 
 #define LISTED 4096u
 #define LOOKED 20000u /* in a larger one somebody is taken to have changed something */
@@ -25,12 +25,18 @@ static enum err is_changed(struct replay *r, uint64_t ino, bool *yes)
     return err;
 }
 
+/* The trace of a move has the name that it led to. */
+static bool was_volatile(const struct replay *r, uint64_t dir, const struct trace *left)
+{
+    return dir == r->set && left->dir == dir && set_is_volatile(r->change->set_name, left->name);
+}
+
 static enum err has_lost(struct replay *r, uint64_t dir, bool *yes)
 {
     struct trace_list left;
     enum err err = trace_each(r->ws, dir, TRACE_LEFT, &left);
     for (uint32_t i = 0; err == OK && i < left.count; i++)
-        *yes |= !seen(r, &left.traces[i]);
+        *yes |= !seen(r, &left.traces[i]) && !was_volatile(r, dir, &left.traces[i]);
     return err;
 }
 
@@ -59,7 +65,8 @@ static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, boo
         for (uint32_t i = 0; err == OK && i < list.entry_count && !*yes; i++) {
             const struct fs_entry *entry = &list.entries[i];
             op.offset = entry->cookie;
-            if (name_is_dot(entry->name) || name_is_up(entry->name))
+            if (name_is_dot(entry->name) || name_is_up(entry->name) ||
+                (dir == r->set && set_is_volatile(r->change->set_name, entry->name)))
                 continue;
             *yes = ++*looked > LOOKED;
             err = is_changed(r, entry->attr.ino, yes);
@@ -76,13 +83,21 @@ static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, boo
 
 static const char *const beside[] = {"", "-journal", "-wal"};
 
-static struct bytes with_end(struct replay *r, struct bytes name, const char *end)
+struct bytes name_with_end(struct arena *arena, struct bytes name, const char *end)
 {
     size_t len = strlen(end);
-    uint8_t *out = arena_alloc(&r->ws->arena, name.len + len + 1);
+    uint8_t *out = arena_alloc(arena, name.len + len + 1);
     memcpy(out, name.data, name.len);
     memcpy(out + name.len, end, len);
     return (struct bytes){out, name.len + len};
+}
+
+static enum err look_with_end(struct replay *r, const struct link *link, const char *end,
+                              uint64_t *ino)
+{
+    struct bytes name = name_with_end(&r->ws->arena, link->name, end);
+    *ino = 0;
+    return name.len > FS_NAME_MAX ? OK : look_up(r, link->dir, name, ino);
 }
 
 /* Of a database: `link` is its file. */
@@ -91,7 +106,7 @@ static enum err look_beside(struct replay *r, const struct link *link, bool *yes
     enum err err = OK;
     for (uint32_t i = 0; err == OK && i < sizeof beside / sizeof *beside; i++) {
         uint64_t ino;
-        err = look_up(r, link->dir, with_end(r, link->name, beside[i]), &ino);
+        err = look_with_end(r, link, beside[i], &ino);
         if (err == OK && ino)
             err = is_changed(r, ino, yes);
     }
@@ -104,7 +119,7 @@ enum err has_journal(struct replay *r, const struct link *link, bool *yes)
     *yes = false;
     for (uint32_t i = 1; err == OK && i < sizeof beside / sizeof *beside; i++) {
         uint64_t ino;
-        err = look_up(r, link->dir, with_end(r, link->name, beside[i]), &ino);
+        err = look_with_end(r, link, beside[i], &ino);
         *yes |= err == OK && ino;
     }
     return err;
@@ -210,7 +225,8 @@ enum err replay_in_set(struct replay *r, bool *asked)
     if (err == OK && !r->aside && !touched)
         note_untouched(r, set);
     *asked = err == OK && !r->change->aside && (touched || (there && trace.fate == COMING));
-    if (*asked)
-        tell_fate(r, APART_SET, STAMP_ZERO);
+    if (*asked) /* a mere `git status` gives way */
+        tell_fate(r, touched && together_is_minor(r->change) ? APART_NOTHING : APART_SET,
+                  STAMP_ZERO);
     return err;
 }

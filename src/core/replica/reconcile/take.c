@@ -13,8 +13,10 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/reconcile/travellers.h"
 
-#define BATCH_FORM    1u
-#define BATCH_TELLS   2u /* the form of one with what its machine says of itself */
+#define BATCH_FORM  1u
+#define BATCH_TELLS 2u /* the form of one with what its machine says of itself */
+/* A connected machine says what it has seen each minute: it may know what was made until then. */
+#define TELLS_EVERY   stamp_time(UINT64_C(180000000000))
 #define NAME_MOST     60u
 #define CLOCKS_DIFFER stamp_time(UINT64_C(10000000000)) /* by less nobody notices */
 
@@ -92,7 +94,8 @@ enum err batch_decode(struct bytes bytes, struct arena *arena, struct batch *out
 static bool is_worth_telling(enum apart_fate fate)
 {
     return fate == APART_BESIDE || fate == APART_OVERRULED || fate == APART_IMPOSSIBLE ||
-           fate == APART_FORBIDDEN || fate == APART_ASIDE || fate == APART_LATE;
+           fate == APART_FORBIDDEN || fate == APART_ASIDE || fate == APART_LATE ||
+           fate == APART_COMBINED;
 }
 
 static void tell_people(const struct apart *apart, const struct apart_change *change,
@@ -138,12 +141,12 @@ static enum err take_one(const struct apart *apart, const struct batch *batch, u
     struct apart_change change;
     struct apart_outcome outcome;
     enum err err = change_decode(batch->changes[i].bytes, &apart->ws->arena, &change);
-    if (err != OK || change.when.node != batch->node)
+    if (err != OK || change.when.node != batch->node || change.versions)
         return ERR_INVAL;
     change.when.time = true_time(apart, batch, change.when.time);
     err = apart_replay(apart, &change, &outcome);
     *fate = outcome.fate;
-    if (err == OK && is_worth_telling(outcome.fate))
+    if (err == OK && is_worth_telling(outcome.fate) && !outcome.listed)
         tell_people(apart, &change, &outcome, batch->changes[i].number);
     return err;
 }
@@ -370,14 +373,59 @@ static enum err forget(const struct apart *apart, const struct fs_op *op, struct
     return OK;
 }
 
+bool apart_awaits(const struct trace *machine, const struct trace *gone, const struct trace *born)
+{
+    struct traveller traveller = traveller_of(machine);
+    bool knows = !trace_is(born) || born->order <= traveller.heard + TELLS_EVERY ||
+                 born->when.node == traveller.node;
+    return !traveller.gone && trace_is(gone) && traveller.seen < gone->order && knows;
+}
+
+/* The common base stays for as long as a machine may come back that knows it. */
+static enum err is_awaited(const struct apart *apart, uint64_t ino, bool *yes)
+{
+    struct trace_list machines = {0};
+    struct trace gone, born;
+    ws_want(apart->ws, trace_key(ino, TRACE_BORN));
+    enum err err = trace_get(apart->ws, ino, TRACE_GONE, &gone);
+    if (err == OK)
+        err = trace_get(apart->ws, ino, TRACE_BORN, &born);
+    if (err == OK && trace_is(&gone))
+        err = trace_each(apart->ws, 0, TRACE_MACHINE, &machines);
+    for (uint32_t i = 0; err == OK && i < machines.count; i++)
+        *yes |= apart_awaits(&machines.traces[i], &gone, &born);
+    return err;
+}
+
+/* FS_SEEK_VERSION */
+static enum err tell_version(const struct apart *apart, const struct fs_op *op,
+                             struct fs_result *result)
+{
+    struct trace trace;
+    *result = (struct fs_result){.offset = op->ino};
+    enum err err =
+        trace_get(apart->ws, op->ino, TRACE_REROUTED | (op->offset & UINT32_MAX), &trace);
+    if (err == OK && trace.order > op->offset2)
+        result->offset = trace.ino;
+    return err == OK ? version_shown(apart->ws, &result->offset) : err;
+}
+
 enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct fs_result *result)
 {
     if (op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES))
         return take_changes(apart, op, result);
     if (op->code == FS_UNLINK && op->ino == FS_TOLD_INO)
         return forget(apart, op, result);
+    if (op->code == FS_SEEK && op->flags == FS_SEEK_VERSION)
+        return tell_version(apart, op, result);
+    bool awaited = false;
+    enum err err =
+        op->code == FS_RECLAIM && !apart->quiet ? is_awaited(apart, op->ino, &awaited) : OK;
+    *result = (struct fs_result){0};
+    if (err != OK || awaited)
+        return err;
     struct fs_op known = *op;
-    enum err err = fs_apply(apart->ws, apart->volume, &known, result);
+    err = fs_apply(apart->ws, apart->volume, &known, result);
     for (uint32_t i = 0; err == ERR_STALE && i < 16; i++) {
         err = find_again(apart, &known);
         if (err == OK)

@@ -50,6 +50,14 @@ enum err batch_decode(struct bytes bytes, struct arena *arena, struct batch *out
  * the number, or another copy of the same copy has been used. */
 enum err take_changes(const struct apart *apart, const struct fs_op *op, struct fs_result *result);
 
+/* Flags of FS_SEEK: ino, offset (a machine), offset2 (an order) -> offset: the inode that has what
+ * the machine wrote to `ino` since. Release 0.2 answers INVAL. */
+#define FS_SEEK_VERSION 24u
+
+/* May the machine still refer to an inode without a name? The traces are TRACE_MACHINE, and
+ * TRACE_GONE and TRACE_BORN of the inode. Such an inode is not reclaimed. */
+bool apart_awaits(const struct trace *machine, const struct trace *gone, const struct trace *born);
+
 /* fs_apply on a volume that machines may take along: takes changes, leaves traces, and knows a file
  * also by the number that it had on a machine that was apart. */
 enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct fs_result *result);

@@ -22,7 +22,21 @@ enum trace_part {
                     before; DISPLACED: nobody gave it, it was put beside another */
     TRACE_GONE,  /* the last name that it had, when it had none left */
     TRACE_ALIAS, /* `ino` is there in its place: both were made under one name; or (`left` REMOVED)
-                    it replaced this one, which programs may have open yet */
+                    it replaced this one, which programs may have open yet; or (DISPLACED) this
+                    one is hidden behind it */
+    /* Of versions.h: */
+    TRACE_BORN = 11,    /* its making */
+    TRACE_ORIGIN,       /* it is a branch of the root `ino` */
+    TRACE_KIN,          /* it is an heir of the root `ino` */
+    TRACE_CONTEST,      /* it wants `dir` and `name`; `ino` has the common ancestor, or is 0 */
+    TRACE_COMPARED,     /* compare.c */
+    TRACE_OVERRIDDEN,   /* a move to `dir` and `name` that lost against a later one */
+    TRACE_MOVER,        /* `name` is the vector clock of whoever moved it last */
+    TRACE_ANCESTOR,     /* `ino` has its contents as the author of this change had them */
+    TRACE_KEPT_FOR,     /* it is the ancestor in the contest of `ino` */
+    TRACE_COPY_OF,      /* fork.c */
+    TRACE_JOURNAL_OF,   /* it belongs to the database `ino` */
+    TRACE_JOURNAL = 32, /* + 0 to 2: `ino` is one of its journals */
 };
 /* Parts of which there may be many. */
 #define TRACE_BESIDE    (UINT64_C(1) << 60) /* + a machine: its contents of this file are `ino` */
@@ -31,7 +45,15 @@ enum trace_part {
 /* + the life of an agent whose machine takes the volume along: it appended here, connected */
 #define TRACE_APPENDER (UINT64_C(3) << 60)
 /* + a machine: its version of this set of files is in the directory `ino`: sets.c */
-#define TRACE_SET  (UINT64_C(5) << 60)
+#define TRACE_SET     (UINT64_C(5) << 60)
+#define TRACE_BRANCH  (UINT64_C(6) << 60)  /* + an inode: a branch of this root */
+#define TRACE_MEMBER  (UINT64_C(7) << 60)  /* + an inode: contest.c */
+#define TRACE_FROM    (UINT64_C(8) << 60)  /* + an author: where it moved the inode from */
+#define TRACE_APPENDS (UINT64_C(9) << 60)  /* + an author: write.c */
+#define TRACE_WISH    (UINT64_C(10) << 60) /* + an inode: rights.c */
+#define TRACE_COPY    (UINT64_C(11) << 60) /* + a hash: its copy in a branch of a set is `ino` */
+#define TRACE_REROUTED \
+    (UINT64_C(12) << 60) /* + an author: its writes of this inode went to `ino` */
 #define TRACE_HASH (TRACE_BESIDE - 1)
 
 /* Under the number 0: */
@@ -40,6 +62,7 @@ enum trace_part {
 #define TRACE_MACHINE (UINT64_C(1) << 60) /* + a machine: travellers.h */
 /* + a hash: a change of which somebody should know; its author had seen everything up to `order` */
 #define TRACE_TOLD (UINT64_C(1) << 61)
+#define TRACE_NODE (UINT64_C(6) << 60) /* + a node whose replica makes updates: its `name` */
 
 enum trace_left {
     LEFT_REMOVED = 1,

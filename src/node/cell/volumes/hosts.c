@@ -260,6 +260,7 @@ static enum err start_manager(struct host *host)
                                  .registry = cell->registry,
                                  .identity = &volume->record.identity,
                                  .contract = &host->contract,
+                                 .name = cell->file.self,
                                  .say = manager_says,
                                  .failed = manager_failed,
                                  .served = served,

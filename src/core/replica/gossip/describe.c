@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * describe.c: what the author of an update says besides the operation, so that every replica finds
+ * the versions that it meant (reconcile/versions.h): their roots, their last changes, and the set
+ * of files that they belong to. And the version that an open file goes on with.
+ */
+#include "core/fs/inode.h"
+#include "core/replica/gossip/merging.h"
+#include "core/replica/gossip/private.h"
+#include "core/replica/open_version.h"
+#include "core/replica/reconcile/trace.h"
+
+#include <stdio.h>
+
+#define DEPTH_MOST 2048u
+
+void journal_set_machine(struct journal *j, const char *name)
+{
+    snprintf(j->machine, sizeof j->machine, "%s", name ? name : "");
+}
+
+const char *journal_machine(const struct journal *j)
+{
+    return j->machine;
+}
+
+bool describes_versions(const struct journal *j)
+{
+    return !j->options.subset_only; /* LG5: the same release has brought both */
+}
+
+/* --- looking --- */
+
+struct author {
+    struct journal *j;
+    struct workspace *ws;
+    struct apart_change *change;
+    struct apart_versions *versions;
+};
+
+static bool supplied(struct journal *j, struct workspace *ws, enum err err)
+{
+    return err == ERR_NEED && j->options.at_hand && j->options.at_hand(j->options.ctx, ws);
+}
+
+static enum err get_trace(struct author *a, uint64_t ino, uint64_t part, struct trace *out)
+{
+    enum err err;
+    while (supplied(a->j, a->ws, err = trace_get(a->ws, ino, part, out)))
+        continue;
+    return err;
+}
+
+static enum err get_head(struct author *a, uint64_t ino, struct trace *out)
+{
+    enum err err;
+    while (supplied(a->j, a->ws, err = version_head(a->ws, ino, out)))
+        continue;
+    return err;
+}
+
+/* Mode 0: there is none. */
+static enum err get_inode(struct author *a, uint64_t ino, struct inode *out)
+{
+    struct object_version version;
+    enum err err = look(a->j, a->ws, key_inode(ino), &version);
+    *out = (struct inode){0};
+    return err != OK || !version.present ? err
+                                         : inode_decode(&a->ws->arena, ino, version.value, out);
+}
+
+/* *found: the file service has no objection. */
+static enum err ask(struct author *a, struct fs_op op, struct fs_result *result, bool *found)
+{
+    enum err err;
+    op.cred.checked = true;
+    while (supplied(a->j, a->ws, err = fs_apply(a->ws, a->j->options.volume, &op, result)))
+        continue;
+    *found = err == OK;
+    return err == ERR_NEED || err == ERR_CORRUPT ? err : OK;
+}
+
+/* ino 0: there is no such name. */
+static enum err find(struct author *a, uint64_t dir, struct bytes name, struct fs_attr *out)
+{
+    struct fs_result result;
+    bool found;
+    enum err err =
+        ask(a, (struct fs_op){.code = FS_LOOKUP, .ino = dir, .name = name}, &result, &found);
+    *out = found ? result.attr : (struct fs_attr){0};
+    return err;
+}
+
+/* The name that a file has; none, if that is not known. */
+static enum err name_file(struct author *a, uint64_t ino, uint64_t *dir, struct bytes *name)
+{
+    struct trace trace;
+    enum err err = get_trace(a, ino, TRACE_PLACE, &trace);
+    for (uint32_t i = 0; err == OK && trace_is(&trace) && i < 16; i++) {
+        struct fs_attr attr;
+        *dir = trace.dir;
+        *name = trace.name;
+        err = find(a, *dir, *name, &attr);
+        if (err != OK || attr.ino == ino)
+            return err;
+        err = get_trace(a, *dir, trace_name(name, ino), &trace);
+        if (trace.left == LEFT_REMOVED)
+            break;
+    }
+    *name = (struct bytes){0};
+    return err;
+}
+
+/* --- sets --- */
+
+static enum err is_marked(struct author *a, const struct inode *dir, bool *yes)
+{
+    const struct fs_op op = {
+        .code = FS_GETXATTR, .ino = dir->ino, .name = bytes_from("user.pactfs.together")};
+    struct fs_result result;
+    *yes = false;
+    return dir->xattr_bytes ? ask(a, op, &result, yes) : OK;
+}
+
+/* The uppermost directory above, or this one, that is a set. */
+static enum err find_set_above(struct author *a, uint64_t dir)
+{
+    const struct bytes git = bytes_from(".git");
+    struct apart_change *change = a->change;
+    struct inode inode = {0};
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && i < DEPTH_MOST && dir > FS_ROOT_INO;
+         i++, dir = inode.parent) {
+        struct fs_attr attr = {0};
+        bool marked = false;
+        err = get_inode(a, dir, &inode);
+        if (err != OK || !inode_is_dir(&inode) || !inode.nlink)
+            return err;
+        err = find(a, inode.parent, git, &attr);
+        if (err == OK)
+            err = is_marked(a, &inode, &marked);
+        if (attr.ino == dir || marked) {
+            change->set = dir;
+            change->set_dir = inode.parent;
+            change->set_name = attr.ino == dir ? git : (struct bytes){0};
+        }
+    }
+    return err;
+}
+
+static enum err find_companions(struct author *a)
+{
+    const struct apart_change *change = a->change;
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && i < APART_COMPANIONS; i++) {
+        struct bytes name = set_companion(&a->ws->arena, change, i);
+        struct fs_attr attr = {0};
+        if (name.len)
+            err = find(a, change->set_file ? change->set_dir : change->set, name, &attr);
+        if ((attr.mode & FS_TYPE) == FS_REG && (attr.size || !change->set_file))
+            a->versions->companions[i] = attr.ino;
+    }
+    return err;
+}
+
+/* A journal with its database beside it, or a database with a journal. */
+static enum err find_database(struct author *a, uint64_t dir, struct bytes name)
+{
+    struct apart_change *change = a->change;
+    size_t end = set_journal_end(name);
+    struct fs_attr attr;
+    if (change->op.code != FS_WRITE && (change->op.code != FS_MKNOD || !end))
+        return OK;
+    name.len -= end;
+    enum err err = find(a, dir, name, &attr);
+    if (err != OK || (attr.mode & FS_TYPE) != FS_REG)
+        return err;
+    change->set = attr.ino;
+    change->set_dir = dir;
+    change->set_name = name;
+    change->set_file = true;
+    err = find_companions(a);
+    if (!end && !a->versions->companions[0] && !a->versions->companions[1])
+        change->set = change->set_file = 0;
+    return err;
+}
+
+static enum err find_set(struct author *a, bool by_second)
+{
+    const struct fs_op *op = &a->change->op;
+    enum err err = by_second ? OK : find_set_above(a, op->ino);
+    if (err == OK && !a->change->set && (by_second || op->code == FS_RENAME))
+        err = find_set_above(a, op->ino2);
+    if (err != OK || a->change->set)
+        return err ? err : find_companions(a);
+    struct bytes name = by_second ? op->name2 : op->name;
+    return name.len ? find_database(a, by_second ? op->ino2 : op->ino, name) : OK;
+}
+
+/* --- versions --- */
+
+static enum err add_known(struct author *a, uint64_t ino)
+{
+    struct apart_versions *versions = a->versions;
+    struct trace origin, of = {0}, head = {0};
+    for (uint32_t i = 0; i < versions->count; i++)
+        ino = versions->known[i].ino == ino ? 0 : ino;
+    if (!ino)
+        return OK;
+    enum err err = get_trace(a, ino, TRACE_ORIGIN, &origin);
+    if (err == OK && a->change->set)
+        err = get_trace(a, ino, TRACE_COPY_OF, &of);
+    if (err == OK)
+        err = get_head(a, ino, &head);
+    if (err == OK && (origin.ino || of.ino || head.other.time))
+        versions->known[versions->count++] =
+            (struct apart_known){ino, origin.ino, of.ino, head.other};
+    return err;
+}
+
+static enum err is_copy(struct author *a, uint64_t ino)
+{
+    struct trace contest;
+    struct fs_attr attr;
+    enum err err = get_trace(a, ino, TRACE_CONTEST, &contest);
+    if (err != OK || !trace_is(&contest))
+        return err;
+    err = find(a, contest.dir, contest.name, &attr);
+    a->versions->copy = attr.ino != ino;
+    return err;
+}
+
+struct apart_versions *describe_machine(const struct journal *j, struct arena *arena)
+{
+    struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
+    versions->machine = bytes_from(j->machine);
+    return versions;
+}
+
+enum err describe_versions(struct journal *j, struct workspace *ws, struct apart_change *change)
+{
+    struct fs_op *op = &change->op;
+    struct author a = {j, ws, change, describe_machine(j, &ws->arena)};
+    bool of_inode = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
+                    op->code == FS_REMOVEXATTR;
+    struct inode inode = {.nlink = 1};
+    change->versions = a.versions;
+    enum err err = of_inode ? get_inode(&a, op->ino, &inode) : OK;
+    change->nameless |= !inode.nlink;
+    if (err != OK || change->nameless)
+        return err;
+    if (of_inode)
+        err = name_file(&a, op->ino, &op->ino2, &op->name2);
+    if (err == OK)
+        err = find_set(&a, of_inode || op->code == FS_LINK);
+    if (err == OK && !fs_makes_inode(op->code))
+        err = is_copy(&a, change->set ? change->set : of_inode ? op->ino : change->subject);
+    const uint64_t inos[APART_KNOWN] = {of_inode || change->set || op->code == FS_LINK ? op->ino
+                                                                                       : 0,
+                                        change->set ? op->ino2 : 0,
+                                        fs_makes_inode(op->code) ? 0 : change->subject,
+                                        change->replaced,
+                                        change->set,
+                                        a.versions->companions[0],
+                                        a.versions->companions[1]};
+    for (uint32_t i = 0; err == OK && i < APART_KNOWN; i++)
+        err = add_known(&a, inos[i]);
+    return err;
+}
+
+/* --- open files --- */
+
+enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op)
+{
+    struct author a = {.j = j, .ws = ws};
+    struct stamp token = open_version_shown(op);
+    struct fs_attr holder = {0};
+    struct trace contest;
+    uint64_t ino;
+    enum err err;
+    if (!token.time)
+        return OK;
+    if (token.time == OPEN_VERSION_BY_NAME.time) {
+        err = get_trace(&a, op->ino, TRACE_CONTEST, &contest);
+        if (err == OK && trace_is(&contest))
+            err = find(&a, contest.dir, contest.name, &holder);
+        op->ino = holder.ino ? holder.ino : op->ino;
+        return err;
+    }
+    do {
+        ino = op->ino;
+        err = version_of_open(ws, &ino, token, j->options.node);
+    } while (supplied(j, ws, err));
+    op->ino = ino;
+    return err;
+}
+
+enum err describe_token(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                        struct fs_result *result)
+{
+    struct author a = {.j = j, .ws = ws};
+    struct trace head;
+    if (!open_version_applies(op))
+        return OK;
+    enum err err = get_head(&a, op->ino, &head);
+    open_version_tell(result, (struct open_version){
+                                  op->ino, head.other.time ? head.other : (struct stamp){1, 0}});
+    return err;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * describe.h: the versions of files that authors mean. For the files of the journal.
+ */
+#ifndef PACTFS_REPLICA_GOSSIP_DESCRIBE_H
+#define PACTFS_REPLICA_GOSSIP_DESCRIBE_H
+
+#include "core/replica/gossip/journal.h"
+
+/* --- describe.c --- */
+
+/* May updates be made that release 0.2 refuses? */
+bool describes_versions(const struct journal *j);
+/* Says nothing but who the author is; in the arena. */
+struct apart_versions *describe_machine(const struct journal *j, struct arena *arena);
+/* Of a change that has yet to take effect in `ws`. */
+enum err describe_versions(struct journal *j, struct workspace *ws, struct apart_change *change);
+/* replica/open_version.h: op->ino becomes the version of its token; the result gets the next. */
+enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op);
+enum err describe_token(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                        struct fs_result *result);
+
+/* --- view.c --- */
+
+/* The next step of the task of the update at this place, in j->lab. */
+enum err view_step(struct journal *j, struct workspace *ws, uint32_t at, const struct apart *apart,
+                   const struct apart_change *change);
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * merging.h: what a replica manager tells its journal so that merges go well.
+ */
+#ifndef PACTFS_REPLICA_GOSSIP_MERGING_H
+#define PACTFS_REPLICA_GOSSIP_MERGING_H
+
+#include "core/replica/gossip/journal.h"
+
+/* What conflict copies of this replica's versions are called after. Copied; NULL: "node3". */
+void journal_set_machine(struct journal *j, const char *name);
+const char *journal_machine(const struct journal *j);
+
+/* While it is set, journal_take keeps updates without letting them take effect. A backlog that
+ * comes in many messages then has this replica's own updates undone once, not for each message. */
+void journal_defer(struct journal *j, bool defers);
+
+/* By what the replica manager decides that. Times are of the monotonic clock. */
+struct backlog {
+    uint64_t began, undone; /* of the take that is under way */
+    uint64_t until, heard;  /* updates wait until then, while more of them come */
+};
+struct backlog *journal_backlog(struct journal *j);
+
+#endif

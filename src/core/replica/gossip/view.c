@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * view.c: files and directories as the author of an update had them. An object is what the first
+ * update that the author had not seen has replaced; without one, it is as it is now. Those updates
+ * are kept until this one has its final place (LZ5).
+ */
+#include "core/fs/dir.h"
+#include "core/fs/inode.h"
+#include "core/replica/gossip/private.h"
+#include "core/replica/reconcile/log.h"
+#include "core/replica/reconcile/trace.h"
+
+struct looking {
+    struct journal *j;
+    struct workspace *ws;
+    const struct past *past;
+    uint32_t at;
+    uint64_t seq; /* whose undo data was read last */
+    struct bytes undo;
+};
+
+static bool is_unseen(const struct looking *l, const struct record *record)
+{
+    return record->plan.applied && !past_has(l->past, record->id);
+}
+
+static bool writes(const struct record *record, struct object_key key)
+{
+    return touches_writes(&record->plan.touches, &key);
+}
+
+/* present false: the update has not written the object. */
+static enum err find_replaced(struct looking *l, const struct record *record, struct object_key key,
+                              struct undo_item *out)
+{
+    struct blob blob = {.body = l->undo};
+    enum err err =
+        l->seq == record->seq ? OK : blob_get(l->j, l->ws, blob_key(BLOB_UNDO, record->seq), &blob);
+    if (err != OK)
+        return err;
+    l->seq = record->seq;
+    l->undo = blob.body;
+    return undo_find(blob.body, key, out);
+}
+
+static bool has_item(const struct undo_item *item, struct object_key key)
+{
+    return object_key_equal(&item->key, &key);
+}
+
+/* Through the trial's workspace, so that it counts as read. */
+static enum err get_now(struct looking *l, struct object_key key, struct object_version *out)
+{
+    enum err err;
+    while ((err = ws_get(&l->j->lab, key, out)) == ERR_NEED)
+        if ((err = trial_supply(l->j, l->ws, &l->j->lab)) != OK)
+            break;
+    return err;
+}
+
+static enum err changed_trace(struct looking *l, const struct record *record, struct object_key key,
+                              bool *yes)
+{
+    struct undo_item item = {0};
+    enum err err = writes(record, key) ? find_replaced(l, record, key, &item) : OK;
+    *yes = err == OK && has_item(&item, key);
+    return err;
+}
+
+static enum err changed_contents(struct looking *l, const struct record *record, uint64_t ino,
+                                 bool *yes)
+{
+    enum err err = changed_trace(l, record, trace_key(ino, TRACE_CONTENTS), yes);
+    return err != OK || *yes ? err : changed_trace(l, record, trace_key(ino, TRACE_APPENDED), yes);
+}
+
+static enum err view_inode(void *ctx, uint64_t ino, struct inode *out, struct stamp *rival)
+{
+    struct looking *l = ctx;
+    struct object_version now;
+    struct undo_item item = {0};
+    enum err err = get_now(l, key_inode(ino), &now);
+    *rival = STAMP_ZERO;
+    for (uint32_t i = 0; err == OK && i < l->at && !has_item(&item, key_inode(ino)); i++) {
+        const struct record *record = l->j->records[i];
+        bool changed = false;
+        if (is_unseen(l, record))
+            err = changed_contents(l, record, ino, &changed);
+        if (changed && !rival->time)
+            *rival = record->id;
+        if (changed)
+            err = find_replaced(l, record, key_inode(ino), &item);
+    }
+    struct bytes value = has_item(&item, key_inode(ino)) && item.value.len ? item.value : now.value;
+    return err == OK ? inode_decode(&l->j->lab.arena, ino, value, out) : err;
+}
+
+static enum err view_block(void *ctx, struct object_key key, const uint8_t *chunks[BLOCK_CHUNKS])
+{
+    struct looking *l = ctx;
+    struct object_version now;
+    uint32_t known = 0;
+    enum err err = get_now(l, key, &now), missing = OK;
+    memset(chunks, 0, BLOCK_CHUNKS * sizeof *chunks);
+    for (uint32_t i = 0; err == OK && i < l->at && known != UINT32_MAX; i++) {
+        const struct record *record = l->j->records[i];
+        struct undo_item item = {0};
+        if (is_unseen(l, record) && writes(record, key))
+            err = find_replaced(l, record, key, &item);
+        if (err != OK || !has_item(&item, key))
+            continue;
+        for (uint32_t c = 0, lost = 0; c < BLOCK_CHUNKS; lost += item.lost >> c++ & 1)
+            if ((item.lost & ~known) >> c & 1)
+                chunks[c] = item.value.data + (size_t)lost * CHUNK_SIZE;
+        known |= item.chunks;
+    }
+    for (uint32_t c = 0; err == OK && now.present && c < BLOCK_CHUNKS; c++) {
+        enum err one =
+            (now.chunks & ~known) >> c & 1 ? look_chunk(l->j, l->ws, key, c, &chunks[c]) : OK;
+        missing = one ? one : missing;
+    }
+    return err ? err : missing;
+}
+
+static enum err read_append(struct looking *l, const struct record *record, struct bytes *out)
+{
+    struct apart_change change;
+    struct update update;
+    struct blob blob;
+    enum err err = blob_get(l->j, l->ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    if (err != OK)
+        return err;
+    if (update_unpack(blob.body, &l->ws->arena, &update) == OK &&
+        change_decode(update.change, &l->ws->arena, &change) == OK && change.contents &&
+        change.contents->appends && change.contents->count)
+        *out = change.contents->pieces[0].bytes;
+    return OK;
+}
+
+static enum err view_append(void *ctx, uint64_t ino, uint32_t *at, struct bytes *out)
+{
+    struct looking *l = ctx;
+    enum err err = OK;
+    *out = (struct bytes){NULL, 0};
+    for (uint32_t i = *at; err == OK && i < l->at && !out->data; i++) {
+        const struct record *record = l->j->records[i];
+        bool changed = false;
+        if (!*at && is_unseen(l, record))
+            err = changed_contents(l, record, ino, &changed);
+        if (*at && record->plan.applied && !is_unseen(l, record))
+            err = changed_trace(l, record, trace_key(ino, TRACE_APPENDED), &changed);
+        if (changed && *at)
+            err = read_append(l, record, out);
+        if (changed)
+            *at = i + 1;
+    }
+    return err;
+}
+
+static enum err view_bucket(void *ctx, struct object_key *key, struct bytes *value, bool *found)
+{
+    struct looking *l = ctx;
+    const struct ws_range range = {key->kind, key->ino, key->sub, UINT64_MAX, 1};
+    struct undo_item first = {0};
+    struct ws_scan scan = {0};
+    enum err err;
+    while ((err = ws_scan(&l->j->lab, &range, &scan)) == ERR_NEED)
+        if ((err = trial_supply(l->j, l->ws, &l->j->lab)) != OK)
+            return err;
+    for (uint32_t i = 0; err == OK && i < l->at; i++) {
+        const struct record *record = l->j->records[i];
+        struct undo_item item = {0};
+        if (is_unseen(l, record) && touches_writes_in(&record->plan.touches, key))
+            err = find_replaced(l, record, *key, &item);
+        if (item.key.kind && (!first.key.kind || item.key.sub < first.key.sub))
+            first = item;
+    }
+    bool replaced = first.key.kind && (!scan.count || first.key.sub <= scan.found[0].key.sub);
+    *found = replaced || scan.count;
+    if (err == OK && *found) {
+        *key = replaced ? first.key : scan.found[0].key;
+        *value = replaced ? first.value : scan.found[0].version.value;
+    }
+    return err;
+}
+
+enum err view_step(struct journal *j, struct workspace *ws, uint32_t at, const struct apart *apart,
+                   const struct apart_change *change)
+{
+    struct looking l = {.j = j, .ws = ws, .past = change->past, .at = at};
+    const struct apart_view view = {view_inode, view_block, view_append, view_bucket, &l};
+    for (;;) {
+        enum err err = apart_fork_step(apart, change, &view);
+        if (err != ERR_NEED || !j->lab.need_count)
+            return err;
+        err = trial_supply(j, ws, &j->lab);
+        if (err != OK)
+            return err;
+    }
+}

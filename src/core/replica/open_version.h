@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * open_version.h: an open file stays with its side's version when two versions of the file meet.
+ *
+ * Where that can happen, the answer to a read, write or truncation has a token that names the
+ * version, and the inode that has it. Whoever holds the file open uses that inode from then on, and
+ * shows the token with its next request. Both travel in fields that these operations do not use
+ * otherwise, so release 0.2 ignores them.
+ */
+#ifndef PACTFS_REPLICA_OPEN_VERSION_H
+#define PACTFS_REPLICA_OPEN_VERSION_H
+
+#include "core/base/stamp.h"
+#include "core/fs/fs.h"
+
+/* The token of a caller that stands for one who opens the file by its name each time. */
+#define OPEN_VERSION_BY_NAME ((struct stamp){UINT64_MAX, 0})
+
+struct open_version {
+    uint64_t ino; /* 0: nothing is known */
+    struct stamp token;
+};
+
+static inline bool open_version_applies(const struct fs_op *op)
+{
+    return op->code == FS_READ || op->code == FS_WRITE || op->code == FS_FALLOCATE ||
+           (op->code == FS_SETATTR && (op->set & FS_SET_SIZE));
+}
+
+static inline void open_version_show(struct fs_op *op, struct open_version version)
+{
+    op->ino = version.ino;
+    op->offset2 = version.token.time;
+    op->mask = version.token.node;
+}
+
+/* Time 0: it shows none. */
+static inline struct stamp open_version_shown(const struct fs_op *op)
+{
+    return open_version_applies(op) ? (struct stamp){op->offset2, op->mask} : STAMP_ZERO;
+}
+
+static inline void open_version_tell(struct fs_result *result, struct open_version version)
+{
+    result->attr2 =
+        (struct fs_attr){.ino = version.ino, .size = version.token.time, .uid = version.token.node};
+}
+
+/* Of an operation to which it applies. */
+static inline struct open_version open_version_told(const struct fs_result *result)
+{
+    return (struct open_version){result->attr2.ino, {result->attr2.size, result->attr2.uid}};
+}
+
+#endif

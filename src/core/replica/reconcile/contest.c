@@ -1,0 +1,459 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * contest.c: several inodes want one name: AV2 and AV3 of versions.h.
+ *
+ * Each member has the trace TRACE_CONTEST with the name that it wants. The members are listed under
+ * a number that is made from that name, each with the name that it has. Clients that are connected
+ * to a primary change names without looking at either, so a member is checked before it is used.
+ */
+#include "core/base/bytes.h"
+#include "core/base/mutants.h"
+#include "core/fs/perm.h"
+#include "core/replica/reconcile/versions.h"
+
+#define CONTEST_INO (UINT64_C(1) << 61) /* no inode has such a number */
+
+static uint64_t number_of(const struct link *name)
+{
+    return CONTEST_INO |
+           (checksum64(name->name.data, name->name.len, name->dir * UINT64_C(0x9e3779b97f4a7c15)) >>
+            4);
+}
+
+/* --- the list of conflicts --- */
+
+static uint64_t list_part(uint64_t ino, enum apart_fate fate)
+{
+    return TRACE_TOLD | (checksum64(&ino, sizeof ino, fate) & TRACE_HASH);
+}
+
+void list_put(struct replay *r, const struct link *link, enum apart_fate fate, struct stamp other)
+{
+    const struct trace told = {.when = r->change->when,
+                               .order = r->change->past ? r->ancestor : r->change->seen,
+                               .ino = link->ino,
+                               .dir = link->dir,
+                               .name = link->name,
+                               .fate = fate,
+                               .other = other};
+    keep_trace(r, 0, list_part(link->ino, fate), &told);
+}
+
+void list_drop(struct replay *r, uint64_t ino, enum apart_fate fate)
+{
+    drop_trace(r, 0, list_part(ino, fate));
+}
+
+/* --- members --- */
+
+struct member {
+    struct link link; /* no name: it is hidden */
+    struct inode inode;
+    struct stamp last;
+    bool unseen;
+};
+
+static void put_member(struct replay *r, const struct link *name, const struct link *at)
+{
+    struct trace member = trace_here(r);
+    member.ino = at->ino;
+    member.name = at->name;
+    keep_trace(r, number_of(name), TRACE_MEMBER | at->ino, &member);
+}
+
+static enum err join(struct replay *r, const struct link *name, const struct link *at)
+{
+    struct trace contest;
+    enum err err = trace_get(r->ws, at->ino, TRACE_CONTEST, &contest);
+    if (err != OK)
+        return err;
+    bool was = same_place(&(struct link){contest.dir, contest.name, 0}, name);
+    uint64_t ancestor = r->ancestor ? r->ancestor : contest.ino;
+    if (!was && trace_is(&contest))
+        drop_trace(r, number_of(&(struct link){contest.dir, contest.name, 0}),
+                   TRACE_MEMBER | at->ino);
+    contest = trace_here(r);
+    contest.ino = ancestor;
+    contest.dir = name->dir;
+    contest.name = name->name;
+    keep_trace(r, at->ino, TRACE_CONTEST, &contest);
+    put_member(r, name, at);
+    contest.ino = at->ino;
+    if (r->ancestor)
+        keep_trace(r, r->ancestor, TRACE_KEPT_FOR, &contest);
+    return OK;
+}
+
+static void quit(struct replay *r, const struct link *name, uint64_t ino)
+{
+    drop_trace(r, number_of(name), TRACE_MEMBER | ino);
+    drop_trace(r, ino, TRACE_CONTEST);
+    drop_trace(r, ino, TRACE_COMPARED);
+    list_drop(r, ino, APART_BESIDE);
+}
+
+/* It is settled when the change is done. name->ino: the member that was changed; or 0. */
+static void touch(struct replay *r, const struct link *name)
+{
+    for (uint32_t i = r->settled; i < r->contest_count; i++)
+        if (same_place(&r->contests[i], name) && (!name->ino || r->contests[i].ino == name->ino))
+            return;
+    if (r->contest_count < CONTESTS_MOST)
+        r->contests[r->contest_count++] = *name;
+}
+
+static enum err list_copy(struct replay *r, const struct link *copy, struct stamp other)
+{
+    struct trace contest;
+    uint64_t ancestor = r->ancestor;
+    enum err err = trace_get(r->ws, copy->ino, TRACE_CONTEST, &contest);
+    r->ancestor = contest.ino;
+    list_put(r, copy, APART_BESIDE, other);
+    r->ancestor = ancestor;
+    if (r->out->fate == APART_DONE) {
+        tell_beside(r, copy, other);
+        r->out->listed = true;
+    }
+    return err;
+}
+
+enum err contest_claim(struct replay *r, const struct claim *claim)
+{
+    struct link name = *claim->link, holder = name;
+    struct stamp other;
+    bool unseen;
+    enum err err = look_up(r, name.dir, name.name, &holder.ino);
+    if (err != OK || !holder.ino)
+        return err;
+    err = version_last(r, holder.ino, &other, &unseen);
+    if (err == OK)
+        err = name_of_copy(r, claim->link, claim->when.time ? claim->when : r->change->when,
+                           claim->is_dir);
+    if (err == OK)
+        err = join(r, &name, &holder);
+    if (err == OK)
+        err = join(r, &name, claim->link);
+    if (err != OK)
+        return err;
+    lead(r, &name, claim->link, &(struct trace){.when = r->change->when, .left = LEFT_DISPLACED});
+    touch(r, &name);
+    return list_copy(r, claim->link, other);
+}
+
+enum err contest_renew(struct replay *r, uint64_t ino)
+{
+    struct trace contest, member;
+    enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
+    if (err != OK || !trace_is(&contest))
+        return err;
+    const struct link name = {contest.dir, contest.name, ino};
+    err = trace_get(r->ws, number_of(&name), TRACE_MEMBER | ino, &member);
+    if (err != OK)
+        return err;
+    bool as_copy = r->change->versions
+                       ? r->change->versions->copy
+                       : saw_cause(r, &member) && !same_bytes(member.name, name.name);
+    if (!as_copy)
+        touch(r, &name);
+    return OK;
+}
+
+enum err contest_leave(struct replay *r, uint64_t ino)
+{
+    struct trace contest;
+    enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
+    if (err != OK || !trace_is(&contest))
+        return err;
+    const struct link name = {contest.dir, contest.name, 0};
+    quit(r, &name, ino);
+    touch(r, &name);
+    return OK;
+}
+
+static enum err family_of(struct replay *r, uint64_t ino, uint64_t *family)
+{
+    struct trace kin;
+    enum err err = version_root(r, ino, family);
+    if (err == OK)
+        err = trace_get(r->ws, *family, TRACE_KIN, &kin);
+    if (err == OK && trace_is(&kin))
+        *family = kin.ino;
+    return err;
+}
+
+enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino)
+{
+    struct trace kin = trace_here(r);
+    enum err err = family_of(r, ino, &kin.ino);
+    if (err == OK)
+        err = version_root(r, heir, &heir);
+    if (err == OK && heir != kin.ino)
+        keep_trace(r, heir, TRACE_KIN, &kin);
+    return err;
+}
+
+enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out)
+{
+    struct trace contest;
+    uint64_t family = 0;
+    uint32_t kept = 0;
+    *out = (struct trace_list){0};
+    enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
+    if (err != OK || !trace_is(&contest) || (r->change->versions && r->change->versions->copy))
+        return err;
+    err = family_of(r, ino, &family);
+    if (err == OK)
+        err = trace_each(r->ws, number_of(&(struct link){contest.dir, contest.name, 0}),
+                         TRACE_MEMBER, out);
+    for (uint32_t i = 0; err == OK && i < out->count; i++) {
+        struct trace member = out->traces[i];
+        struct stamp last;
+        uint64_t other = 0, there = member.ino;
+        bool unseen = false;
+        err = version_last(r, member.ino, &last, &unseen);
+        if (err == OK && unseen)
+            err = family_of(r, member.ino, &other);
+        if (err == OK && unseen && member.name.len)
+            err = look_up(r, contest.dir, member.name, &there);
+        if (err == OK && member.ino != ino && other == family && there == member.ino)
+            out->traces[kept++] = member;
+    }
+    out->count = kept;
+    return err;
+}
+
+/* --- moving members --- */
+
+static enum err move_member(struct replay *r, const struct link *name, struct member *m,
+                            const struct link *to)
+{
+    struct fs_op op = {.code = FS_RENAME,
+                       .ino = name->dir,
+                       .name = m->link.name,
+                       .ino2 = to->dir,
+                       .name2 = to->name};
+    const struct trace why = {.when = r->change->when, .left = LEFT_DISPLACED};
+    const struct link from = m->link;
+    m->link.name = to->name;
+    enum err err = from.name.len ? act_quietly(r, &op) : bring_back(r, &m->link, false);
+    if (err != OK)
+        return err;
+    m->inode.nlink += !from.name.len;
+    lead(r, from.name.len ? &from : &(struct link){name->dir, name->name, from.ino}, &m->link,
+         &why);
+    put_member(r, name, &m->link);
+    return from.name.len ? together_follow(r, &from, &m->link) : OK;
+}
+
+static enum err give_name(struct replay *r, const struct link *name, struct member *m)
+{
+    list_drop(r, m->link.ino, APART_BESIDE);
+    return move_member(r, name, m, name);
+}
+
+static enum err make_copy(struct replay *r, const struct link *name, struct member *m,
+                          struct stamp other)
+{
+    struct link to = *name;
+    enum err err =
+        name_of_copy(r, &to, m->last.time ? m->last : (struct stamp){r->change->when.time, 0},
+                     inode_is_dir(&m->inode));
+    if (err == OK)
+        err = move_member(r, name, m, &to);
+    return err == OK
+               ? list_copy(r, &m->link, m->last.node == r->change->when.node ? other : m->last)
+               : err;
+}
+
+/* It stays, without a name, for changes that are yet to come. Open files go on with the holder. */
+static enum err hide(struct replay *r, const struct link *name, struct member *m, uint64_t holder)
+{
+    struct fs_op op = {.code = FS_UNLINK, .ino = name->dir, .name = m->link.name};
+    struct trace trace = trace_here(r);
+    enum err err = m->link.name.len ? act_quietly(r, &op) : OK;
+    if (err != OK)
+        return err;
+    if (m->link.name.len)
+        lead(r, &m->link, name, &(struct trace){.when = trace.when, .left = LEFT_DISPLACED});
+    trace.ino = m->link.ino;
+    trace.left = LEFT_REMOVED;
+    trace.dir = name->dir;
+    trace.name = name->name;
+    keep_trace(r, m->link.ino, TRACE_GONE, &trace);
+    keep_trace(r, name->dir, trace_name(&name->name, m->link.ino), &trace);
+    trace.ino = holder;
+    trace.left = LEFT_DISPLACED;
+    keep_trace(r, m->link.ino, TRACE_ALIAS, &trace);
+    m->link.name = (struct bytes){0};
+    put_member(r, name, &m->link);
+    list_drop(r, m->link.ino, APART_BESIDE);
+    if (r->out->listed)
+        *r->out = (struct apart_outcome){.fate = APART_NOTHING};
+    return OK;
+}
+
+/* --- who has the name --- */
+
+static enum err beats(struct replay *r, const struct member *m, const struct member *holder,
+                      bool *yes)
+{
+    struct trace origin;
+    uint64_t root;
+    enum err err = trace_get(r->ws, m->link.ino, TRACE_ORIGIN, &origin);
+    if (err == OK)
+        err = version_root(r, holder->link.ino, &root);
+    if (err != OK)
+        return err;
+    bool linked = inode_is_file(&holder->inode) && holder->inode.nlink > 1 && origin.ino == root;
+    bool barred = origin.fate == ORIGIN_BARRED;
+    if (r->wrote == m->link.ino && (trace_is(&origin) ? origin.ino : m->link.ino) ==
+                                       root) { /* AP6: its author may not replace the holder */
+        struct trace rights;
+        err = trace_get(r->ws, holder->link.ino, TRACE_RIGHTS, &rights);
+        barred |=
+            !seen(r, &rights) && perm_evaluate(&r->change->op.cred, &holder->inode, PERM_W) != OK;
+    }
+    if (inode_is_dir(&m->inode) != inode_is_dir(&holder->inode))
+        *yes = inode_is_dir(&m->inode);
+    else
+        *yes =
+            !linked && !barred && later(m->last, holder->last) != MUTANT(apart_earlier_keeps_name);
+    return err;
+}
+
+/* Of two equal files the one stays that connected programs know. */
+static enum err is_newcomer(struct replay *r, const struct member *m, const struct member *other,
+                            bool *yes)
+{
+    uint64_t root;
+    enum err err = version_root(r, m->link.ino, &root);
+    *yes = m->inode.nlink == 1 &&
+           (other->inode.nlink > 1 || (r->change->past ? root == other->link.ino : !m->unseen));
+    return err;
+}
+
+static enum err is_redundant(struct replay *r, const struct member *m, const struct member *holder,
+                             bool *yes)
+{
+    bool journal = false;
+    enum err err = has_journal(r, &holder->link, &journal);
+    if (err == OK && !journal && m->link.name.len)
+        err = has_journal(r, &m->link, &journal);
+    *yes = false;
+    if (err != OK || journal || MUTANT(apart_merges_nothing))
+        return err;
+    return compare_files(r, &m->inode, &holder->inode, yes);
+}
+
+/* Afterwards *holder has the name. name->ino: the member that the change has written. */
+static enum err settle_pair(struct replay *r, const struct link *name, struct member *holder,
+                            struct member *m)
+{
+    bool index = r->set == name->dir && together_is_index(name->name) && inode_is_file(&m->inode) &&
+                 inode_is_file(&holder->inode);
+    bool same = index, wins = index && m->link.ino == name->ino && !r->set_touched;
+    enum err err = index ? OK : is_redundant(r, m, holder, &same);
+    if (err == OK && !index)
+        err = same ? is_newcomer(r, holder, m, &wins) : beats(r, m, holder, &wins);
+    if (err != OK)
+        return err;
+    if (!wins && same && m->inode.nlink <= 1)
+        return hide(r, name, m, holder->link.ino);
+    if (!wins)
+        return m->link.name.len ? OK : make_copy(r, name, m, holder->last);
+    err = same && holder->inode.nlink == 1 ? hide(r, name, holder, m->link.ino)
+                                           : make_copy(r, name, holder, m->last);
+    if (err == OK)
+        err = give_name(r, name, m);
+    *holder = *m;
+    return err;
+}
+
+/* *is: it is where the contest has left it. A hidden inode may have been reclaimed on one replica
+ * and not on another, so it is read only for a change that had not seen it. */
+static enum err open_member(struct replay *r, const struct link *name, const struct trace *listed,
+                            struct member *out, bool *is)
+{
+    uint64_t there = 0;
+    *out = (struct member){.link = {name->dir, listed->name, listed->ino}};
+    *is = false;
+    enum err err = version_last(r, listed->ino, &out->last, &out->unseen);
+    if (err != OK || (!out->unseen && listed->ino != name->ino))
+        return err;
+    err = get_inode(r, listed->ino, &out->inode);
+    if (err == OK && listed->name.len)
+        err = look_up(r, name->dir, listed->name, &there);
+    *is = err == OK && (listed->name.len ? there == listed->ino : out->inode.nlink == 0);
+    if ((err == OK && !*is) || err == ERR_STALE)
+        quit(r, name, listed->ino);
+    return err == ERR_STALE ? OK : err;
+}
+
+static enum err open_holder(struct replay *r, const struct link *name, struct member *out)
+{
+    *out = (struct member){.link = {name->dir, name->name, 0}};
+    enum err err = look_up(r, name->dir, name->name, &out->link.ino);
+    if (err != OK || !out->link.ino)
+        return err;
+    err = version_last(r, out->link.ino, &out->last, &out->unseen);
+    return err == OK ? get_inode(r, out->link.ino, &out->inode) : err;
+}
+
+static enum err settle_member(struct replay *r, const struct link *name, struct member *holder,
+                              const struct trace *listed)
+{
+    struct member m;
+    bool is = false;
+    enum err err = listed->ino == holder->link.ino ? OK : open_member(r, name, listed, &m, &is);
+    if (err != OK || !is)
+        return err;
+    if (holder->link.ino)
+        return settle_pair(r, name, holder, &m);
+    err = revive(r, name->dir);
+    if (err == OK)
+        err = give_name(r, name, &m);
+    *holder = m;
+    return err;
+}
+
+static enum err settle_contest(struct replay *r, const struct link *name)
+{
+    struct trace_list members;
+    struct trace own = {0};
+    struct member holder;
+    enum err err = open_holder(r, name, &holder);
+    if (err == OK)
+        err = trace_each(r->ws, number_of(name), TRACE_MEMBER, &members);
+    if (err != OK)
+        return err;
+    if (members.count == 1 && members.traces[0].ino == holder.link.ino)
+        quit(r, name, holder.link.ino);
+    if (!members.count || (members.count == 1 && members.traces[0].ino == holder.link.ino))
+        return OK;
+    if (holder.link.ino)
+        err = trace_get(r->ws, number_of(name), TRACE_MEMBER | holder.link.ino, &own);
+    if (err == OK && holder.link.ino && !same_bytes(own.name, name->name))
+        err = join(r, name, &holder.link);
+    /* A change of a conflict copy matters to no other copy. */
+    bool alone = name->ino && holder.link.ino && name->ino != holder.link.ino;
+    uint64_t first = holder.link.ino;
+    for (uint32_t i = 0; err == OK && i < members.count; i++)
+        if (members.traces[i].ino != first && (!alone || members.traces[i].ino == name->ino))
+            err = settle_member(r, name, &holder, &members.traces[i]);
+    if (err == OK && members.count == 1 && members.traces[0].ino == holder.link.ino)
+        quit(r, name, holder.link.ino);
+    return err;
+}
+
+enum err contests_settle(struct replay *r)
+{
+    enum err err = OK;
+    r->plain.cred.checked = true;
+    while (err == OK && r->settled < r->contest_count) {
+        const struct link name = r->contests[r->settled++];
+        err = settle_contest(r, &name);
+        if (err == ERR_STALE) /* the directory is no more */
+            err = OK;
+    }
+    return err;
+}

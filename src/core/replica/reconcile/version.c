@@ -1,0 +1,379 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * version.c: which version of a file a change means, and where that is. See versions.h.
+ *
+ * The branches of a file are traces of its root. Which side's version is in the root depends on the
+ * order of replay, and a committed order may differ from the tentative one that an author saw. So
+ * an author with a vector clock also says which change was the last in the version that it means.
+ */
+#include "core/base/assert.h"
+#include "core/base/bytes.h"
+#include "core/base/mutants.h"
+#include "core/replica/reconcile/versions.h"
+
+#define HOPS_MOST 4096u
+
+const struct apart_known *known_of(const struct replay *r, uint64_t ino)
+{
+    const struct apart_versions *versions = r->change->versions;
+    for (uint32_t i = 0; versions && i < versions->count; i++)
+        if (versions->known[i].ino == ino)
+            return &versions->known[i];
+    return NULL;
+}
+
+enum err version_head(struct workspace *ws, uint64_t ino, struct trace *out)
+{
+    struct trace appended;
+    ws_want(ws, trace_key(ino, TRACE_APPENDED));
+    enum err err = trace_get(ws, ino, TRACE_CONTENTS, out);
+    if (err == OK)
+        err = trace_get(ws, ino, TRACE_APPENDED, &appended);
+    if (err == OK && appended.order >= out->order && trace_is(&appended))
+        *out = appended;
+    return err;
+}
+
+enum err version_root(struct replay *r, uint64_t ino, uint64_t *root)
+{
+    struct trace origin;
+    enum err err = trace_get(r->ws, ino, TRACE_ORIGIN, &origin);
+    *root = trace_is(&origin) ? origin.ino : ino;
+    return err;
+}
+
+/* --- routing --- */
+
+/* TRACE_BRANCH: `dir` and `fate` are the rival, `name` is the parent. */
+static uint64_t parent_of(const struct trace *branch)
+{
+    struct cursor c = cursor_over(branch->name.data, branch->name.len);
+    return get_u64(&c);
+}
+
+/* Did the author have both sides as two inodes? */
+static bool knows_fork(const struct replay *r, const struct trace *branch)
+{
+    const struct past *past = r->change->past;
+    return saw_cause(r, branch) &&
+           (!past || past_has(past, (struct stamp){branch->dir, branch->fate}));
+}
+
+/* The first branch of `ino` that the author still takes for `ino` itself; NULL: none. */
+static const struct trace *own_branch(const struct replay *r, const struct trace_list *branches,
+                                      uint64_t ino)
+{
+    const struct trace *first = NULL;
+    for (uint32_t i = 0; i < branches->count && !MUTANT(apart_forgets_beside); i++) {
+        const struct trace *branch = &branches->traces[i];
+        if (parent_of(branch) == ino && seen(r, branch) && !knows_fork(r, branch) &&
+            (!first || branch->order < first->order))
+            first = branch;
+    }
+    return first;
+}
+
+static enum err find_by_head(struct replay *r, const struct trace_list *branches,
+                             const struct apart_known *known, uint64_t *ino)
+{
+    struct trace head;
+    enum err err = version_head(r->ws, *ino, &head);
+    if (err != OK || same_stamp(head.other, known->base))
+        return err;
+    for (uint32_t i = 0; i < 2 * branches->count; i++) {
+        const struct trace *branch = &branches->traces[i / 2];
+        uint64_t candidate = i % 2 ? parent_of(branch) : branch->ino;
+        if (!knows_fork(r, branch))
+            continue;
+        err = version_head(r->ws, candidate, &head);
+        if (err != OK)
+            return err;
+        if (same_stamp(head.other, known->base)) {
+            *ino = candidate;
+            break;
+        }
+    }
+    return OK;
+}
+
+enum err version_route(struct replay *r, uint64_t *ino)
+{
+    const struct apart_known *known = known_of(r, *ino);
+    struct trace_list branches;
+    uint64_t root;
+    enum err err = resolve(r, ino);
+    if (err == OK)
+        err = version_root(r, *ino, &root);
+    if (err == OK && known && known->root && root == *ino) { /* in this order it is no branch */
+        *ino = known->root;
+        err = version_root(r, *ino, &root);
+    }
+    if (err == OK)
+        err = trace_each(r->ws, root, TRACE_BRANCH, &branches);
+    if (err != OK || !branches.count)
+        return err;
+    uint64_t named = *ino;
+    const struct trace *branch;
+    for (uint32_t i = 0; i < branches.count && (branch = own_branch(r, &branches, *ino)); i++)
+        *ino = branch->ino;
+    return *ino == named && known && known->base.time ? find_by_head(r, &branches, known, ino) : OK;
+}
+
+/* --- saves --- */
+
+/* A new file was renamed over it; or it was renamed away, a new file made, and the old removed. */
+static enum err next_heir(struct replay *r, uint64_t ino, uint64_t *heir)
+{
+    struct trace alias, gone, from = {0}, born = {0};
+    struct inode inode;
+    uint64_t next = 0;
+    *heir = 0;
+    enum err err = trace_get(r->ws, ino, TRACE_ALIAS, &alias);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_GONE, &gone);
+    if (err != OK || seen(r, &gone))
+        return err;
+    if (alias.left == LEFT_REMOVED)
+        next = alias.ino;
+    else if (!trace_is(&alias))
+        err = trace_get(r->ws, ino, TRACE_FROM | gone.when.node, &from);
+    if (err == OK && !seen(r, &from))
+        err = look_up(r, from.dir, from.name, &next);
+    if (err == OK && next)
+        err = trace_get(r->ws, next, TRACE_BORN, &born);
+    if (err == OK && !seen(r, &born))
+        err = get_inode(r, next, &inode);
+    if (err == OK && !seen(r, &born) && !inode_is_dir(&inode))
+        *heir = next;
+    return err == ERR_STALE ? OK : err;
+}
+
+enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir)
+{
+    *heir = 0;
+    for (uint32_t i = 0; ino && i < HOPS_MOST; i++) {
+        struct inode inode;
+        enum err err = get_inode(r, ino, &inode);
+        if (err == OK && inode.nlink > 0) {
+            *heir = i ? ino : 0;
+            return OK;
+        }
+        if (err == OK || err == ERR_STALE)
+            err = next_heir(r, ino, &ino);
+        if (err != OK)
+            return err;
+    }
+    return OK;
+}
+
+/* --- places --- */
+
+enum err version_locate(struct replay *r, const struct link *link, struct whereabouts *out)
+{
+    struct trace left, place;
+    struct link asked = *link;
+    enum err err = resolve(r, &asked.dir);
+    if (err == OK)
+        err = locate(r, link, out);
+    if (err != OK || (out->where == WHERE_HERE && same_place(&asked, &out->link)))
+        return err;
+    err = trace_get(r->ws, out->link.dir, trace_name(&out->link.name, link->ino), &left);
+    if (err == OK)
+        err = trace_get(r->ws, link->ino, TRACE_PLACE, &place);
+    bool gone = out->where == WHERE_GONE;
+    if (err != OK || (gone && trace_is(&left)) || !trace_is(&place))
+        return err;
+    if (gone)
+        err = locate(r, &(struct link){place.dir, place.name, link->ino}, out);
+    if (place.left == LEFT_MOVED && !seen(r, &place) && later(place.when, out->moved))
+        out->moved = place.when;
+    return err;
+}
+
+enum err version_home(struct replay *r, uint64_t ino, struct link *out, bool *has)
+{
+    const struct fs_op *op = &r->change->op;
+    struct trace place, contest;
+    struct whereabouts at;
+    struct link link = {FS_ROOT_INO, bytes_from("file"), ino};
+    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
+    if (err != OK)
+        return err;
+    if (op->code == FS_WRITE && op->name2.len)
+        link = (struct link){op->ino2, op->name2, ino};
+    if (trace_is(&place))
+        link = (struct link){place.dir, place.name, ino};
+    err = locate(r, &link, &at);
+    *out = at.link;
+    *has = at.where == WHERE_HERE;
+    bool as_copy = r->change->versions ? r->change->versions->copy : saw_cause(r, &contest);
+    bool renamed = place.left == LEFT_MOVED && place.order > contest.order;
+    if (trace_is(&contest) && !as_copy && !renamed)
+        *out = (struct link){contest.dir, contest.name, ino};
+    return err;
+}
+
+enum err version_last(struct replay *r, uint64_t ino, struct stamp *when, bool *unseen)
+{
+    struct trace place = {0}, head = {0}, theirs = {0};
+    want_entry(r, ino);
+    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = version_head(r->ws, ino, &head);
+    if (err == OK)
+        err = get_contents(r, ino, &theirs);
+    *when = later(head.when, place.when) ? head.when : place.when;
+    *unseen = !seen(r, &place) || !seen(r, &theirs);
+    return err;
+}
+
+/* --- branches --- */
+
+enum err version_clone(struct replay *r, const struct inode *like, uint64_t ino)
+{
+    struct inode inode = *like;
+    inode.ino = ino;
+    inode.nlink = 0;
+    inode.chunks = inode.entries = 0;
+    inode.size = inode_is_file(like) ? 0 : like->size;
+    inode.closed = (struct inode_closed){0};
+    inode.flags &= ~(uint32_t)(INODE_SEALED | INODE_LINKABLE);
+    inode.btime = r->plain.now;
+    inode_put(&r->call, &inode);
+    return like->xattr_bytes ? copy_xattrs(r, like->ino, ino) : OK;
+}
+
+static enum err inherit_traces(struct replay *r, uint64_t from, uint64_t to, bool named)
+{
+    static const uint64_t parts[] = {TRACE_RIGHTS, TRACE_OWNER, TRACE_GROUP, TRACE_BORN,
+                                     TRACE_MOVER,  TRACE_GONE,  TRACE_ALIAS};
+    enum err err = OK;
+    for (size_t i = 0; err == OK && i < sizeof parts / sizeof *parts - (named ? 2 : 0); i++) {
+        struct trace trace;
+        err = trace_get(r->ws, from, parts[i], &trace);
+        if (err == OK && trace_is(&trace) &&
+            (parts[i] != TRACE_ALIAS || trace.left == LEFT_REMOVED))
+            keep_trace(r, to, parts[i], &trace);
+    }
+    return err;
+}
+
+/* It has the parent's place as its last one, so that revive puts it there. */
+static enum err place_branch(struct replay *r, uint64_t parent, uint64_t ino)
+{
+    struct trace place, gone = trace_here(r);
+    struct inode inode;
+    struct link home;
+    bool named;
+    enum err err = version_home(r, parent, &home, &named);
+    if (err == OK)
+        err = trace_get(r->ws, parent, TRACE_PLACE, &place);
+    if (err == OK)
+        err = get_inode(r, parent, &inode);
+    if (err != OK)
+        return err;
+    if (!trace_is(&place))
+        place = trace_here(r);
+    gone.dir = place.dir = home.dir;
+    gone.name = place.name = home.name;
+    gone.left = LEFT_REMOVED;
+    trace_put(r->ws, ino, TRACE_PLACE, &place);
+    trace_put(r->ws, ino, TRACE_GONE, &gone);
+    if (inode.nlink > 0 && !named) /* it lives on under a name that nobody knows here */
+        list_put(r, &(struct link){home.dir, home.name, ino}, APART_KEPT, STAMP_ZERO);
+    return inherit_traces(r, parent, ino, inode.nlink > 0);
+}
+
+enum err version_branch(struct replay *r, const struct apart_task *task, uint64_t ino)
+{
+    struct trace origin = trace_here(r), branch = trace_here(r), contents = trace_here(r);
+    uint8_t parent[8] = {0};
+    struct cursor c = cursor_over(parent, sizeof parent);
+    struct object_version mark;
+    enum err err = ws_get(r->ws, key_orphan(ino), &mark); /* it goes again at once */
+    if (err == OK)
+        err = version_root(r, task->source, &origin.ino);
+    if (err != OK)
+        return err;
+    put_u64(&c, task->source);
+    origin.fate = task->barred ? ORIGIN_BARRED : 0;
+    origin.dir = task->subdirectories;
+    branch.ino = ino;
+    branch.dir = task->rival.time;
+    branch.fate = task->rival.node;
+    branch.name = (struct bytes){parent, sizeof parent};
+    trace_put(r->ws, ino, TRACE_ORIGIN, &origin);
+    trace_put(r->ws, ino, TRACE_CONTENTS, &contents);
+    trace_put(r->ws, origin.ino, TRACE_BRANCH | ino, &branch);
+    ws_put(r->ws, key_orphan(ino), (struct bytes){0});
+    return place_branch(r, task->source, ino);
+}
+
+enum err version_ask(struct replay *r, const struct apart_task *task)
+{
+    struct apart_task *asked = r->apart->task;
+    if (!asked)
+        return ERR_NOTSUP;
+    *asked = *task;
+    return ERR_AGAIN;
+}
+
+/* --- open files --- */
+
+/* TRACE_REROUTED: `dir` is the time of the author's first such change, `name` its base. */
+enum err version_reroute(struct replay *r, uint64_t known, uint64_t ino)
+{
+    const struct apart_known *said = known_of(r, known);
+    struct trace before, trace = trace_here(r);
+    uint64_t part = TRACE_REROUTED | r->change->when.node;
+    uint8_t base[12] = {0};
+    struct cursor c = cursor_over(base, sizeof base);
+    if (known == ino)
+        return OK;
+    enum err err = trace_get(r->ws, known, part, &before);
+    if (err != OK)
+        return err;
+    put_u64(&c, said ? said->base.time : 0);
+    put_u32(&c, said ? said->base.node : 0);
+    trace.ino = ino;
+    trace.dir = before.ino == ino ? before.dir : trace.order;
+    trace.name = before.ino == ino ? before.name : (struct bytes){base, sizeof base};
+    trace_put(r->ws, known, part, &trace);
+    return OK;
+}
+
+enum err version_shown(struct workspace *ws, uint64_t *ino)
+{
+    for (uint32_t i = 0; i < HOPS_MOST; i++) {
+        struct trace alias;
+        enum err err = trace_get(ws, *ino, TRACE_ALIAS, &alias);
+        if (err != OK || !trace_is(&alias) || alias.left == LEFT_REMOVED)
+            return err;
+        *ino = alias.ino;
+    }
+    return OK;
+}
+
+enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token, uint32_t node)
+{
+    struct trace_list all = {0};
+    struct trace head;
+    enum err err = version_head(ws, *ino, &head);
+    if (err == OK && !same_stamp(head.other, token))
+        err = trace_each(ws, *ino, TRACE_REROUTED, &all);
+    for (uint32_t i = 0; err == OK && i < all.count; i++) {
+        const struct trace *trace = &all.traces[i];
+        struct cursor c = cursor_over(trace->name.data, trace->name.len);
+        struct stamp base = {.time = get_u64(&c)};
+        base.node = get_u32(&c);
+        bool among = token.node == trace->other.node && trace->dir <= token.time &&
+                     token.time <= trace->other.time;
+        if (among || (same_stamp(token, base) && trace->other.node >> 16 == node)) {
+            *ino = trace->ino;
+            break;
+        }
+    }
+    return err == OK ? version_shown(ws, ino) : err;
+}

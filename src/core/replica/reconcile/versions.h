@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * versions.h: whole versions of files, and the names that they contend for. Private to this folder.
+ *
+ *   version.c   which version a change means; branches
+ *   write.c     changes of contents
+ *   moves.c     renames and removals
+ *   contest.c   who has a name, and who is a conflict copy
+ *   compare.c   whether two versions are equal
+ *   rights.c    permissions of versions and of merged directories
+ *   together.c  sets of files, where changes come one by one
+ *   fork.c      the copy that a branch begins with
+ *
+ * Definitions
+ *   version  an inode that holds a file's contents as one side knows them
+ *   branch   a version that was split off; the root is the inode that the file had at first
+ *   rival    the first change of the parent that the author of a branch had not seen
+ *   heir     the new file that a program saved in the place of an old one
+ *   contest  the inodes that want one name. One holds it; each other is a conflict copy, or hidden
+ *
+ * Invariants
+ *   AV1  Contents never move from one inode to another. A change of contents goes to the version
+ *        that its author had. If that has unseen changes, a branch is made first; only appends to
+ *        appends go to the same version.
+ *   AV2  The member of a contest that was changed last holds the name; a directory before a file.
+ *        A file with several names is not displaced by its own branch.
+ *   AV3  A member is hidden only while it equals the holder, or is git's index. Each other member
+ *        is a conflict copy, with one entry in the list.
+ *   AV4  A rename or a change of attributes applies to all versions that its author had not seen.
+ *        A removal takes only its author's version.
+ *   AV5  No merge grants a permission that neither side had granted for those contents.
+ */
+#ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
+#define PACTFS_REPLICA_RECONCILE_VERSIONS_H
+
+#include "core/replica/reconcile/private.h"
+
+#include <string.h>
+
+static inline bool same_bytes(struct bytes a, struct bytes b)
+{
+    return a.len == b.len && (!a.len || !memcmp(a.data, b.data, a.len));
+}
+
+static inline bool same_stamp(struct stamp a, struct stamp b)
+{
+    return stamp_compare(a, b) == 0;
+}
+
+static inline bool same_place(const struct link *a, const struct link *b)
+{
+    return a->dir == b->dir && same_bytes(a->name, b->name);
+}
+
+/* A trace of the change that is being replayed. */
+static inline struct trace trace_here(const struct replay *r)
+{
+    return (struct trace){
+        .when = r->change->when, .order = r->apart->order, .other = r->apart->cause};
+}
+
+/* --- version.c --- */
+
+enum { ORIGIN_BARRED = 1 }; /* TRACE_ORIGIN.fate: its author may not write the file any more */
+
+/* What the author said of the inode; NULL: nothing. */
+const struct apart_known *known_of(const struct replay *r, uint64_t ino);
+/* The author's version of the inode that it calls *ino. */
+enum err version_route(struct replay *r, uint64_t *ino);
+enum err version_root(struct replay *r, uint64_t ino, uint64_t *root);
+/* What is in the place of an inode without a name, by unseen saves; 0: none. */
+enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir);
+/* As locate, also for a version that never had the name. */
+enum err version_locate(struct replay *r, const struct link *link, struct whereabouts *out);
+/* The name that the inode has, contends for, or had last. *has: it is not the last case. */
+enum err version_home(struct replay *r, uint64_t ino, struct link *out, bool *has);
+/* Its last change that a person would name: of its place, or of its contents. */
+enum err version_last(struct replay *r, uint64_t ino, struct stamp *when, bool *unseen);
+/* Makes an empty inode without a name, with the attributes of `like`. */
+enum err version_clone(struct replay *r, const struct inode *like, uint64_t ino);
+/* `ino`, which has no name yet, is a branch of task->source. */
+enum err version_branch(struct replay *r, const struct apart_task *task, uint64_t ino);
+/* The author's programs know `ino` by the number `known`. */
+enum err version_reroute(struct replay *r, uint64_t known, uint64_t ino);
+/* AGAIN: the change is replayed anew when the task is done. */
+enum err version_ask(struct replay *r, const struct apart_task *task);
+
+/* --- write.c --- */
+
+/* *ino is a version that the author has seen all of, with a name. `appends`: AV1. */
+enum err version_prepare(struct replay *r, uint64_t *ino, bool appends);
+enum err version_write(struct replay *r);
+enum err version_note_contents(struct replay *r, uint64_t ino, bool appends);
+/* Keeps the author's contents of `ino` for a three-way merge; sets r->ancestor. */
+enum err version_keep_ancestor(struct replay *r, uint64_t ino);
+
+/* --- moves.c --- */
+
+enum err version_rename(struct replay *r);
+enum err version_remove(struct replay *r);
+/* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
+enum err version_put(struct replay *r, struct link *to);
+
+/* --- contest.c --- */
+
+/* As claim: the newcomer gets the name of a conflict copy, until contests_settle. */
+enum err contest_claim(struct replay *r, const struct claim *claim);
+/* The inode was changed under the name that it contends for, if any. */
+enum err contest_renew(struct replay *r, uint64_t ino);
+/* The inode has lost the name that it had, or would have had. */
+enum err contest_leave(struct replay *r, uint64_t ino);
+/* The other versions of the file in its contest that the author has not seen. */
+enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out);
+/* Both are versions of one file. */
+enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino);
+/* AV2, AV3 for the contests that the change has touched. */
+enum err contests_settle(struct replay *r);
+/* An entry in the list of conflicts, one for each inode and fate. */
+void list_put(struct replay *r, const struct link *link, enum apart_fate fate, struct stamp other);
+void list_drop(struct replay *r, uint64_t ino, enum apart_fate fate);
+
+/* --- compare.c --- */
+
+/* Before the change writes to the inode, from this offset on. */
+enum err compare_expect(struct replay *r, uint64_t ino, uint64_t from);
+/* Are both regular files with the same contents and rights? */
+enum err compare_files(struct replay *r, const struct inode *a, const struct inode *b, bool *same);
+
+/* --- rights.c --- */
+
+/* May directories with these rights become one? */
+bool rights_compatible(const struct inode *a, const struct inode *b);
+/* AV5: `other` becomes one with link->ino. */
+enum err rights_merge(struct replay *r, const struct link *link, const struct inode *other);
+/* The directory that the change would make in `dir`. */
+enum err rights_of_new(struct replay *r, uint64_t dir, struct inode *out);
+/* The heir gets what others have changed of the attributes of the file that it replaces. */
+enum err rights_inherit(struct replay *r, uint64_t heir, uint64_t ino);
+/* AV4: SETATTR, SETXATTR or REMOVEXATTR. */
+enum err version_attributes(struct replay *r);
+/* Copies extended attributes; `to` has none. */
+enum err copy_xattrs(struct replay *r, uint64_t from, uint64_t to);
+
+/* --- together.c --- */
+
+/* Before a change in a set: r->set is the author's version, and `change` names its inodes. */
+enum err together_enter(struct replay *r, struct apart_change *change);
+enum err together_leave(struct replay *r);
+/* Is the change about git's index, which any `git status` rewrites? */
+bool together_is_minor(const struct apart_change *change);
+bool together_is_index(struct bytes name);
+/* A database has moved: its journals follow. */
+enum err together_follow(struct replay *r, const struct link *from, const struct link *to);
+/* The part of an original's traces that names its copy in the set which this change has forked. */
+uint64_t together_part(struct stamp fork);
+
+#endif

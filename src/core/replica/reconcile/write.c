@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * write.c: a change of contents goes to a whole version: AV1 of versions.h.
+ *
+ * TRACE_CONTENTS is the last change that was no append, TRACE_APPENDED the last append. Where that
+ * replaces an append that its author had not seen, the other one is kept under TRACE_APPENDS.
+ */
+#include "core/base/mutants.h"
+#include "core/fs/perm.h"
+#include "core/replica/reconcile/versions.h"
+
+enum err version_note_contents(struct replay *r, uint64_t ino, bool appends)
+{
+    struct trace mine = trace_here(r), last;
+    struct trace_list others = {0};
+    enum err err = trace_get(r->ws, ino, TRACE_APPENDED, &last);
+    if (err == OK && last.fate)
+        err = trace_each(r->ws, ino, TRACE_APPENDS, &others);
+    if (err != OK)
+        return err;
+    for (uint32_t i = 0; i < others.count; i++) {
+        if (appends && !seen(r, &others.traces[i]))
+            mine.fate = 1;
+        else
+            ws_delete(r->ws, trace_key(ino, TRACE_APPENDS | others.traces[i].when.node));
+    }
+    if (appends && !seen(r, &last)) {
+        trace_put(r->ws, ino, TRACE_APPENDS | last.when.node, &last);
+        mine.fate = 1;
+    }
+    if (!appends && trace_is(&last))
+        ws_delete(r->ws, trace_key(ino, TRACE_APPENDED));
+    trace_put(r->ws, ino, appends ? TRACE_APPENDED : TRACE_CONTENTS, &mine);
+    return OK;
+}
+
+/* An offline client's ancestor is in the old versions of the volume. */
+enum err version_keep_ancestor(struct replay *r, uint64_t ino)
+{
+    struct trace kept;
+    if (!r->apart->task || r->change->set)
+        return OK;
+    enum err err = trace_get(r->ws, ino, TRACE_ANCESTOR, &kept);
+    if (err != OK)
+        return err;
+    if (!same_stamp(kept.other, r->apart->cause))
+        return version_ask(r, &(struct apart_task){.kind = TASK_ANCESTOR, .source = ino});
+    r->ancestor = kept.ino;
+    return OK;
+}
+
+/* An offline client has its version, and sends it whole. */
+static enum err branch_from_contents(struct replay *r, const struct apart_task *task,
+                                     const struct inode *parent, uint64_t *ino)
+{
+    struct link home;
+    bool named, database = false;
+    if (!r->change->contents->whole) {
+        tell_fate(r, APART_WHOLE, STAMP_ZERO);
+        return ERR_AGAIN;
+    }
+    enum err err = version_home(r, parent->ino, &home, &named);
+    if (err == OK && !r->change->set && r->apart->sets && !MUTANT(apart_mixes_sets))
+        err = has_journal(r, &home, &database);
+    if (err == OK && database) { /* AP10: its machine did not know that this is more than a file */
+        tell_fate(r, APART_SET, STAMP_ZERO);
+        return ERR_AGAIN;
+    }
+    *ino = r->spare++;
+    if (err == OK)
+        err = version_clone(r, parent, *ino);
+    return err == OK ? version_branch(r, task, *ino) : err;
+}
+
+/* Has a right been withdrawn? A version that was begun before that came is finished. */
+static enum err is_barred(struct replay *r, const struct inode *inode, struct apart_task *task)
+{
+    struct trace rights, origin;
+    enum err err = trace_get(r->ws, inode->ino, TRACE_RIGHTS, &rights);
+    if (err != OK || seen(r, &rights) || MUTANT(apart_rights_kept) || !inode_is_file(inode) ||
+        perm_evaluate(&r->change->op.cred, inode, PERM_W) == OK)
+        return err;
+    err = trace_get(r->ws, inode->ino, TRACE_ORIGIN, &origin);
+    bool own = trace_is(&origin) && seen(r, &origin) && !saw_cause(r, &origin);
+    if (err == OK && !own && origin.fate != ORIGIN_BARRED && !rights.fate) {
+        task->barred = true;
+        task->rival = rights.other;
+    }
+    return err;
+}
+
+/* AV5: what others may not see of the author's contents stays so; the author may read them. */
+static enum err give_to_author(struct replay *r, uint64_t ino)
+{
+    struct trace origin;
+    struct inode inode;
+    enum err err = trace_get(r->ws, ino, TRACE_ORIGIN, &origin);
+    if (err == OK)
+        err = get_inode(r, ino, &inode);
+    if (err != OK || origin.fate != ORIGIN_BARRED || inode.nlink)
+        return err;
+    inode.uid = r->change->op.cred.uid;
+    inode.gid = r->change->op.cred.gid;
+    inode.mode = FS_REG | 0600;
+    inode.acl_access = (struct bytes){0};
+    inode_put(&r->call, &inode);
+    return OK;
+}
+
+/* The version gets a name: where its heir is, or where it was last. */
+static enum err resurface(struct replay *r, uint64_t ino)
+{
+    struct link home;
+    uint64_t heir;
+    bool named;
+    enum err err = give_to_author(r, ino);
+    if (err == OK)
+        err = version_heir(r, ino, &heir);
+    if (err != OK || !heir)
+        return err == OK ? revive(r, ino) : err;
+    err = r->ancestor ? OK : version_keep_ancestor(r, ino);
+    if (err == OK)
+        err = version_home(r, heir, &home, &named);
+    if (err == OK)
+        err = contest_relate(r, heir, ino);
+    home.ino = ino;
+    return err == OK ? version_put(r, &home) : err;
+}
+
+/* That which the branch of this very change began with. */
+static enum err recall_ancestor(struct replay *r, uint64_t ino)
+{
+    struct trace kept;
+    enum err err = r->apart->task ? trace_get(r->ws, ino, TRACE_ANCESTOR, &kept) : OK;
+    if (err == OK && r->apart->task && same_stamp(kept.other, r->apart->cause))
+        r->ancestor = kept.ino;
+    return err;
+}
+
+enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
+{
+    struct apart_task task = {.kind = TASK_BRANCH, .source = *ino};
+    struct trace theirs;
+    struct inode inode;
+    enum err err = get_inode(r, *ino, &inode);
+    if (err == OK)
+        err = is_barred(r, &inode, &task);
+    if (err == OK)
+        err = appends ? trace_get(r->ws, *ino, TRACE_CONTENTS, &theirs)
+                      : get_contents(r, *ino, &theirs);
+    if (err != OK)
+        return err;
+    if (!seen(r, &theirs))
+        task.rival = theirs.other;
+    if (task.barred || (!seen(r, &theirs) && !MUTANT(apart_loses_version))) {
+        if (!r->change->past)
+            err = branch_from_contents(r, &task, &inode, ino);
+        else if ((err = version_keep_ancestor(r, *ino)) == OK)
+            err = version_ask(r, &task);
+        inode.nlink = 0;
+    }
+    if (err != OK || inode.nlink > 0)
+        return err;
+    err = recall_ancestor(r, *ino);
+    return err == OK ? resurface(r, *ino) : err;
+}
+
+/* Where the first byte may differ from before. */
+static uint64_t first_changed(const struct apart_contents *contents, uint64_t size)
+{
+    uint64_t first = contents->size < size && !contents->appends ? contents->size : size;
+    if (contents->whole)
+        return 0;
+    if (contents->count && !contents->appends && contents->pieces[0].offset < first)
+        return contents->pieces[0].offset;
+    return first;
+}
+
+enum err version_write(struct replay *r)
+{
+    const struct apart_contents *contents = r->change->contents;
+    uint64_t ino = r->change->op.ino;
+    struct trace theirs;
+    struct inode inode;
+    bool done = false;
+    enum err err = was_appended(r, ino, &done);
+    if (err == OK && done)
+        tell_fate(r, APART_NOTHING, STAMP_ZERO);
+    if (err != OK || done)
+        return err;
+    err = version_prepare(r, &ino, contents->appends);
+    if (err == ERR_STALE && !r->change->past)
+        return write_anew(r);
+    if (err == OK)
+        err = get_inode(r, ino, &inode);
+    if (err == OK)
+        err = get_contents(r, ino, &theirs);
+    if (err == OK)
+        err = compare_expect(r, ino, first_changed(contents, inode.size));
+    if (err == OK && seen(r, &theirs))
+        err = keep_set_id(r, ino);
+    if (err == OK)
+        err = seen(r, &theirs) ? write_own(r, ino) : write_contents(r, ino, contents);
+    return err == OK && !MUTANT(apart_first_decides) ? contest_renew(r, ino) : err;
+}
