@@ -32,7 +32,7 @@ libidn2 = dependency('libidn2')
 zstd = dependency('libzstd', version: '>=1.4')
 libcares = dependency('libcares')
 libmicrohttpd = dependency('libmicrohttpd', version: '>=0.9.75')
-lua = dependency('lua5.4', 'lua-5.4', 'lua', version: ['>=5.4.4', '<5.5'])
+lua = dependency('lua', 'lua5.4', 'lua-5.4', version: ['>=5.4.4', '<5.5'])
 sqlite = dependency('sqlite3', version: '>=3.31')
 cmocka = dependency('cmocka', required: false)
 

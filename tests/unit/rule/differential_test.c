@@ -105,8 +105,7 @@ static void random_patterns(void **state)
     static const char *const uses[] = {
         "show(s:find(p, i))", "show(s:match(p, i))", "show(s:gsub(p, '<%1>'))",
         "show(s:gsub(p, function(a, b) return b or a end, i))",
-        "(function() local r = '' for a, b in s:gmatch(p, i) do r = r .. show(a, b) end return r "
-        "end)()"};
+        "(function(r) for a, b in s:gmatch(p, i) do r = r .. show(a, b) end return r end)('')"};
     struct chance chance;
     struct text program = {0};
     unsigned worked = 0;

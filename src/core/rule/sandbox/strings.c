@@ -95,6 +95,8 @@ static bool is_plain(const struct matcher *m)
 
 static struct span search_plain(const struct matcher *m, size_t at)
 {
+    if (!m->pattern.len)
+        return (struct span){at, at <= m->subject.len ? at : NO_MATCH};
     if (at > m->subject.len || m->pattern.len > m->subject.len - at)
         return (struct span){at, NO_MATCH};
     const uint8_t *found =
