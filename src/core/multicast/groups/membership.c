@@ -327,6 +327,7 @@ void membership_receive(struct group_member *m, const struct group_packet *packe
     uint32_t sender = position(view, &packet->from);
     bool joining = m->state == MEMBER_JOINING && m->known.current && sender < view->count;
     if (packet->kind == PACKET_CAST && m->cast) {
+        m->awaited |= packet->safe;
         if (packet->safe)
             cast_report_to(m->cast, &packet->from);
         cast_hear(m->cast, member_now(m), packet->from.node, packet->bytes);

@@ -89,8 +89,9 @@ struct group_member {
     bool input_ended;
 
     uint64_t place, view_place, done, sure; /* places of cast.h */
-    uint64_t done_ns;
-    struct byte_queue unsure; /* a `struct delivered` for each place after `sure` */
+    uint64_t done_ns, done_end; /* of the last acknowledgement: its time, and the end of the log */
+    bool awaited;               /* a safe member of this view waits for each acknowledgement */
+    struct byte_queue unsure;   /* a `struct delivered` for each place after `sure` */
 
     struct event_log log;
     struct byte_queue output; /* whole frames, but for the part that the program has taken */

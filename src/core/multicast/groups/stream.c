@@ -12,6 +12,7 @@
 #define BATCH_BYTES  (32u << 10) /* a batch ends with the message that reaches this size */
 #define WINDOW_BYTES (512u << 10)
 #define OUTPUT_BYTES (64u << 10)
+#define DELAY_NS     (20 * GROUP_MS)
 #define STALLED_NS   (1000 * GROUP_MS) /* a program that takes nothing so long slows nobody */
 #define PACE_NS      (400 * GROUP_MS)  /* the others exclude a member that acknowledges nothing */
 
@@ -111,6 +112,7 @@ void program_view(struct group_member *m, const struct cast_action *action)
     struct group_view view = {.number = action->view->number, .count = action->view->count};
     m->view = *action->view;
     m->view_place = action->place;
+    m->awaited = m->request.safe;
     for (uint32_t i = 0; i < view.count; i++) {
         view.members[i].id = m->view.members[i].life;
         groups_name(m->groups, m->view.members[i].node, view.members[i].name);
@@ -151,6 +153,13 @@ void program_sure(struct group_member *m, uint64_t place)
         m->progress_ns = member_now(m);
 }
 
+/* Unless a program waits for it, one acknowledgement covers a part of the senders' windows. */
+static bool may_delay(const struct group_member *m, uint64_t now)
+{
+    return !m->awaited && m->done >= m->view_place && m->place - m->done < CAST_OWN_MAX / 4 &&
+           log_end(&m->log) - m->done_end < WINDOW_BYTES / 4 && now - m->done_ns < DELAY_NS;
+}
+
 /* Senders stop when their window is unacknowledged. A view is never held up. */
 bool program_acknowledge(struct group_member *m)
 {
@@ -164,9 +173,10 @@ bool program_acknowledge(struct group_member *m)
         if (place < m->view_place)
             place = m->view_place;
     }
-    if (place == m->done)
+    if (place == m->done || may_delay(m, now))
         return false;
     m->done = place;
+    m->done_end = log_end(&m->log);
     m->done_ns = now;
     cast_done(m->cast, now, place);
     return true;
