@@ -82,6 +82,7 @@ class Tree:
         self.rewritten = set()  # written otherwise
         self.displaced = set()  # another file took one of its names
         self.moved = set()  # renamed or linked
+        self.linked = set()
         self.swept = {}  # -> all that the same `rm -r` removed
         self.vacated = {}  # place -> the inode that was there
         self.open_files = []
@@ -196,6 +197,7 @@ class Tree:
         require(command.target not in self.paths)
         self.link(command.target, self.file(command.path))
         self.moved.add(self.paths[command.path].number)
+        self.linked.add(self.paths[command.path].number)
 
     def rm(self, command):
         self.file(command.path)

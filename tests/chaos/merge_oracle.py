@@ -83,7 +83,8 @@ def overridden(base, one, other, merged):
         if not holders:
             continue
         if number not in mine:
-            yield 'removal', path
+            if number not in other.linked:  # or the removal took its names, and left the new one
+                yield 'removal', path
             continue
         if all((entry.mode ^ mine[number].mode) & (old.mode ^ mine[number].mode) for entry in holders.values()):
             yield 'mode', path

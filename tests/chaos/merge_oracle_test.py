@@ -63,6 +63,7 @@ class Oracle(unittest.TestCase):
                             (Command('B', 'chmod', 'd/a', number=0o600), 'mode')):
             self.assertEqual(kinds((move, other), {'c': OLD}, listed=()), [f'unlisted (overridden {what})'])
             self.assertEqual(kinds((move, other), {'c': OLD}, listed=['c']), [])
+        self.assertEqual(kinds((Command('A', 'ln', 'd/a', 'c'), Command('B', 'rm', 'd/a')), {'c': OLD}, listed=()), [])
         self.assertEqual(kinds((move,), {'c': OLD}, listed=(), mode=0o600), ['unlisted (a mode that nobody set)'])
 
 
