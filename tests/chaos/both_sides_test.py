@@ -63,10 +63,18 @@ class BothSides:
             self.states[name].append(sqlite(f'{mount}/work/{name}', DATABASES[name] + change_rows(side) + DIGEST))
         child = shell.start(shell.script_words(f'{mount}/work/open', 'exec sqlite3 -bail data.db'), stdin=subprocess.PIPE)
         self.addCleanup(child.kill)
-        child.stdin.write(f'{change_rows(side)}select 1;\n'.encode())
+        child.stdin.write(f'{change_rows(side)}{DIGEST}'.encode())
         child.stdin.flush()
-        self.assertEqual(child.stdout.readline(), b'1\n')
+        self.states['open'].append(child.stdout.readline().decode().strip())
         return child
+
+    def commit_after_merge(self, side, child):
+        """SQLite refuses to write to a database that was renamed, as the conflict copy is; that version stays as it was."""
+        child.stdin.write((change_rows(side) + DIGEST).encode())
+        try:
+            self.states['open'][side] = shell.finish(child, 'sqlite3').decode().strip()
+        except shell.Failed as failure:
+            self.assertIn('readonly database', failure.said)
 
     def test_both_versions_are_intact(self):
         os.mkdir(f'{self.top}/work')
@@ -78,8 +86,7 @@ class BothSides:
                 connections = [self.work(side, user.mount) for side, user in enumerate(cell.users[:2])]
             cell.barrier()
             for side, child in enumerate(connections):
-                child.stdin.write((change_rows(side) + DIGEST).encode())
-                self.states['open'].append(shell.finish(child, 'sqlite3').decode().strip())
+                self.commit_after_merge(side, child)
                 cell.barrier()
             listed = [line['path'] or '' for line in cell.conflicts()]
             with cell.partition():

@@ -237,6 +237,11 @@ class History:
             tree.close_files()
         return base, *sides.values()
 
+    def holds_nameless_file(self, command):
+        """The side of this `hold` has itself removed or replaced the file that it holds open."""
+        tree = self.trees()[1 + SIDES.index(command.side)]
+        return any(data == command.halves()[1] and inode.number not in tree.inodes() for inode, _, data in tree.open_files)
+
     def spell(self, name):
         stem, extension = os.path.splitext(name)
         missing = max(self.name_bytes - len(name), 0)

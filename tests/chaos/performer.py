@@ -115,11 +115,14 @@ class Mount:
     def early_open(self, folder, history, command):
         self.early[folder] = os.open(spelled(history, command.path), OPEN_FLAGS[command.target])
 
-    def late_write(self, folder, _history, command):
+    def late_write(self, folder, history, command):
         fd = self.held.pop((folder, command))
         try:
             put(fd, command.halves()[1])
             os.fsync(fd)
+        except OSError as error:
+            if error.errno != errno.ESTALE or not history.holds_nameless_file(command):  # as on NFS; no version is lost
+                raise
         finally:
             os.close(fd)
 
