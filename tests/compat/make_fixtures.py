@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 
+import diverged
 import releases
 import trees
 
@@ -23,6 +24,38 @@ import machines as mm  # noqa: E402
 
 SCHEMES = ('primary', 'quorum', 'write-all', 'available', 'virtual-partition', 'active', 'gossip', 'bayou', 'available-optimistic', 'byzantine')
 LEFT_OUT = ('mounts', 'log', '*.log', '*.log.old', 'lock', 'control', 'state.json')
+
+
+def pack(archive, top, paths):
+    with tempfile.TemporaryDirectory() as copy:  # with holes for the gigabytes of zeros that logs have reserved
+        subprocess.run(['cp', '-a', '--sparse=always', '--parents', *paths, copy], cwd=top, check=True)
+        subprocess.run(['tar', '-c', '--sparse', '--sort=name', '-I', 'xz -9', '-f', archive,
+                        *(f'--exclude={pattern}' for pattern in LEFT_OUT), '-C', copy, *paths], check=True)
+
+
+def make_diverged(archive, machines):
+    """A cell that was shut down in a partition, with conflicting changes on both sides."""
+    nodes, (laptop,) = machines.cell(3, 1)
+    first, last = nodes[0], nodes[-1]
+    mm.until('three members of etcd', lambda: len(first.json('status')['registry']['members']) == 3)
+    mounts = []
+    for name, contract in diverged.VOLUMES.items():
+        first.run('volume', 'create', name, *contract, '--home', first.home)
+        pair = [(machine, machine.mount(name, f'{name}-{machine.name}')) for machine in (first, laptop if name == 'offline' else last)]
+        diverged.fill(pair[0][1])
+        mm.until('both sides have the files', lambda pair=pair: trees.describe(pair[0][1]) == trees.describe(pair[1][1]))
+        mounts.append(pair)
+    laptop.run('take', 'offline', '--home', laptop.home)
+    mm.until('the laptop has all', lambda: laptop.json('take', '--list')['taken'][0]['safe'])
+    laptop.cut()
+    last.cut()
+    for pair in mounts:
+        for side, (machine, mount) in zip(diverged.SIDES, pair):
+            diverged.change(mount, side)
+            machine.umount(mount)
+    for node in nodes:
+        node.down()
+    pack(archive, machines.top, [f'{machine.name}/home' for machine in (*nodes, laptop)])
 
 
 class Maker:
@@ -39,10 +72,7 @@ class Maker:
             self.expected['trees'][name] = trees.describe(reference)
 
     def pack(self, name, *paths):
-        with tempfile.TemporaryDirectory() as copy:  # with holes for the gigabytes of zeros that logs have reserved
-            subprocess.run(['cp', '-a', '--sparse=always', '--parents', *paths, copy], cwd=self.machines.top, check=True)
-            subprocess.run(['tar', '-c', '--sparse', '--sort=name', '-I', 'xz -9', '-f', f'{self.folder}/{name}.tar.xz',
-                            *(f'--exclude={pattern}' for pattern in LEFT_OUT), '-C', copy, *paths], check=True)
+        pack(f'{self.folder}/{name}.tar.xz', self.machines.top, paths)
 
     def local(self, machine):
         for name in ('plain',) if self.first_release else ('plain', 'with-snapshot'):
@@ -132,15 +162,21 @@ def main():
     if len(sys.argv) not in (2, 3) or sys.argv[1] not in releases.COMMITS:
         sys.exit(__doc__)
     release = sys.argv[1]
-    if os.path.exists(os.path.join(HERE, 'fixtures', release)):
+    fixtures = os.path.join(HERE, 'fixtures', release)
+    steps = [] if os.path.exists(fixtures) else [lambda machines: Maker(release, machines).run()]
+    if release != '0.1' and not os.path.exists(f'{fixtures}/diverged.tar.xz'):
+        steps.append(lambda machines: make_diverged(f'{fixtures}/diverged.tar.xz', machines))
+    if not steps:
         sys.exit(f'fixtures/{release} exists; remove it first if it really has to be made again')
     os.umask(0o022)
     os.environ['PACTFS_WAYS'] = 'kept'
-    with tempfile.TemporaryDirectory() as folder, mm.Machines() as machines:
+    with tempfile.TemporaryDirectory() as folder:
         mm.BINARY = os.path.abspath(sys.argv[2]) if sys.argv[2:] else releases.build(release, folder)
         if not mm.run(mm.BINARY, '--version').startswith(f'pactfs {release}.'):
             sys.exit(f'{mm.BINARY} is not release {release}')
-        Maker(release, machines).run()
+        for step in steps:
+            with mm.Machines() as machines:
+                step(machines)
 
 
 if __name__ == '__main__':
