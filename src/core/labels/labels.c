@@ -76,7 +76,7 @@ static enum err take_label(const char *text, size_t len, struct label *out,
 
 bool labels_valid(struct bytes text)
 {
-    struct label label, last = {.key = ""};
+    struct label label = {.key = ""}, last = {.key = ""};
     uint32_t count = 0;
     if (text.len > LABELS_TEXT_MAX)
         return false;
@@ -125,7 +125,7 @@ static uint32_t add_label(struct text *labels, const struct label *label)
 
 enum err labels_change(struct text *labels, const char *word, struct store_error *error)
 {
-    struct label change, old;
+    struct label change = {.key = ""}, old = {.key = ""};
     struct text next = {0};
     uint32_t count = 0;
     bool placed = false;

@@ -204,7 +204,7 @@ static void a_cell_moves(void **state)
 static void a_pointer_outlives_its_cell(void **state)
 {
     struct world *world = world_new(40, 1);
-    uint32_t first[40], count = 0;
+    uint32_t first[40] = {0}, count = 0;
     (void)state;
     populate(world, 20, 100);
     for (uint32_t i = 0; i < world->count; i++)

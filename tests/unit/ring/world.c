@@ -45,6 +45,7 @@ static struct world_event pop(struct world *world)
         events[at] = events[child];
     }
     events[at] = last;
+    events[world->event_count].message = NULL; /* it has another owner now */
     return first;
 }
 
