@@ -22,7 +22,7 @@ struct bytes byte_queue_from(const struct byte_queue *queue, size_t offset)
 /* With twice the memory that is needed, each byte is moved a bounded number of times. */
 static void resize(struct byte_queue *queue, size_t needed)
 {
-    if (queue->first)
+    if (queue->data && queue->first)
         memmove(queue->data, queue->data + queue->first, queue->len);
     queue->first = 0;
     queue->capacity = 2 * needed > CAPACITY_MIN ? 2 * needed : CAPACITY_MIN;
