@@ -5,6 +5,7 @@
 #include "admin/mounts.h"
 
 #include <dirent.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,6 +76,36 @@ void mounts_each(const char *home, void (*each)(void *ctx, const struct mount_en
             each(ctx, &entry);
     if (dir)
         closedir(dir);
+}
+
+struct noting {
+    const char *home, *volume;
+    bool refused;
+};
+
+static void note_seen(void *ctx, const struct mount_entry *entry)
+{
+    struct noting *noting = ctx;
+    struct client client;
+    if (!entry->runs || entry->at[0] || strcmp(entry->volume, noting->volume) != 0 ||
+        !mounts_open(noting->home, entry, &client))
+        return;
+    json_t *answer = client_ask(&client, "note-seen", ANSWER_MS);
+    noting->refused |= answer && !answer_ok(answer);
+    json_decref(answer);
+    client_close(&client);
+}
+
+void mounts_note_seen(const char *home, const char *volume)
+{
+    const int interval_ms = 1200; /* at which a mount of release 0.2 does it by itself */
+    struct noting noting = {home, volume, false};
+    char folder[HOME_PATH_MAX + 8];
+    snprintf(folder, sizeof folder, "%s/seen", home);
+    if (access(folder, F_OK) == 0) /* else no multi-writer volume was ever used here */
+        mounts_each(home, note_seen, &noting);
+    if (noting.refused)
+        poll(NULL, 0, interval_ms);
 }
 
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry)

@@ -42,6 +42,9 @@ bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
 void mounts_dir_of(const char *home, const char *volume, char dir[HOME_PATH_MAX]);
 /* A connection to the process of the mount. False: it does not run. */
 bool mounts_open(const char *home, const struct mount_entry *entry, struct client *client);
+/* The mounts of the volume write down what they have seen. A connection that is opened afterwards
+ * misses none of their changes, whichever replica answers it (node/client/seen_file.h). */
+void mounts_note_seen(const char *home, const char *volume);
 /* What its process says: it runs longer than the volume is mounted. */
 enum mount_state { MOUNT_DEAD, MOUNT_ENDING, MOUNT_STARTING, MOUNT_MOUNTED };
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry);

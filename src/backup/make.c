@@ -165,11 +165,10 @@ static void print_made(const struct making *m, const char *note)
 
 /* --- the backup before --- */
 
-/* Only stamps tell what has changed; and a bound machine may get to see a file that has not. */
+/* A bound machine may get to see a file that has not changed. */
 static bool needs_full(const struct making *m)
 {
-    return option_given(m->arguments, "--full") || !source_has_common_stamps(&m->source) ||
-           source_is_bound(&m->source);
+    return option_given(m->arguments, "--full") || source_is_bound(&m->source);
 }
 
 static enum err take_last(struct making *m, const char *path)
@@ -326,6 +325,11 @@ static void fill_begin(struct making *m)
 static void look_at_history(struct making *m)
 {
     m->begin.view = m->source.view.number;
+    if (!source_has_common_stamps(&m->source)) { /* only its own stamps tell what has changed */
+        m->begin.view = m->source.moment.clock;
+        m->goes_on &= m->begin.view && m->begin.view == m->last.view && m->begin.at >= m->last.at;
+        return;
+    }
     if (!m->goes_on || (m->begin.at >= m->last.at && m->source.view.lapse <= m->last.view))
         return;
     m->goes_on = false;

@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/replica/changes.h"
 #include "core/replica/reconcile/ino_set.h"
 
 #define READ_BYTES  FS_IO_MAX
@@ -52,11 +53,11 @@ static enum err leave_out(struct save *save, uint64_t ino, enum err err)
     return OK;
 }
 
-/* A lazy replica reorders updates while it is read, so its listings need not agree with its inodes.
- * Its backups are full ones, which must hold an inode for every name. */
+/* A lazy replica of release 0.2 mixes later changes into what is read, so its listings need not
+ * agree with its inodes. Its backups are full ones, which must hold an inode for every name. */
 static bool checks_names(const struct save *save)
 {
-    return !source_has_common_stamps(save->source);
+    return !source_has_common_stamps(save->source) && !save->since;
 }
 
 static void report_dangling(struct save *save)
@@ -355,12 +356,14 @@ static enum err put_page(struct save *save, const struct fs_result *page)
 
 static struct ask *ask_page(struct save *save, uint32_t kind, uint64_t ino, uint64_t block)
 {
-    return source_ask(save->source, &(struct fs_op){.code = FS_SEEK,
-                                                    .flags = FS_SEEK_CHANGES,
-                                                    .mask = kind,
-                                                    .ino = ino,
-                                                    .offset = save->since,
-                                                    .offset2 = block});
+    return source_ask(save->source,
+                      &(struct fs_op){.code = FS_SEEK,
+                                      .flags = FS_SEEK_CHANGES,
+                                      .mask = kind,
+                                      .ino = ino,
+                                      .offset = save->since,
+                                      .length = source_revives(save->source) ? CHANGES_NAMELESS : 0,
+                                      .offset2 = block});
 }
 
 /* The next page is on its way while this one is worked on. */

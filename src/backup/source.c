@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "admin/mounts.h"
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
 
@@ -178,6 +179,7 @@ static enum err open_cell(struct source *source, const char *home, const char *v
                              .ready = answered,
                              .events = {.ctx = source}};
     snprintf(c->volume, sizeof c->volume, "%s", volume);
+    mounts_note_seen(home, volume);
     enum err err = connection_open(c);
     if (err == OK)
         err = connection_begin(c);
@@ -254,6 +256,12 @@ bool source_lapsed(const struct source *source)
 bool source_has_common_stamps(const struct source *source)
 {
     return !source->of_cell || !contract_is_lazy(&source->connection.contract);
+}
+
+bool source_revives(const struct source *source)
+{
+    return source->of_cell &&
+           (source->connection.contract.apart || contract_is_lazy(&source->connection.contract));
 }
 
 bool source_is_bound(const struct source *source)

@@ -147,7 +147,10 @@ static void print_repair(const json_t *row)
                answer_number(row, "from"));
     if (left)
         printf("; %llu could not be repaired", (unsigned long long)left);
-    if (replaced)
+    if (answer_number(row, "rebuilt_from"))
+        printf("; its files differed from those of node %llu, and it was rebuilt",
+               answer_number(row, "rebuilt_from"));
+    else if (replaced)
         printf("; %llu whole objects that most replicas have otherwise, replaced",
                (unsigned long long)replaced);
     printf("\n");

@@ -326,6 +326,8 @@ int command_snapshot(const struct arguments *arguments)
     if (is_local(arguments, words[0]))
         return EXIT_FAILED;
     struct cell_home *home = cell_home_find(arguments, NULL);
+    if (home && verb.run == take)
+        mounts_note_seen(home->path, words[0]);
     struct errand *errand = home ? snapshot_errand(home, words[0]) : NULL;
     int code = errand ? verb.run(arguments, errand, words) : EXIT_FAILED;
     enum err err = errand_close(errand);

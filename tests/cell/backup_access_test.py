@@ -116,12 +116,13 @@ class Access(Mounting):
         os.rmdir(f'{here}/d/.snapshots/then')
 
     def test_replicas_that_answer_alone(self):
-        """Their timestamps cannot be compared, so no backup relies on those of an earlier one."""
+        """Their timestamps cannot be compared, so a backup relies only on those of the same replica."""
         self.good(self.nodes[0], 'volume-create', name='v', contract='preset = edge\n')
         here = self.mount(self.nodes[0]).where
-        for contents in (b'first', b'second'):
+        for contents, kind in ((b'first', 'everything'), (b'second', 'what has changed')):
             write(f'{here}/file', contents)
-            self.assertIn('everything', self.pactfs('backup', 'v', self.target, '--home', self.home))
+            self.assertIn(kind, self.pactfs('backup', 'v', self.target, '--home', self.home))
+        self.assertIn('everything', self.pactfs('backup', 'v', self.target, '--home', self.nodes[1].home))
         self.pactfs('backup', '--restore', self.target, f'{self.top}/restored')
         self.assertEqual(read(f'{self.top}/restored/file'), b'second')
 

@@ -63,7 +63,7 @@ static void begun(struct request *request)
 {
     struct moment *moment = request->ctx;
     enum err err = request->err;
-    uint64_t time = request->result.offset;
+    uint64_t time = request->result.offset, clock = request->result.length;
     void (*done)(void *ctx, enum err err) = moment->done;
     request_end(request);
     moment->asking = false;
@@ -71,11 +71,12 @@ static void begun(struct request *request)
     if (err == OK && time == 0)
         err = ERR_NOTSUP; /* a version that knows no earlier states has begun a transaction */
     /* M1: what had been committed then is not there, if it is another. */
-    if (err == OK && moment->named && time != moment->time)
+    if (err == OK && moment->named && (time != moment->time || clock != moment->clock))
         err = ERR_SNAPSHOT_GONE;
     moment->begun = err == OK;
     if (err == OK) {
         moment->time = time;
+        moment->clock = clock;
         moment->named = true;
     } else if (err == ERR_SNAPSHOT_GONE && moment->named) {
         lose(moment, err);

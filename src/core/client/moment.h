@@ -19,8 +19,9 @@ struct moment {
     struct executor executor; /* comes first */
     struct request request;   /* that begins it, or ends it */
     uint64_t txn;
-    uint64_t time; /* names the state: see FS_BEGIN_AT */
-    bool named;    /* it is known which */
+    uint64_t time;  /* names the state: see FS_BEGIN_AT */
+    uint64_t clock; /* whose stamps those are, where replicas have no common ones; or 0 */
+    bool named;     /* it is known which */
     bool begun, asking;
     enum err lost; /* not OK: M2 */
     struct request *waiting, **waiting_end;

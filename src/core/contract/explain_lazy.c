@@ -46,7 +46,7 @@ static void say_durable(struct speaker *s, const struct contract *c)
     explain_size(s, c);
 }
 
-static void say_rest(struct speaker *s)
+static void say_rest(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_CRASH;
     say(s, "A replica that crashes has all that it had answered when it is back, and no operation "
@@ -63,9 +63,11 @@ static void say_rest(struct speaker *s)
            "however long. When the replicas reach each other again, also by way of a third, "
            "anti-entropy brings all changes to all of them, and they converge to the same tree "
            "(eventual consistency).");
-    s->topic = EXPLAIN_VERSIONS;
-    say(s, "Only the newest version of each file is kept, and both versions of a conflict. There "
-           "are no snapshots.");
+    say(s, "The replicas compare digests of their files every hour, and in pactfs scrub. One that "
+           "differs, or was restored from an old copy, hands over what only it has, and copies the "
+           "volume.");
+    explain_versions(s, c);
+    say(s, "A snapshot holds what the replica that takes it has received by then.");
     s->topic = EXPLAIN_PROOF;
     say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
            "lose messages. The clients' histories are checked against these guarantees. pactfs sim "
@@ -81,7 +83,7 @@ void explain_lazy(struct speaker *s, const struct contract *contract,
 {
     say_see(s, contract);
     say_durable(s, contract);
-    say_rest(s);
+    say_rest(s, contract);
     explain_there(s, contract, state);
 }
 

@@ -52,8 +52,7 @@ const struct scheme scheme_lazy = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
                               "a change may get its place before others that were there, so there "
                               "is no moment to go back to"},
-            [KEY_SNAPSHOTS] = {0, "a change may get its place before others that were there, so "
-                                  "there is no moment to keep"},
+            [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "any replica takes any request, and none remembers the machines that "

@@ -13,14 +13,12 @@
 #define UNCOUNTED   "replicas accept changes independently, so none knows the total usage"
 #define UNVERIFIED  "a past state cannot be verified against all replicas"
 #define NOT_HOARDED "the changes of offline clients could not be reintegrated"
-#define NO_DIGEST   "the replicas need not hold the same state at any one moment"
 
 /* clang-format off */
 #define ORDERED_LACKS \
     [FEATURE_RULES] = ORDERED, [FEATURE_COMMITTED_READS] = FINAL
 #define LAZY_LACKS \
-    [FEATURE_SNAPSHOTS] = REORDERED, [FEATURE_VERSIONS] = REORDERED, [FEATURE_AGREE] = NO_DIGEST, \
-    [FEATURE_OFFLINE] = "each replica works offline by itself"
+    [FEATURE_VERSIONS] = REORDERED, [FEATURE_OFFLINE] = "each replica works offline by itself"
 #define ALONE_LACKS \
     LAZY_LACKS, [FEATURE_QUOTAS] = UNCOUNTED, [FEATURE_MOVE] = ALONE, \
     [FEATURE_TRANSACTIONS] = ALONE, [FEATURE_JOINT_TRANSACTIONS] = ALONE
@@ -61,6 +59,7 @@ static const struct traits table[] = {
         .name = "optimistic replication", .leader = "the primary", .replicated = true,
         .optimistic = true,
         .lacks = {LAZY_LACKS,
+                  [FEATURE_SNAPSHOTS] = REORDERED,
                   [FEATURE_QUOTAS] = UNCOUNTED,
                   [FEATURE_JOINT_TRANSACTIONS] = "a transaction can be undone after a partition",
                   [FEATURE_RULES] = "changes are undone after a partition, and never run again",

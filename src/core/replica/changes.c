@@ -32,7 +32,8 @@ static void add_inode(struct looking *l, uint64_t ino, struct bytes value)
 {
     struct inode inode;
     l->err = inode_decode(l->arena, ino, value, &inode);
-    if (l->err != OK || (inode.nlink == 0 && !(inode.flags & INODE_LINKABLE)))
+    bool nameless_too = l->request->op.length == CHANGES_NAMELESS;
+    if (l->err != OK || (inode.nlink == 0 && !nameless_too && !(inode.flags & INODE_LINKABLE)))
         return;
     bool more = inode.xattr_names || inode.acl_access.len || inode.acl_default.len;
     l->entries[l->count++] = (struct fs_entry){

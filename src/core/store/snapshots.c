@@ -174,6 +174,9 @@ bool store_snapshot_at(const struct store *store, uint64_t time, struct stamp *a
     const struct snapshots *all = &store->snapshots;
     uint32_t i = place_of(all, (struct stamp){.time = time});
     if (i == all->count || all->list[i].at.time != time)
+        for (i = 0; i < all->count && all->list[i].sub != time;)
+            i++;
+    if (i == all->count)
         return false;
     *at = all->list[i].at;
     return true;

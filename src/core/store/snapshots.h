@@ -66,8 +66,9 @@ uint64_t snapshots_history(struct store *store, const struct object_key *key, st
 
 /* --- for others than the store --- */
 
-/* Is there one with this time of a stamp? Then *at is its state, which can be read as long
- * as it is listed, if it is whole here (store_readable). */
+/* Is there one with this time of a stamp, or with this `sub`, by which replicas without common
+ * stamps know it? Then *at is its state, which can be read as long as it is listed, if it is whole
+ * here (store_readable). */
 bool store_snapshot_at(const struct store *store, uint64_t time, struct stamp *at);
 /* About how many bytes only they hold. */
 uint64_t store_snapshot_bytes(const struct store *store);

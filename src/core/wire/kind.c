@@ -69,7 +69,11 @@ static const struct scheme {
      {"ordered", SCHEME_PARTS, 2, SENDER_NODE},
      {"ask", "answer", "propose", "vote", "change", "decided", "want", "state"},
      1},
-    {MESSAGE_APART, 8, {"apart", SCHEME_PARTS, 2, SENDER_NODE}, {"have", "updates", "decides"}, 0},
+    {MESSAGE_APART,
+     8,
+     {"apart", SCHEME_PARTS, 2, SENDER_NODE},
+     {"have", "updates", "decides", "compares"},
+     0},
 };
 
 static const struct scheme *scheme_of(uint32_t kind)

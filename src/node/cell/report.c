@@ -137,6 +137,13 @@ static json_t *places(struct cell *cell, const struct placement_on *on)
     return list;
 }
 
+/* A large write would be refused. */
+static bool has_reached_size(struct store *store)
+{
+    const uint64_t margin = 4u << 20, part = store_live_bytes(store) / 16;
+    return !store_may_grow(store, part < margin ? part : margin);
+}
+
 /* How much it has, where a whole copy is here. */
 static void add_size(json_t *line, const struct cell *cell, const struct places_view *view)
 {
@@ -146,6 +153,8 @@ static void add_size(json_t *line, const struct cell *cell, const struct places_
         return;
     store_status(store, &status);
     json_object_set_new(line, "live_bytes", json_number(status.live_bytes));
+    if (has_reached_size(store))
+        json_object_set_new(line, "size_reached", json_true());
 }
 
 static bool is_lazy(const struct cell_volume *volume)
@@ -423,13 +432,6 @@ static json_t *liars_json(const struct rm_status *status)
             list, json_pack("{s:o, s:o, s:s}", "node", json_number(status->liars[i].node), "place",
                             json_number(status->liars[i].place), "what", status->liars[i].what));
     return list;
-}
-
-/* A large write would be refused. */
-static bool has_reached_size(struct store *store)
-{
-    const uint64_t margin = 4u << 20, part = store_live_bytes(store) / 16;
-    return !store_may_grow(store, part < margin ? part : margin);
 }
 
 /* What only the replica manager and the store of this node know. */

@@ -93,12 +93,13 @@ void as_of_begin(struct mounting *mounting)
     moment_init(&as_of->moment, remote, env->ops->random(env) | 1);
     moment_init(&as_of->first, remote, env->ops->random(env) | 1);
     as_of->moment.gone = lost;
-    if (contract_offers(&mounting->connection.contract, FEATURE_VERSIONS,
-                        mounting->connection.volume, &mounting->connection.error) != OK) {
+    uint64_t at_ns = mounting->options->at_ns, state = mounting->options->at_state;
+    if (contract_offers(&mounting->connection.contract,
+                        state ? FEATURE_SNAPSHOTS : FEATURE_VERSIONS, mounting->connection.volume,
+                        &mounting->connection.error) != OK) {
         mounting_fail(mounting);
         return;
     }
-    uint64_t at_ns = mounting->options->at_ns, state = mounting->options->at_state;
     moment_begin_state(&as_of->moment, state ? state : stamp_time(at_ns), begun, mounting);
 }
 

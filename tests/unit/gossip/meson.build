@@ -9,5 +9,6 @@ versions_sources = files('versions_test.c', 'versions_random.c', 'scripted.c', '
 test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: 'unit')
 # Whom they tell, and when: real replicas in the simulator.
 test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
+test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
 spread_instrumented = executable('spread_instrumented', 'spread_test.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])

@@ -46,7 +46,10 @@ static bool look_at(void *ctx, const struct object_key *key, const struct object
     if (!(entry.attr.flags & FS_ATTR_SCHEDULED) || entry.name.len >= KEPT_NAME_MAX ||
         !kept_is_name(l->period, name, entry.name.len))
         return true;
-    uint64_t at = (uint64_t)entry.attr.btime, number = kept_number(l->period, at);
+    uint64_t at = (uint64_t)entry.attr.btime;
+    if (contract_is_lazy(&l->c->contract)) /* LS1 of gossip/snapshots.h */
+        at = stamp_wall_ns((struct stamp){.time = key->sub});
+    uint64_t number = kept_number(l->period, at);
     if (!l->count++ || at < l->oldest_at) {
         l->oldest_at = at;
         memcpy(l->oldest, name, entry.name.len);

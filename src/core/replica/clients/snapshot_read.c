@@ -20,6 +20,9 @@
  *       with none: what is asked for between them is the state before the first.
  *   A6  Of a state that is not whole any more, a file can be read alone that has a version of then
  *       which stays for its number (store/numbered.c): FS_BEGIN names it, `ino2`.
+ *   A7  Replicas that all take changes have no common stamps. The answer to FS_BEGIN then has a
+ *       random number in `length`, which is the same as long as the stamps are comparable: until
+ *       this replica restarts or is rebuilt.
  */
 #include "core/replica/clients/snapshot_read.h"
 
@@ -134,6 +137,22 @@ static bool find_file(struct clients *c, const struct fs_op *op, struct stamp *a
     return false;
 }
 
+/* A snapshot keeps the name by which all replicas know it. */
+static void name_state(struct clients *c, struct request *request, struct stamp at)
+{
+    struct stamp snapshot;
+    request->result.offset = at.time;
+    if (!contract_is_lazy(&c->contract))
+        return;
+    if (store_snapshot_at(c->store, request->op.offset, &snapshot)) {
+        request->result.offset = request->op.offset;
+        return;
+    }
+    if (!c->snapshot_reads.clock)
+        c->snapshot_reads.clock = c->env->ops->random(c->env) >> 2 | UINT64_C(1) << 62;
+    request->result.length = c->snapshot_reads.clock; /* A7 */
+}
+
 /* Asked for twice, it begins once. */
 static enum err begin(struct clients *c, struct call *call)
 {
@@ -163,7 +182,7 @@ static enum err begin(struct clients *c, struct call *call)
         return ERR_SNAPSHOT_GONE;
     }
     read->used = now_ns(c);
-    request->result.offset = at.time;
+    name_state(c, request, at);
     request->seen = at;
     return OK;
 }

@@ -26,6 +26,7 @@ struct snapshot_read {
 struct snapshot_reads {
     struct snapshot_read *first;
     uint32_t count;
+    uint64_t clock; /* A7 of snapshot_read.c; 0: not drawn yet */
 };
 
 /* Begins one, ends one, or reads in one. False: the operation is about none that is known here. */

@@ -25,7 +25,8 @@ static bool leads(const struct group *group)
 static bool serves(const struct group *group)
 {
     const struct lazy *l = seen(group);
-    return l->serves && !l->broken && journal_is_settled(l->journal) && orderer_serves(l->orderer);
+    return l->serves && !l->broken && journal_is_settled(l->journal) &&
+           orderer_serves(l->orderer) && rebuild_keeps_clients(l);
 }
 
 static uint64_t serves_for(const struct group *group)
@@ -44,10 +45,9 @@ static bool knows_leader(const struct group *group)
     return takes_part(group) && orderer_follows(seen(group)->orderer);
 }
 
-static bool always(const struct group *group)
+static bool has_room(const struct group *group)
 {
-    (void)group;
-    return true;
+    return !seen(group)->space.since_ns;
 }
 
 static void tell_room(struct group *group, struct message *m)
@@ -82,8 +82,7 @@ static bool confirms(struct group *group, uint64_t since)
 
 static enum err keeps_snapshots(const struct group *group)
 {
-    (void)group;
-    return ERR_NOTSUP;
+    return lazy_snapshots_allowed(seen(group));
 }
 
 /* For the client to show to whichever replica it asks next. An answer leaves when all that it rests
@@ -130,7 +129,7 @@ const struct group_ops lazy_group = {
     .answers_reads = never,
     .knows_leader = knows_leader,
     .knows_limits = never,
-    .has_room = always,
+    .has_room = has_room,
     .tell_room = tell_room,
     .recorded = recorded,
     .awaits = awaits,
@@ -156,6 +155,11 @@ static bool may_copy_from(const struct group *group, uint32_t node)
 {
     const struct lazy *l = seen(group);
     return !l->serves && !l->broken && node == l->donor;
+}
+
+static bool gives(const struct group *group)
+{
+    return takes_part(group) && !rebuild_isolates(seen(group));
 }
 
 static bool sent_all(struct group *group, uint32_t node)
@@ -190,7 +194,7 @@ static void copied(struct group *group)
 
 const struct repair_ops lazy_repair = {
     .takes_part = takes_part,
-    .gives = takes_part,
+    .gives = gives,
     .has_copy = has_copy,
     .may_copy_from = may_copy_from,
     .sent_all = sent_all,

@@ -10,7 +10,7 @@
  *        it, and all that any of them had made before it said so is here (LZ5 of journal.h).
  *   LG3  While something is proposed, or accepted and not known to be decided, its time may come
  *        yet: nobody says that it makes nothing earlier.
- *   LG4  Who lacks something that the others have forgotten copies all of the volume.
+ *   LG4  Who lacks something that the others have forgotten is rebuilt (rebuild/rebuild.h).
  *   LG5  A replica that release 0.2 has changed, or that has heard one of that release, accepts
  *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
  *        This outlasts a restart, so a partition does not change it.
@@ -71,13 +71,36 @@ struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
 
 /* --- saying what is here: LG1 --- */
 
+/* Release 0.2 refuses a longer body, and ignores these fields of the message. */
+static void add_fields(const struct lazy *l, const struct neighbour *to, struct message *m)
+{
+    uint64_t floor = journal_past(l->journal)->floor;
+    m->life = l->incarnation;
+    m->serial = to ? to->incarnation : 0;
+    m->session = l->trim.busy && l->trim.floor.time > floor ? l->trim.floor.time : floor;
+    m->forgot = rebuild_isolates(l);
+    m->visit.noted = m->forgot ? journal_time(l->journal) : 0;
+    m->space.state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;
+}
+
+/* Nothing is made here with this time or an earlier one, and the others may rely on it. */
+static uint64_t acknowledged_time(const struct lazy *l)
+{
+    uint64_t time = rebuild_limit(l, decide_floor(l, l->durable_time)); /* LG3 */
+    uint64_t floor = l->durable_past.floor;
+    return comparison_holds_back(l->comparison) && floor < time ? floor : time;
+}
+
 void gossip_tell(struct lazy *l, uint32_t to, bool asks)
 {
     struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
-    struct have have = {
-        .asks = asks && !(MUTANT(gossip_never_asks) && l->serves), .whole = l->serves, .lua = true};
-    if (l->serves) {
-        have.time = decide_floor(l, l->durable_time); /* LG3 */
+    struct have have = {.asks = asks && !(MUTANT(gossip_never_asks) && l->serves),
+                        .whole = l->serves && !rebuild_isolates(l),
+                        .lua = true};
+    add_fields(l, neighbour_find(l, to), &m);
+    have.asks &= !m.forgot;
+    if (have.whole) {
+        have.time = acknowledged_time(l);
         have.past = l->durable_past;
         have.numbered = l->durable_numbered;
     }
@@ -106,41 +129,28 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
     memcpy(n->nodes, have->nodes, sizeof n->nodes);
 }
 
-bool gossip_is_behind(const struct lazy *l, const struct have *have)
+/* What add_fields has said. */
+static void note_fields(struct lazy *l, struct neighbour *n, const struct message *m)
 {
-    return have->whole && have->past.floor > journal_time(l->journal);
+    bool news = m->life && m->life != n->incarnation;
+    n->incarnation = m->life;
+    n->full = m->space.state != 0;
+    if (!l->serves)
+        return;
+    if (m->forgot) /* its clients have seen that time, and will come here */
+        journal_stop_before(l->journal, m->visit.noted);
+    rebuild_heard(l, n, m->life ? m->session : n->has.floor,
+                  !m->life || m->serial == l->incarnation);
+    if (news && !n->wants)
+        gossip_tell(l, n->node, false);
 }
 
-/* It is on the disk that it wants a copy. */
-static void begins_anew(struct store_sync *sync, enum err err)
+bool gossip_has_old_peer(const struct lazy *l)
 {
-    struct lazy *l = OWNER(sync, struct lazy, aside_sync);
-    if (!l->broken)
-        l->broken = err ? err : ERR_LOG_GONE;
-}
-
-/* This disk is an old one (it is restored from a backup, say), and the others have forgotten some
- * of what it lacks. What was done here since is on this node alone, and stays. */
-static void stand_aside(struct lazy *l, uint32_t from)
-{
-    struct journal_status status;
-    journal_status(l->journal, &status);
-    if (l->broken || l->aside)
-        return;
-    l->aside = true;
-    if (status.made) {
-        tell(&l->group,
-             "this replica is older than what the others still know, and %llu changes are here "
-             "alone: copy these files elsewhere, and give the node a new replica",
-             (unsigned long long)status.made);
-        return;
-    }
-    tell(&l->group, "this replica is older than what the others still know: it copies node %u",
-         from);
-    l->serves = false;
-    lazy_set_whole(l, false);
-    l->aside_sync.done = begins_anew;
-    store_sync(l->store, &l->aside_sync);
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        if (l->neighbours[i].known && !l->neighbours[i].incarnation)
+            return true;
+    return false;
 }
 
 /* One that has no copy: it asks one of the others at a time. */
@@ -174,12 +184,12 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
         arena_free(&arena);
         return;
     }
-    if (err == OK && l->serves && gossip_is_behind(l, &have))
-        stand_aside(l, from);
-    if (err == OK)
+    if (err == OK) {
         note_neighbour(l, n, &have);
+        note_fields(l, n, m);
+    }
     arena_free(&arena);
-    if (err != OK || !l->serves)
+    if (err != OK || !l->serves || rebuild_isolates(l))
         return;
     orderer_stored(l->orderer);
     give_copy(l, n);
@@ -194,7 +204,9 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
 
 void gossip_updates(struct lazy *l, uint32_t from, const struct message *m)
 {
-    if (l->serves)
+    const struct neighbour *n = neighbour_find(l, from);
+    bool unchecked = l->rebuild.unconfirmed && n && !n->known; /* this replica may be stale */
+    if (l->serves && !unchecked)
         work_take(l, from, m->payload);
 }
 
@@ -216,7 +228,7 @@ static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t n
     bool wanted = n->wants || spread_tells(&l->spread, l->interested);
     if (MUTANT(gossip_tells_unasked) || MUTANT(gossip_tells_only_asked))
         wanted = n->wants || MUTANT(gossip_tells_unasked);
-    return n->known && n->whole && now >= n->wait && wanted &&
+    return n->known && n->whole && now >= n->wait && wanted && !rebuild_isolates(l) &&
            !transfer_pending(&n->told, l->group.net) &&
            !past_covers(&n->has, journal_past(l->journal));
 }
@@ -263,7 +275,7 @@ static bool knows_all(const struct lazy *l, const struct neighbour *n)
 
 uint64_t gossip_floor(const struct lazy *l)
 {
-    uint64_t time = decide_floor(l, l->durable_time);
+    uint64_t time = acknowledged_time(l);
     for (uint32_t i = 0; i < l->neighbour_count; i++) {
         const struct neighbour *n = &l->neighbours[i];
         if (!n->known || !n->whole || !knows_all(l, n) || !past_covers(&l->durable_past, &n->has))
@@ -287,6 +299,15 @@ uint64_t gossip_lacks(const struct lazy *l, const struct neighbour *n)
     return journal_lacks(l->journal, &n->has, 0);
 }
 
+/* What the journal has discarded is safe only as long as another replica still has it. */
+static bool is_only_copy(const struct lazy *l)
+{
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        if (!l->neighbours[i].known || l->neighbours[i].whole)
+            return false;
+    return journal_past(l->journal)->floor > 0;
+}
+
 uint64_t gossip_unsent(const struct lazy *l)
 {
     static const struct past nothing;
@@ -296,7 +317,9 @@ uint64_t gossip_unsent(const struct lazy *l)
         uint32_t lacks = journal_lacks(l->journal, &l->neighbours[i].has, whose);
         least = lacks < least ? lacks : least;
     }
-    return least;
+    if (rebuild_isolates(l))
+        return rebuild_unsent(l);
+    return least ? least : is_only_copy(l);
 }
 
 /* --- time --- */
@@ -338,6 +361,27 @@ static void check_releases(struct lazy *l)
     (void)store_set_note(l->store, (struct bytes){changed, note.len > 1 ? note.len : 2});
 }
 
+static void call_one(struct lazy *l)
+{
+    uint32_t one = (uint32_t)(l->env->ops->random(l->env) % l->neighbour_count);
+    if (MUTANT(gossip_calls_one))
+        one = 0;
+    gossip_tell(l, l->neighbours[one].node, spread_asks(&l->spread, l->round++) || l->leaves);
+    if (past_covers(&l->neighbours[one].has, journal_past(l->journal)) &&
+        spread_tires(&l->spread, l->env->ops->random(l->env)) && !MUTANT(gossip_never_tires))
+        l->interested = false;
+}
+
+static void trim(struct lazy *l)
+{
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    uint64_t floor = status.updates ? gossip_floor(l) : 0;
+    if (floor && !l->trim.busy && !l->cutting.busy && !rebuild_isolates(l) &&
+        !lazy_snapshots_pending(l))
+        work_trim(l, &(struct journal_floor){floor, gossip_numbered(l)});
+}
+
 void gossip_tick(struct lazy *l)
 {
     uint64_t now = now_ns(l);
@@ -349,18 +393,8 @@ void gossip_tick(struct lazy *l)
         ask_for_copy(l, now);
         return;
     }
-    if (!l->serves || !l->neighbour_count)
-        return;
-    uint32_t one = (uint32_t)(l->env->ops->random(l->env) % l->neighbour_count);
-    if (MUTANT(gossip_calls_one))
-        one = 0;
-    gossip_tell(l, l->neighbours[one].node, spread_asks(&l->spread, l->round++) || l->leaves);
-    if (past_covers(&l->neighbours[one].has, journal_past(l->journal)) &&
-        spread_tires(&l->spread, l->env->ops->random(l->env)) && !MUTANT(gossip_never_tires))
-        l->interested = false;
-    struct journal_status status;
-    journal_status(l->journal, &status);
-    uint64_t floor = status.updates ? gossip_floor(l) : 0;
-    if (floor && !l->trim.busy)
-        work_trim(l, &(struct journal_floor){floor, gossip_numbered(l)});
+    if (l->serves && l->neighbour_count)
+        call_one(l);
+    if (l->serves && l->group.wanted)
+        trim(l);
 }

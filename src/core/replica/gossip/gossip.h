@@ -17,8 +17,13 @@
 #include "core/registry/records.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/gossip/bayou/decide.h"
+#include "core/replica/gossip/causal_cut.h"
+#include "core/replica/gossip/comparison.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
+#include "core/replica/gossip/rebuild/rebuild.h"
+#include "core/replica/gossip/snapshots.h"
+#include "core/replica/gossip/space.h"
 #include "core/replica/gossip/spread.h"
 #include "core/replica/repair/repair.h"
 
@@ -27,6 +32,7 @@ enum {
     LAZY_HAVE = MESSAGE_APART, /* what the sender has on its disk */
     LAZY_UPDATES,              /* updates, as the payload */
     LAZY_DECIDES,              /* see council.h */
+    LAZY_COMPARES,             /* see comparison.c */
 };
 
 /* What a replica says of itself. */
@@ -46,7 +52,10 @@ struct neighbour {
     uint32_t node;
     bool whole, known; /* known: what follows was said by it */
     bool lua;
-    bool owed; /* it has told something, and is to hear when that is on the disk */
+    bool owed;            /* it has told something, and is to hear when that is on the disk */
+    bool confirms;        /* RB2 of rebuild.h */
+    bool full;            /* it has no space for updates */
+    uint64_t incarnation; /* a random number for each of its starts; 0: it runs release 0.2 */
     uint64_t heard;
     uint64_t wait;        /* it was told something: not before, unless it says what it has */
     struct transfer told; /* nor while that is in transit */
@@ -62,6 +71,7 @@ struct neighbour {
 struct work {
     struct request request; /* first */
     struct lazy *l;
+    enum err (*apply)(struct work *work); /* as replica_rules.apply, for work_run */
     void (*over)(struct work *work);
     bool busy;
     uint32_t node;              /* whom it is about */
@@ -88,7 +98,13 @@ struct lazy {
     uint64_t most_bytes;
     struct neighbour neighbours[GROUP_MAX];
     uint32_t neighbour_count;
-    struct work load, take, give, trim;
+    struct work load, take, give, trim, cutting;
+    struct causal_cut cut;
+    struct comparison *comparison;
+    struct lazy_snapshots snapshots;
+    struct lazy_space space;
+    struct rebuild rebuild;
+    uint64_t incarnation;
     struct arena told; /* what an answer says of the past */
     bool loaded;       /* the journal is */
     bool serves;       /* and clients are answered */
@@ -111,8 +127,6 @@ struct lazy {
     struct deciding deciding;
 
     enum err broken;
-    bool aside; /* LG4: it has said so */
-    struct store_sync aside_sync;
     bool broken_told;
     void (*failed)(void *ctx, enum err err);
     void (*stopped)(void *ctx);
@@ -144,6 +158,8 @@ static inline struct lazy *lazy_of(struct group *group)
 
 void lazy_broke(struct lazy *l, enum err err);
 void lazy_set_whole(struct lazy *l, bool whole);
+/* What the replica remembers outside the volume: whether it is whole, and its horizon. */
+enum err lazy_write_note(struct lazy *l);
 /* What is in the log goes to the disk, unless that is under way. */
 void lazy_sync(struct lazy *l);
 /* The store has another state than the journal knows: it is read anew, and then served. */
@@ -153,6 +169,7 @@ void past_copy(struct past *to, const struct past *from); /* to->last has room *
 /* --- work.c --- */
 
 void work_begin(struct lazy *l);
+void work_run(struct work *work, const struct fs_op *op);
 void work_load(struct lazy *l);
 void work_settle(struct lazy *l);
 void work_take(struct lazy *l, uint32_t from, struct bytes updates);
@@ -174,8 +191,7 @@ void gossip_tick(struct lazy *l);
 uint64_t gossip_floor(const struct lazy *l);
 /* So many decisions have taken effect everywhere. */
 uint64_t gossip_numbered(const struct lazy *l);
-/* LG4: the sender has forgotten what this replica lacks. */
-bool gossip_is_behind(const struct lazy *l, const struct have *have);
+bool gossip_has_old_peer(const struct lazy *l); /* of release 0.2 */
 /* It is to tell what is missing here. */
 void gossip_ask(struct lazy *l, struct neighbour *n);
 /* Updates of this replica (when it leaves: all that are here) that nobody else is known to have;

@@ -29,6 +29,7 @@
 #include "core/store/replicate.h"
 
 #define COMMIT_MOST (3u << 20)
+#define NOTE_BYTES  10u
 
 static struct lazy *of(struct replica_manager *rm)
 {
@@ -51,15 +52,35 @@ void past_copy(struct past *to, const struct past *from)
         memcpy(to->last, from->last, from->count * sizeof *to->last);
 }
 
+/* Release 0.2 writes and reads only the first byte. The second is for LG5 of gossip.c. */
+enum err lazy_write_note(struct lazy *l)
+{
+    uint8_t note[NOTE_BYTES] = {0};
+    struct bytes old = store_note(l->store);
+    struct cursor c = cursor_over(note, sizeof note);
+    put_u8(&c, l->group.whole ? 'W' : 'T');
+    put_u8(&c, old.len > 1 ? old.data[1] : 0);
+    if (l->rebuild.noted)
+        put_u64(&c, l->rebuild.horizon);
+    return store_set_note(l->store, (struct bytes){note, sizeof note - cursor_left(&c)});
+}
+
+static void read_note(struct lazy *l)
+{
+    struct bytes note = store_note(l->store);
+    struct cursor c = cursor_over(note.data, note.len);
+    l->group.whole = get_u8(&c) == 'W';
+    get_u8(&c);
+    l->rebuild.horizon = get_u64(&c);
+    l->rebuild.noted = !c.bad;
+}
+
 void lazy_set_whole(struct lazy *l, bool whole)
 {
-    uint8_t note = whole ? 'W' : 'T';
     if (l->group.whole == whole)
         return;
     l->group.whole = whole;
-    enum err err = store_set_note(l->store, (struct bytes){&note, 1});
-    if (err != OK)
-        lazy_broke(l, err);
+    lazy_broke(l, lazy_write_note(l));
 }
 
 /* --- durability --- */
@@ -176,6 +197,8 @@ static void begin_serving(struct lazy *l)
         l->found.active || !journal_is_settled(l->journal))
         return;
     l->serves = true;
+    rebuild_start(l);
+    lazy_snapshots_reset(l);
     if (!l->orderer) {
         l->group.reign++;
         clients_inherit_leases(l->clients);
@@ -192,8 +215,8 @@ static void begin_serving(struct lazy *l)
 static bool busy(const struct lazy *l)
 {
     return work_busy(l) || orderer_busy(l->orderer) || clients_execute(l->clients) ||
-           repair_busy(l->repair) || l->syncing || l->found.active ||
-           (l->aside && !l->group.whole && !l->broken);
+           repair_busy(l->repair) || l->syncing || l->found.active || rebuild_busy(l) ||
+           comparison_busy(l->comparison);
 }
 
 /* What only this replica has is told first, if somebody is there. */
@@ -217,12 +240,18 @@ static void tick(struct env_timer *timer)
     if (l->serves) {
         if (orderer_leads(l->orderer))
             clients_tick(l->clients);
-        decide_tick(l);
+        if (!rebuild_isolates(l))
+            decide_tick(l);
+        lazy_snapshots_tick(l);
+        lazy_space_tick(l);
     }
+    rebuild_tick(l);
+    comparison_tick(l->comparison);
     gossip_tick(l);
     gossip_pump(l);
     lazy_sync(l);
-    if (l->broken && !l->broken_told && l->failed && !work_busy(l)) {
+    if (l->broken && !l->broken_told && l->failed && !work_busy(l) && !rebuild_busy(l) &&
+        !comparison_busy(l->comparison)) {
         l->broken_told = true;
         l->failed(l->group.ctx, l->broken); /* may free it */
         return;
@@ -247,7 +276,7 @@ static bool has_seen_less(struct lazy *l, const struct message *m)
     arena_init(&arena);
     struct cursor c = cursor_over(m->body.data, m->body.len);
     struct past past = get_past(&c, &arena);
-    bool old = past.floor > journal_time(l->journal); /* LG4, though it does not know it yet */
+    bool old = past.floor > rebuild_horizon(l); /* LG4, though it does not know it yet */
     bool less = !c.bad && (old || !past_covers(journal_past(l->journal), &past));
     arena_free(&arena);
     return less;
@@ -260,12 +289,16 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
         return;
     if (from > RECORD_NODE_LAST && message_kind_sender((uint32_t)m->kind) > SENDER_GUEST)
         return;
+    if (rebuild_deliver(l, from, m) || ((uint32_t)m->kind == LAZY_DECIDES && rebuild_isolates(l)))
+        return;
     if ((uint32_t)m->kind == LAZY_HAVE)
         gossip_have(l, from, m);
     else if ((uint32_t)m->kind == LAZY_UPDATES)
         gossip_updates(l, from, m);
     else if ((uint32_t)m->kind == LAZY_DECIDES)
         decide_hear(l, from, m);
+    else if ((uint32_t)m->kind == LAZY_COMPARES)
+        comparison_hear(l->comparison, from, m);
     else if (repair_deliver(l->repair, from, m))
         return;
     else if ((uint32_t)m->kind == ORDERER_BEAT)
@@ -400,8 +433,7 @@ static enum err make(const struct rm_options *options, struct store *store,
                               .ctx = options->ctx,
                               .reign_from = 1};
     l->durable = l->group.committed = l->group.stable = store_last_stamp(store);
-    struct bytes note = store_note(store);
-    l->group.whole = note.len && note.data[0] == 'W';
+    read_note(l);
     arena_init(&l->group.arena);
     arena_init(&l->told);
     record_key_uuid(l->view_key, "view", l->group.identity.uuid);
@@ -429,6 +461,8 @@ static enum err make(const struct rm_options *options, struct store *store,
                                                     .timing = &l->timing,
                                                     .clients = l->clients,
                                                     .bytes_per_s = options->repair_bytes_per_s});
+    l->incarnation = draw(l) | 1;
+    l->comparison = comparison_new(l);
     decide_begin(l);
     assigned(&l->face, NULL, 0);
     open_journal(l);
@@ -458,6 +492,8 @@ static void stop(struct replica_manager *rm, void (*done)(void *ctx), void *ctx)
 
 static void free_rest(struct lazy *l)
 {
+    rebuild_free(l);
+    lazy_snapshots_reset(l);
     work_abandon(l);
     decide_end(l);
     journal_free(l->journal);
@@ -470,6 +506,7 @@ static void end(struct replica_manager *rm)
 {
     struct lazy *l = of(rm);
     INVARIANT(!busy(l));
+    comparison_free(l->comparison, false);
     repair_stop(l->repair);
     l->env->ops->timer_stop(l->env, &l->tick);
     store_on_room(l->store, NULL, NULL);
@@ -484,6 +521,7 @@ static void abandon(struct replica_manager *rm)
 {
     struct lazy *l = of(rm);
     l->env->ops->timer_stop(l->env, &l->tick);
+    comparison_free(l->comparison, true);
     repair_abandon(l->repair);
     clients_abandon(l->clients);
     replica_abandon(l->replica);
@@ -493,18 +531,28 @@ static void abandon(struct replica_manager *rm)
 
 /* --- looking at it --- */
 
-/* Replicas differ while they have not heard of each other: nothing can be compared. */
 static void scrub(struct replica_manager *rm, struct rm_scrub *scrub)
 {
-    scrub_verify(of(rm)->store, scrub);
+    comparison_scrub(of(rm)->comparison, scrub);
+}
+
+void lazy_compare(struct replica_manager *rm, uint64_t run)
+{
+    comparison_request(of(rm)->comparison, run);
+}
+
+enum err lazy_digest(const struct replica_manager *rm, uint64_t run, struct tree_sum *out)
+{
+    return comparison_digest(((const struct lazy *)(const void *)rm)->comparison, run, out);
 }
 
 static void status(const struct replica_manager *rm, struct rm_status *out)
 {
     const struct lazy *l = (const struct lazy *)(const void *)rm;
     uint64_t now = now_ns(l);
-    *out = (struct rm_status){.part = l->serves ? "replica" : "joining",
-                              .member = l->serves,
+    bool member = l->serves && !rebuild_is_frozen(l);
+    *out = (struct rm_status){.part = member ? "replica" : "joining",
+                              .member = member,
                               .leads = l->serves && orderer_leads(l->orderer),
                               .view = l->group.view,
                               .serves = l->serves && journal_is_settled(l->journal),
@@ -519,8 +567,12 @@ static void status(const struct replica_manager *rm, struct rm_status *out)
                               .unsent = gossip_unsent(l),
                               .undone = orderer_undone(l->orderer)};
     clients_status(l->clients, out);
+    if (l->refused == ERR_NOSPC)
+        out->full[out->full_count++] = l->group.net->self;
     for (uint32_t i = 0; i < l->neighbour_count; i++) {
         const struct neighbour *n = &l->neighbours[i];
+        if (n->full && out->full_count < GROUP_MAX)
+            out->full[out->full_count++] = n->node;
         out->peers[out->peer_count++] = (struct rm_peer){
             .node = n->node,
             .member = n->whole,

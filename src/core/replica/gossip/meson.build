@@ -4,14 +4,19 @@ core_sources += files(
   'blob.c',
   'call.c',
   'describe.c',
+  'causal_cut.c',
+  'comparison.c',
   'gossip.c',
   'journal.c',
   'lazy.c',
   'level.c',
   'order.c',
   'removed.c',
+  'snapshots.c',
+  'space.c',
   'spread.c',
   'touch.c',
+  'tree_digest.c',
   'trial.c',
   'undo.c',
   'update.c',
@@ -21,3 +26,4 @@ core_sources += files(
 )
 subdir('bayou')
 subdir('optimistic')
+subdir('rebuild')

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/fs/snapshots.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/transaction.h"
 #include "core/replica/gossip/gossip.h"
@@ -32,6 +33,12 @@ static enum err apply_asked(struct lazy *l, struct request *request)
     struct fs_op op = request->op;
     if (op.code == FS_COMMIT && call && call->transaction)
         op.value = call->transaction->carried; /* gossip/optimistic/deeds.c */
+    if (stamp_less(STAMP_ZERO, request->at))   /* the journal would read the newest versions */
+        return fs_apply(&request->ws, replica_volume(l->replica), &op, &request->result);
+    if (rebuild_is_frozen(l) && !fs_only_reads(&op))
+        return ERR_MOVED;
+    if (op.ino == FS_SNAPSHOTS_INO && !l->orderer)
+        return lazy_snapshots_apply(l, request, &id);
     enum err err = journal_apply(l->journal, &request->ws, &op, &id, &request->result);
     if (err != ERR_BUSY || !journal_waits(l->journal) || !id.session)
         return err;
@@ -39,6 +46,8 @@ static enum err apply_asked(struct lazy *l, struct request *request)
     decide_want(l, journal_waits(l->journal));
     return err;
 }
+
+static void ended(struct request *request);
 
 static enum err apply(void *ctx, struct request *request)
 {
@@ -53,6 +62,8 @@ static enum err apply(void *ctx, struct request *request)
         return journal_give(l->journal, ws, &l->give.has, GIVE_MOST, result);
     if (request == &l->trim.request)
         return journal_trim(l->journal, ws, &l->trim.floor, result);
+    if (request->done == ended)
+        return ((struct work *)(void *)request)->apply((struct work *)(void *)request);
     return l->loaded ? apply_asked(l, request) : ERR_MOVED;
 }
 
@@ -61,6 +72,8 @@ static void committed(void *ctx, struct request *request)
     struct lazy *l = ctx;
     journal_committed(l->journal);
     l->interested |= request != &l->trim.request;
+    if (request != &l->trim.request)
+        lazy_space_update(l, request->ws.bytes);
     if (journal_decided(l->journal) != l->deciding.council.decided)
         decide_soon(l);
 }
@@ -132,6 +145,11 @@ static void backlog_end(struct lazy *l, const struct neighbour *from)
         backlog->until = now + (DEFER_FACTOR * took < most ? DEFER_FACTOR * took : most);
     if (from && past_covers(journal_past(l->journal), &from->has))
         backlog->until = 0;
+}
+
+void work_run(struct work *work, const struct fs_op *op)
+{
+    run(work, op);
 }
 
 /* --- what follows --- */
@@ -214,7 +232,7 @@ void work_load(struct lazy *l)
 
 void work_settle(struct lazy *l)
 {
-    if (l->take.busy || backlog_waits(l))
+    if (l->take.busy || l->cutting.busy || backlog_waits(l))
         return;
     backlog_begin(l, false);
     /* It has to end, also on a full disk: what is held back there is for that. */
@@ -223,7 +241,7 @@ void work_settle(struct lazy *l)
 
 void work_take(struct lazy *l, uint32_t from, struct bytes updates)
 {
-    if (l->take.busy || !updates.len)
+    if (l->take.busy || l->cutting.busy || rebuild_isolates(l) || !updates.len)
         return; /* it comes again */
     uint8_t *copy = allocated(malloc(updates.len));
     memcpy(copy, updates.data, updates.len);
@@ -248,7 +266,7 @@ void work_trim(struct lazy *l, const struct journal_floor *floor)
 
 bool work_busy(const struct lazy *l)
 {
-    return l->load.busy || l->take.busy || l->give.busy || l->trim.busy;
+    return l->load.busy || l->take.busy || l->give.busy || l->trim.busy || l->cutting.busy;
 }
 
 void work_abandon(struct lazy *l)
@@ -257,5 +275,6 @@ void work_abandon(struct lazy *l)
     request_abandon(&l->take.request);
     request_abandon(&l->give.request);
     request_abandon(&l->trim.request);
+    request_abandon(&l->cutting.request);
     free((void *)(uintptr_t)l->take.bytes.data);
 }

@@ -47,6 +47,8 @@ struct meeting {
     struct stamp at, last;
     enum agree_step step;
     uint32_t count, waiting;
+    bool lazy;
+    uint32_t first; /* the first node that has answered */
     struct part parts[ORAL_MOST];
 };
 
@@ -190,6 +192,11 @@ static void part_answered(void *ctx, enum err err, json_t *answer)
         give_up(part, why ? why : "it refused");
         return;
     }
+    if (m->lazy && !json_get_true(answer, "lazy")) {
+        give_up(part, "it runs an earlier release");
+        return;
+    }
+    m->first = m->first ? m->first : part->node;
     part->ready = json_get_true(answer, "ready");
     if (json_object_get(answer, "objects"))
         part->objects = json_get_integer(answer, "objects");
@@ -207,8 +214,10 @@ static json_t *question(const struct meeting *m)
         json_object_set_new(json, "at", report_stamp(m->at));
         json_object_set_new(json, "nodes", members_json(m, UINT32_MAX));
     }
-    if (m->step == AGREE_COUNT)
+    if (m->step == AGREE_COUNT) {
         json_object_set_new(json, "last", report_stamp(m->last));
+        json_object_set_new(json, "first", json_number(m->first));
+    }
     return json;
 }
 
@@ -302,6 +311,7 @@ void request_agree(struct ask *ask)
     struct env *env = ask->cell->env;
     struct meeting *m = zalloc(sizeof *m);
     m->ask = ask;
+    m->lazy = volume->sound && contract_is_lazy(&volume->contract);
     find_members(m, volume);
     if (m->count < 2 || m->count > ORAL_MOST) {
         uint32_t count = m->count;
@@ -312,8 +322,7 @@ void request_agree(struct ask *ask)
         else
             ask_fail(ask, ERR_NOTSUP,
                      "'%s' has %u replicas, and at most %u can agree in this way: with each more, "
-                     "they would have to say many times as much. pactfs scrub %s compares them "
-                     "with the primary.",
+                     "they would have to say many times as much. pactfs scrub %s compares them.",
                      volume->record.name, count, ORAL_MOST, volume->record.name);
         return;
     }

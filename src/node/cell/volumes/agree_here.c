@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "core/agreement/oral.h"
+#include "core/replica/gossip/lazy.h"
+#include "core/replica/gossip/tree_digest.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
@@ -43,6 +45,8 @@ struct agreement {
     uint64_t since_ns;
     struct object_key next; /* COUNTS */
     uint64_t hash, objects;
+    bool lazy;
+    const char *trouble; /* why a lazy replica has no digest */
 };
 
 static void unpin(struct agreement *a)
@@ -133,6 +137,27 @@ static void catch_up(struct env_timer *timer)
         count_on(timer);
     } else {
         start_timer(a, catch_up, 10 * CELL_MS);
+    }
+}
+
+static void await_digest(struct env_timer *timer)
+{
+    struct agreement *a = OWNER(timer, struct agreement, timer);
+    struct tree_sum sum;
+    enum err err = lazy_digest(a->host->manager, a->run, &sum);
+    bool late = cell_now(a->host->cell) - a->since_ns > CATCH_UP_NS;
+    if (err == ERR_NEED || (err == ERR_NOENT && !late)) {
+        start_timer(a, await_digest, 10 * CELL_MS);
+    } else if (err == OK) {
+        a->hash = sum.hash;
+        a->objects = sum.objects;
+        counted(a);
+    } else {
+        a->trouble = err == ERR_BUSY ? "changes arrived meanwhile; try again when there are fewer"
+                     : err == ERR_NOENT || err == ERR_TIMEOUT
+                         ? "it does not have the same updates as the others yet"
+                         : err_text(err);
+        failed(a, err);
     }
 }
 
@@ -234,7 +259,8 @@ static const char *obstacle(const struct host *host, struct stamp at)
         return "it is a witness, and holds nothing but votes";
     if (!status.whole || !status.member)
         return "it is catching up with the others";
-    return stamp_compare(store_last_stamp(host->store), at) >= 0
+    return !contract_is_lazy(&host->contract) &&
+                   stamp_compare(store_last_stamp(host->store), at) >= 0
                ? "its clock is ahead of the others'"
                : NULL;
 }
@@ -274,10 +300,12 @@ static void hold(struct ask *ask, struct host *host)
         ask_fail(ask, ERR_USAGE, "The request has no 'nodes', 2 to 7 with this one.");
         return;
     }
-    store_pin(host->store, at, &a->pin);
-    a->pinned = true;
+    a->lazy = contract_is_lazy(&host->contract);
+    a->pinned = !a->lazy;
+    if (a->pinned)
+        store_pin(host->store, at, &a->pin);
     start_timer(a, forgotten, IDLE_NS);
-    ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "ready", 1));
+    ask_finish(ask, json_pack("{s:b, s:b, s:b}", "ok", 1, "ready", 1, "lazy", a->lazy));
 }
 
 static bool has_passed(const struct agreement *a)
@@ -294,13 +322,15 @@ static json_t *take_step(struct agreement *a, enum agree_step step, const json_t
     if (a->stage == HAS_COUNTED || a->stage == HAS_SPOKEN) /* before, it holds on to old versions */
         start_timer(a, forgotten, IDLE_NS);
     if (step == AGREE_PASS) {
-        ready = has_passed(a);
+        ready = a->lazy || has_passed(a);
     } else if (step == AGREE_COUNT) {
         if (a->stage == HOLDS) {
             a->stage = CATCHES_UP;
             a->last = report_stamp_read(json_object_get(json, "last"));
             a->since_ns = cell_now(a->host->cell);
-            start_timer(a, catch_up, 0);
+            if (a->lazy && json_get_integer(json, "first") == a->host->cell->file.node)
+                lazy_compare(a->host->manager, a->run);
+            start_timer(a, a->lazy ? await_digest : catch_up, 0);
         }
         ready = a->stage >= HAS_COUNTED;
     } else if (step == AGREE_SPEAK) {
@@ -311,8 +341,8 @@ static json_t *take_step(struct agreement *a, enum agree_step step, const json_t
         ready = true;
         oral_print_all(&a->oral, text, sizeof text);
     }
-    return json_pack("{s:b, s:b, s:o, s:o, s:s}", "ok", 1, "ready", ready, "last",
-                     report_stamp(store_last_stamp(a->host->store)), "objects",
+    return json_pack("{s:b, s:b, s:b, s:o, s:o, s:s}", "ok", 1, "ready", ready, "lazy", a->lazy,
+                     "last", report_stamp(store_last_stamp(a->host->store)), "objects",
                      json_number(a->objects), "told", text);
 }
 
@@ -333,7 +363,11 @@ void request_agree_here(struct ask *ask)
         hold(ask, volume->host);
     } else {
         struct agreement *a = agreement_of(ask, volume);
-        if (a)
+        if (a && a->trouble) {
+            ask_fail(ask, ERR_BUSY, "%s", a->trouble);
+            host_agreement_end(volume->host);
+        } else if (a) {
             ask_finish(ask, take_step(a, (enum agree_step)step, ask->json));
+        }
     }
 }

@@ -12,6 +12,9 @@
  *     COUNT   make the digest of that state, once you have all that the others had then
  *     SPEAK   the rounds of the agreement
  *     REPORT  what were you told?
+ *
+ * Replicas that all take changes have no common moment. In COUNT, the `first` of them asks the
+ * others for digests of the updates that it has (core/replica/gossip/comparison.h).
  */
 #ifndef PACTFS_NODE_CELL_AGREEMENT_H
 #define PACTFS_NODE_CELL_AGREEMENT_H

@@ -75,15 +75,17 @@ static void scrubbed(struct rm_scrub *s)
     if (local->host->state == HOST_OPEN)
         rm_status(local->host->manager, &status);
     local->running = false;
-    local->compares =
-        contract_traits(contract)->byzantine || (!contract_is_lazy(contract) && !status.leads);
+    local->compares = contract_is_lazy(contract)
+                          ? s->compare_err != ERR_NOTSUP
+                          : contract_traits(contract)->byzantine || !status.leads;
     if (s->damaged)
         journal_error("volume %s: of %u damaged objects %llu were fetched anew",
                       local->host->volume->record.name, s->damaged, (unsigned long long)s->mended);
     tell_error(local, "the scrub has not ended", s->err);
     tell_error(local, "damaged objects could not be fetched anew", s->mend_err);
     tell_error(local, "damaged places stay in the log for now", s->discard_err);
-    tell_error(local, "this replica could not be compared with the primary", s->compare_err);
+    if (s->compare_err != ERR_NOTSUP)
+        tell_error(local, "this replica could not be compared with the others", s->compare_err);
 }
 
 void host_scrub_free(struct host *host)
@@ -107,6 +109,9 @@ static json_t *undone(const struct local_scrub *local)
         return json_sprintf("its replica was not read to the end: %s", err_text(scrub->err));
     if (scrub->compared || !local->compares)
         return NULL;
+    if (scrub->compare_err == ERR_BUSY && contract_is_lazy(&local->host->contract))
+        return json_string("its replica was not compared: a replica is being rebuilt, or changes "
+                           "arrived all the time");
     if (scrub->compare_err == OK || scrub->compare_err == ERR_BUSY)
         return json_string("its replica was not compared: it is restarting or catching up, its "
                            "disk is full, or the primary changed; pactfs status tells which");
@@ -122,18 +127,22 @@ static json_t *state_of(const struct local_scrub *local)
     if (local->host->state == HOST_OPEN)
         rm_status(local->host->manager, &status);
     json_int_t left = (json_int_t)scrub->damaged - (json_int_t)scrub->mended;
+    bool lazy = contract_is_lazy(&local->host->contract);
+    bool rebuilds = lazy && scrub->replaced && !status.member;
     json_t *json = json_pack(
         "{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:O}", "ok", 1, "running",
-        local->running || status.doubts > 0, "bytes_done", (json_int_t)scrub->store.bytes_done,
-        "bytes_total", (json_int_t)scrub->store.bytes_total, "records",
-        (json_int_t)scrub->store.records, "problems", (json_int_t)scrub->store.problems, "objects",
-        (json_int_t)scrub->damaged, "mended", (json_int_t)scrub->mended, "left",
+        local->running || status.doubts > 0 || rebuilds, "bytes_done",
+        (json_int_t)scrub->store.bytes_done, "bytes_total", (json_int_t)scrub->store.bytes_total,
+        "records", (json_int_t)scrub->store.records, "problems", (json_int_t)scrub->store.problems,
+        "objects", (json_int_t)scrub->damaged, "mended", (json_int_t)scrub->mended, "left",
         left > 0 ? left : 0, "from", (json_int_t)status.mended_from, "list", local->problems);
     /* A replica manager that was made since counts from 0. */
     bool counts = status.replaced >= local->replaced_before + scrub->replaced;
     json_object_set_new(
         json, "replaced",
         json_number(counts ? status.replaced - local->replaced_before : scrub->replaced));
+    if (lazy && scrub->replaced)
+        json_object_set_new(json, "rebuilt_from", json_number(scrub->from));
     if (!local->running)
         json_object_set_new(json, "undone", undone(local));
     json_object_set_new(json, "compared", json_boolean(scrub->compared));
@@ -210,7 +219,7 @@ struct scrubbing {
     struct env_timer timer;
     char uuid[33];
     uint32_t count;
-    bool lazy;         /* the replicas differ until they have gossiped */
+    bool lazy;         /* each replica compares itself with all others */
     bool partial;      /* one node was asked for */
     bool looked_again; /* a primary may have learned from a backup that it erred */
     struct part parts[GROUP_MAX];
@@ -328,7 +337,8 @@ static json_t *repairs(const struct scrubbing *scrubbing)
     for (uint32_t i = 0; i < scrubbing->count; i++) {
         const struct part *part = &scrubbing->parts[i];
         json_t *row = json_pack("{s:I}", "node", (json_int_t)part->node);
-        const char *names[] = {"problems", "objects", "mended", "left", "from", "replaced"};
+        const char *names[] = {"problems", "objects",  "mended",      "left",
+                               "from",     "replaced", "rebuilt_from"};
         for (size_t n = 0; n < sizeof names / sizeof *names; n++)
             json_object_set_new(row, names[n],
                                 json_integer(json_get_integer(part->state, names[n])));
@@ -358,13 +368,13 @@ static uint32_t count_of(const struct scrubbing *scrubbing, const char *flag)
 }
 
 /* Why there is nothing to compare; NULL: there is. */
-static const char *incomparable(const struct scrubbing *scrubbing)
+static const char *incomparable(const struct scrubbing *scrubbing, bool done)
 {
-    if (scrubbing->lazy)
-        return "with lazy replication they may differ at any time";
     if (scrubbing->partial)
         return "only one node was asked for";
-    return scrubbing->count - count_of(scrubbing, "witness") < 2 ? "there is only one" : NULL;
+    if (scrubbing->count - count_of(scrubbing, "witness") < 2)
+        return "there is only one";
+    return scrubbing->lazy && done ? "a node runs an earlier release" : NULL;
 }
 
 static json_t *undone_list(const struct scrubbing *scrubbing)
@@ -388,7 +398,7 @@ static void finish_well(const struct scrubbing *scrubbing)
     uint32_t equal = count_of(scrubbing, "compared");
     bool done = json_array_size(left_undone) == 0;
     bool compared = done && equal > 0 && equal + 1 >= copies;
-    const char *needless = compared ? NULL : incomparable(scrubbing);
+    const char *needless = compared ? NULL : incomparable(scrubbing, done);
     ask_finish(scrubbing->ask,
                json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o, s:s*}",
                          "ok", 1, "compared", compared, "bytes", sum(scrubbing, "bytes_done"),

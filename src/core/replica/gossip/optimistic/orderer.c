@@ -415,6 +415,12 @@ void orderer_leave(struct orderer *o)
     say_all(o);
 }
 
+void orderer_return(struct orderer *o)
+{
+    if (o)
+        o->leaves = false;
+}
+
 void orderer_free(struct orderer *o)
 {
     if (!o)

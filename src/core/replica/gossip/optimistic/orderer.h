@@ -38,5 +38,6 @@ void orderer_heard(struct orderer *o, uint32_t from, const struct message *m);
 void orderer_stored(struct orderer *o);
 /* The process ends: somebody else may order at once. */
 void orderer_leave(struct orderer *o);
+void orderer_return(struct orderer *o); /* it takes part again after all */
 
 #endif

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * base.c: see base.h. The updates are read from the last to the first, so the oldest before-image
+ * of each object is the one that stays.
+ */
+#include "core/replica/gossip/rebuild/base.h"
+
+#include <stdlib.h>
+
+#include "core/base/grow.h"
+#include "core/base/hash_table.h"
+#include "core/fs/dir.h"
+#include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/private.h"
+
+struct image {
+    uint64_t key[3]; /* kind, ino, sub */
+    struct object_version version;
+};
+
+struct changed {
+    uint64_t ino;
+    enum base_change change;
+    struct old_name *names;
+};
+
+static const struct hash_shape image_shape = {sizeof(uint64_t[3]), sizeof(struct image)};
+static const struct hash_shape changed_shape = {sizeof(uint64_t), sizeof(struct changed)};
+
+struct base {
+    struct journal *j;
+    struct store *store;
+    uint64_t since;
+    uint32_t unread; /* records, from the first on */
+    bool complete;
+    struct hash_table images, changed;
+    struct old_name **names;
+    uint32_t name_count, name_room;
+    struct arena arena, scratch;
+};
+
+struct base *base_new(struct journal *j, struct store *store, uint64_t since)
+{
+    struct base *base = zalloc(sizeof *base);
+    INVARIANT(journal_is_settled(j));
+    plan_forget(j);
+    *base = (struct base){.j = j, .store = store, .since = since, .unread = j->count};
+    arena_init(&base->arena);
+    arena_init(&base->scratch);
+    return base;
+}
+
+void base_free(struct base *base)
+{
+    if (!base)
+        return;
+    hash_free(&base->images);
+    hash_free(&base->changed);
+    arena_free(&base->arena);
+    arena_free(&base->scratch);
+    free(base->names);
+    free(base);
+}
+
+static struct bytes keep(struct base *base, struct bytes bytes)
+{
+    return (struct bytes){arena_copy(&base->arena, bytes.data, bytes.len), bytes.len};
+}
+
+static const struct image *image_of(const struct base *base, struct object_key key)
+{
+    const uint64_t words[] = {key.kind, key.ino, key.sub};
+    return hash_find(&base->images, image_shape, words);
+}
+
+static bool bucket_has(const struct dir_bucket *bucket, struct bytes name, uint64_t ino)
+{
+    for (uint32_t i = 0; i < bucket->count; i++) {
+        const struct dir_entry *entry = &bucket->entries[i];
+        if (entry->ino == ino && entry->name.len == name.len &&
+            memcmp(entry->name.data, name.data, name.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum err bucket_of(struct base *base, const struct object_version *version,
+                          struct dir_bucket *out)
+{
+    out->count = 0;
+    return version->present ? bucket_decode(&base->scratch, version->value, out) : OK;
+}
+
+/* --- loading --- */
+
+static void note_change(struct base *base, uint64_t ino, enum base_change change)
+{
+    struct changed *changed = hash_add(&base->changed, changed_shape, &ino, NULL);
+    if (changed->change < change)
+        changed->change = change;
+}
+
+static void note_image(struct base *base, const struct write *write, bool appends)
+{
+    const struct object_key *key = &write->key;
+    const uint64_t words[] = {key->kind, key->ino, key->sub};
+    if (key->kind == OBJECT_BLOCK)
+        note_change(base, key->ino, appends ? BASE_APPENDED : BASE_REWRITTEN);
+    if (key->kind != OBJECT_INODE && key->kind != OBJECT_DIRENT && key->kind != OBJECT_XATTR)
+        return;
+    note_change(base, key->ino, BASE_METADATA);
+    struct image *image = hash_add(&base->images, image_shape, words, NULL);
+    image->version = (struct object_version){.present = write->action == WRITE_PUT};
+    if (image->version.present)
+        image->version.value = keep(base, write->value);
+}
+
+static bool only_appends(struct workspace *ws, struct bytes encoded)
+{
+    struct apart_change change;
+    struct update update;
+    return update_unpack(encoded, &ws->arena, &update) == OK && !update_only_orders(&update) &&
+           !bundle_is(update.change) && ruled_decode(update.change, &ws->arena, &change) == OK &&
+           change.op.code == FS_WRITE && change.contents && change.contents->appends;
+}
+
+static enum err load_record(struct base *base, struct workspace *ws, const struct record *record)
+{
+    struct blob update, undo;
+    uint64_t mark = ws_mark(ws);
+    enum err err = blob_get(base->j, ws, blob_key(BLOB_UPDATE, record->seq), &update);
+    if (err == OK)
+        err = blob_get(base->j, ws, blob_key(BLOB_UNDO, record->seq), &undo);
+    if (err == OK)
+        err = undo_apply(base->j, ws, undo.body, 0);
+    for (uint64_t i = record->steps.count; err == OK && i > 0; i--) {
+        err = blob_get(base->j, ws, blob_key(BLOB_UNDO, record->steps.first + i - 1), &undo);
+        if (err == OK)
+            err = undo_apply(base->j, ws, undo.body, 0);
+    }
+    if (err == OK) {
+        struct write_set writes = ws_write_set(ws);
+        bool appends = only_appends(ws, update.body);
+        for (size_t i = 0; i < writes.count; i++)
+            note_image(base, &writes.items[i], appends);
+    }
+    ws_rollback(ws, mark);
+    return err;
+}
+
+static void add_old_name(struct base *base, uint64_t dir, const struct dir_entry *entry)
+{
+    struct changed *changed = hash_add(&base->changed, changed_shape, &entry->ino, NULL);
+    struct old_name *old = ARENA_NEW(&base->arena, struct old_name);
+    *old = (struct old_name){
+        .dir = dir, .ino = entry->ino, .name = keep(base, entry->name), .next = changed->names};
+    changed->names = old;
+    base->names = grow(base->names, base->name_count, &base->name_room, sizeof(struct old_name *));
+    base->names[base->name_count++] = old;
+}
+
+static enum err find_old_names(struct base *base, const struct image *image)
+{
+    const struct object_key key = {OBJECT_DIRENT, image->key[1], image->key[2]};
+    struct object_version version;
+    struct dir_bucket then, now;
+    arena_reset(&base->scratch);
+    enum err err = bucket_of(base, &image->version, &then);
+    if (err == OK)
+        err = store_get(base->store, key, STAMP_MAX, &version);
+    if (err == OK)
+        err = bucket_of(base, &version, &now);
+    for (uint32_t i = 0; err == OK && i < then.count; i++)
+        if (!bucket_has(&now, then.entries[i].name, then.entries[i].ino))
+            add_old_name(base, key.ino, &then.entries[i]);
+    return err;
+}
+
+enum err base_load(struct base *base, struct workspace *ws, struct fs_result *result)
+{
+    const struct image *images = base->images.entries;
+    enum err err = OK;
+    while (base->unread && base->j->records[base->unread - 1]->id.time <= base->since)
+        base->unread--;
+    *result = (struct fs_result){.end = base->unread == 0};
+    if (base->unread) {
+        err = load_record(base, ws, base->j->records[base->unread - 1]);
+        base->unread -= err == OK;
+        return err;
+    }
+    for (uint32_t i = 0; !base->complete && err == OK && i < base->images.count; i++)
+        if (images[i].key[0] == OBJECT_DIRENT)
+            err = find_old_names(base, &images[i]);
+    base->complete = true;
+    return err;
+}
+
+/* --- questions --- */
+
+static enum err supply(const struct base *base, struct workspace *ws)
+{
+    for (uint32_t i = 0; i < ws->need_count; i++) {
+        const struct ws_need need = ws->needs[i];
+        const struct image *image = image_of(base, need.key);
+        struct object_version version = image ? image->version : (struct object_version){0};
+        if (need.type != WS_NEED_OBJECT || object_kind_is_block(need.key.kind))
+            return ERR_BUSY;
+        enum err err = image ? OK : store_get(base->store, need.key, STAMP_MAX, &version);
+        if (err != OK)
+            return err;
+        ws_supply(ws, need.key, &version);
+    }
+    ws_clear_needs(ws);
+    return OK;
+}
+
+enum err base_read(const struct base *base, struct workspace *ws, const struct fs_op *op,
+                   struct fs_result *result)
+{
+    for (;;) {
+        enum err err = fs_apply(ws, base->j->options.volume, op, result);
+        if (err != ERR_NEED || (err = supply(base, ws)) != OK)
+            return err;
+    }
+}
+
+bool base_has_entry(struct base *base, uint64_t dir, const struct fs_entry *entry)
+{
+    const struct object_key key = {OBJECT_DIRENT, dir, entry->cookie & ~(uint64_t)(DIR_SLOTS - 1)};
+    const struct image *image = image_of(base, key);
+    struct dir_bucket bucket;
+    arena_reset(&base->scratch);
+    return !image || (bucket_of(base, &image->version, &bucket) == OK &&
+                      bucket_has(&bucket, entry->name, entry->attr.ino));
+}
+
+enum base_change base_change_of(const struct base *base, uint64_t ino)
+{
+    const struct changed *changed = hash_find(&base->changed, changed_shape, &ino);
+    return changed ? changed->change : BASE_UNCHANGED;
+}
+
+struct old_name *base_old_names(const struct base *base, uint64_t ino)
+{
+    const struct changed *changed = hash_find(&base->changed, changed_shape, &ino);
+    return changed ? changed->names : NULL;
+}
+
+struct old_name *base_old_name_at(const struct base *base, uint32_t index)
+{
+    return index < base->name_count ? base->names[index] : NULL;
+}
+
+void base_rename(struct base *base, struct old_name *old, uint64_t dir, struct bytes name)
+{
+    old->dir = dir;
+    old->name = keep(base, name);
+}

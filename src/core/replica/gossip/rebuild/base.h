@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * base.h: the base of a three-way merge: this replica's tree before its updates after some time.
+ * It is read from the undo log, and holds inodes, names and attributes, but no file contents.
+ */
+#ifndef PACTFS_REPLICA_GOSSIP_BASE_H
+#define PACTFS_REPLICA_GOSSIP_BASE_H
+
+#include "core/fs/fs.h"
+#include "core/store/store.h"
+
+struct journal;
+struct base;
+
+/* A name that the base has and the replica has removed or moved. */
+struct old_name {
+    uint64_t dir, ino;
+    struct bytes name;
+    bool done;             /* the caller's */
+    struct old_name *next; /* of the same inode */
+};
+
+/* Never NULL. The journal is settled, and neither it nor the tree changes until base_free. */
+struct base *base_new(struct journal *j, struct store *store, uint64_t since);
+void base_free(struct base *base);
+/* Reads one more update, as fs_apply, and writes nothing. result->end: the base is complete, and
+ * the functions below may be called. */
+enum err base_load(struct base *base, struct workspace *ws, struct fs_result *result);
+
+/* GETATTR or GETXATTR, at once. BUSY: the value is too long to be in the base. */
+enum err base_read(const struct base *base, struct workspace *ws, const struct fs_op *op,
+                   struct fs_result *result);
+/* Does the base have this entry of the replica's directory too? */
+bool base_has_entry(struct base *base, uint64_t dir, const struct fs_entry *entry);
+
+enum base_change {
+    BASE_UNCHANGED,
+    BASE_METADATA,  /* attributes, or the names in a directory */
+    BASE_APPENDED,  /* that, and writes with O_APPEND */
+    BASE_REWRITTEN, /* any other change of the contents */
+};
+enum base_change base_change_of(const struct base *base, uint64_t ino);
+
+/* The old names of one inode, or NULL; all old names, by index, then NULL. */
+struct old_name *base_old_names(const struct base *base, uint64_t ino);
+struct old_name *base_old_name_at(const struct base *base, uint32_t index);
+/* The file has another name now, which is copied. */
+void base_rename(struct base *base, struct old_name *old, uint64_t dir, struct bytes name);
+
+#endif

@@ -1,0 +1,1 @@
+core_sources += files('base.c', 'rebuild.c', 'salvage.c', 'script.c')

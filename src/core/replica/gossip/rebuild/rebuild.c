@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * rebuild.c: see rebuild.h.
+ */
+#include "core/replica/gossip/rebuild/rebuild.h"
+
+#include "core/replica/clients/serve.h"
+#include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/optimistic/orderer.h"
+#include "core/replica/gossip/rebuild/salvage.h"
+#include "core/store/replicate.h"
+
+#define HOLD_MAX    5u /* times `failover`: so long the clients of a frozen replica wait for it */
+#define BACKOFF_MAX 6u
+
+/* --- the horizon --- */
+
+static bool write_note(struct lazy *l, bool with_horizon)
+{
+    l->rebuild.noted = with_horizon;
+    bool written = lazy_write_note(l) == OK;
+    l->rebuild.noted = written == with_horizon;
+    return written;
+}
+
+void rebuild_start(struct lazy *l)
+{
+    struct rebuild *r = &l->rebuild;
+    r->unconfirmed = true;
+    /* A floor after the horizon: 0.2 has used the store since, and has left the note alone. */
+    if (r->noted && r->horizon >= journal_past(l->journal)->floor)
+        return;
+    r->horizon = journal_time(l->journal);
+    write_note(l, true);
+}
+
+uint64_t rebuild_horizon(const struct lazy *l)
+{
+    return l->rebuild.unconfirmed ? l->rebuild.horizon : journal_time(l->journal);
+}
+
+uint64_t rebuild_limit(const struct lazy *l, uint64_t time)
+{
+    return l->rebuild.unconfirmed && l->rebuild.horizon < time ? l->rebuild.horizon : time;
+}
+
+static void confirmed(struct store_sync *sync, enum err err)
+{
+    struct lazy *l = OWNER(sync, struct lazy, rebuild.sync);
+    l->rebuild.syncing = false;
+    l->rebuild.unconfirmed = err != OK || l->rebuild.stale;
+    lazy_broke(l, err);
+}
+
+/* RB2 */
+static void confirm(struct lazy *l)
+{
+    struct rebuild *r = &l->rebuild;
+    bool all = !r->stale && l->group.wanted;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        all &= l->neighbours[i].confirms;
+    if (!all && !r->noted) {
+        write_note(l, true);
+    } else if (all && write_note(l, false)) {
+        r->syncing = true;
+        r->sync.done = confirmed;
+        store_sync(l->store, &r->sync);
+    }
+}
+
+/* --- freezing --- */
+
+static uint32_t updates_after_horizon(const struct lazy *l, uint32_t node)
+{
+    return journal_lacks(l->journal, &(struct past){.floor = l->rebuild.horizon}, node);
+}
+
+static void freeze(struct lazy *l, uint32_t peer)
+{
+    struct rebuild *r = &l->rebuild;
+    r->stage = REBUILD_SALVAGES;
+    r->peer = peer;
+    r->frozen_ns = now_ns(l);
+    orderer_leave(l->orderer);
+    gossip_tell(l, peer, false);
+}
+
+static void become_stale(struct lazy *l)
+{
+    struct rebuild *r = &l->rebuild;
+    if (!r->unconfirmed) /* it was taken out of the volume, and has come back */
+        r->horizon = journal_past(l->journal)->floor;
+    r->stale = r->unconfirmed = true;
+    r->stage = REBUILD_WAITS;
+    tell(&l->group,
+         "this replica is older than what the others still know, as after a restore from a backup: "
+         "it hands over its %u changes since then, and copies the volume",
+         updates_after_horizon(l, l->group.net->self));
+}
+
+void rebuild_heard(struct lazy *l, struct neighbour *n, uint64_t floor, bool echoes)
+{
+    struct rebuild *r = &l->rebuild;
+    if (!l->serves || l->broken || !n->whole)
+        return;
+    bool behind = floor > rebuild_horizon(l);
+    n->confirms |= echoes && !behind;
+    /* The others do not wait for a replica that leaves. */
+    if (behind && r->stage == REBUILD_NONE && (r->unconfirmed || !l->leaves))
+        become_stale(l);
+    if (r->stage == REBUILD_WAITS && now_ns(l) >= r->next_ns)
+        freeze(l, n->node);
+}
+
+void rebuild_from(struct lazy *l, uint32_t peer)
+{
+    if (l->rebuild.stage != REBUILD_NONE)
+        return;
+    tell(&l->group,
+         "this replica differs from that of node %u, although both have the same updates: it hands "
+         "over the files that differ, and copies the volume",
+         peer);
+    freeze(l, peer);
+}
+
+/* --- salvaging --- */
+
+static void give_up(struct lazy *l, enum err err)
+{
+    struct rebuild *r = &l->rebuild;
+    tell(&l->group,
+         "node %u has not taken the files that only this replica has: %s; they stay here", r->peer,
+         err_text(err));
+    r->stage = r->stale ? REBUILD_WAITS : REBUILD_NONE;
+    r->next_ns = now_ns(l) + (l->timing.failover << r->failures);
+    r->failures += r->failures < BACKOFF_MAX;
+    orderer_return(l->orderer);
+}
+
+static void salvage(struct lazy *l)
+{
+    struct rebuild *r = &l->rebuild;
+    enum err err = OK;
+    if (!r->salvage && (work_busy(l) || !journal_is_settled(l->journal)))
+        return;
+    if (!r->salvage && r->stale && !updates_after_horizon(l, l->group.net->self)) {
+        r->stage = REBUILD_LINGERS;
+        r->next_ns = 0;
+        return;
+    }
+    if (!r->salvage)
+        r->salvage = salvage_new(l, r->peer, r->stale ? &r->horizon : NULL);
+    script_tick(salvage_script(r->salvage));
+    if (!script_ended(salvage_script(r->salvage), &err))
+        return;
+    salvage_free(r->salvage);
+    r->salvage = NULL;
+    r->stage = REBUILD_LINGERS;
+    r->next_ns = now_ns(l) + 2 * l->timing.heartbeat;
+    if (err != OK)
+        give_up(l, err);
+}
+
+/* --- discarding: the next replica manager finds no volume in the store, and asks for a copy --- */
+
+static void discarded(struct store_sync *sync, enum err err)
+{
+    struct lazy *l = OWNER(sync, struct lazy, rebuild.sync);
+    l->rebuild.syncing = false;
+    if (!l->broken)
+        l->broken = err ? err : ERR_LOG_GONE;
+}
+
+static void discard(struct lazy *l)
+{
+    struct rebuild *r = &l->rebuild;
+    tell(&l->group, "node %u has all that this replica had alone; the volume is copied now",
+         r->peer);
+    r->stage = REBUILD_DISCARDS;
+    l->serves = r->noted = false;
+    lazy_set_whole(l, false);
+    r->syncing = true;
+    r->sync.done = discarded;
+    store_sync(l->store, &r->sync);
+}
+
+void rebuild_tick(struct lazy *l)
+{
+    const struct rebuild *r = &l->rebuild;
+    if (!l->serves || l->broken || r->syncing)
+        return;
+    if (r->unconfirmed)
+        confirm(l);
+    if (r->stage == REBUILD_SALVAGES)
+        salvage(l);
+    if (r->stage == REBUILD_LINGERS && now_ns(l) >= r->next_ns && !r->syncing)
+        discard(l);
+}
+
+void rebuild_free(struct lazy *l)
+{
+    salvage_free(l->rebuild.salvage);
+    l->rebuild.salvage = NULL;
+}
+
+/* --- what the rest of the replica manager asks --- */
+
+bool rebuild_busy(const struct lazy *l)
+{
+    const struct rebuild *r = &l->rebuild;
+    return r->syncing || (r->salvage && script_busy(salvage_script(r->salvage)));
+}
+
+bool rebuild_isolates(const struct lazy *l)
+{
+    return l->rebuild.stage != REBUILD_NONE;
+}
+
+bool rebuild_is_frozen(const struct lazy *l)
+{
+    return l->rebuild.stage >= REBUILD_SALVAGES;
+}
+
+bool rebuild_keeps_clients(const struct lazy *l)
+{
+    return !rebuild_is_frozen(l) ||
+           now_ns(l) - l->rebuild.frozen_ns < HOLD_MAX * l->timing.failover;
+}
+
+/* A client that went to the peer now would miss its own changes there, or overtake them. */
+bool rebuild_deliver(struct lazy *l, uint32_t from, const struct message *m)
+{
+    const struct rebuild *r = &l->rebuild;
+    if (r->salvage && script_deliver(salvage_script(r->salvage), from, m))
+        return true;
+    if (m->kind != MESSAGE_REQUEST || !rebuild_is_frozen(l) || !l->serves ||
+        !rebuild_keeps_clients(l))
+        return false;
+    if (fs_only_reads(&m->op) && !l->orderer && !neighbour_find(l, from)) /* RB3 */
+        return false;
+    serve_refuse(l->clients, from, m, ERR_AGAIN);
+    return true;
+}
+
+uint64_t rebuild_unsent(const struct lazy *l)
+{
+    const struct rebuild *r = &l->rebuild;
+    if (r->stage != REBUILD_WAITS && r->stage != REBUILD_SALVAGES)
+        return 0;
+    uint32_t count = r->stale ? updates_after_horizon(l, l->group.net->self) : 0;
+    return count ? count : 1;
+}

@@ -1,0 +1,653 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * salvage.c: see salvage.h. It loads the base, walks this replica's tree with one step for each
+ * name, and then removes the names that were removed here. Inodes of the base have the same
+ * numbers on both replicas.
+ */
+#include "core/replica/gossip/rebuild/salvage.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/base/date.h"
+#include "core/base/grow.h"
+#include "core/base/hash_table.h"
+#include "core/fs/dir.h"
+#include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/rebuild/base.h"
+
+#define EXTENSION_MAX 16u
+#define EDITS_MAX     4u
+
+struct name {
+    uint8_t data[FS_NAME_MAX + 1];
+    size_t len;
+};
+
+/* A directory on the walk's path. */
+struct frame {
+    struct fs_attr attr;
+    struct name name;
+    uint64_t cookie; /* of the last entry that was visited */
+    uint64_t theirs; /* the directory that takes its entries; 0: not known yet */
+    bool all_new;    /* the base does not count for its entries */
+};
+
+/* What has become of one of this replica's inodes. */
+struct outcome {
+    uint64_t ino;
+    uint64_t copy; /* the peer's file with its new contents, or 0 */
+    bool edited;   /* the peer's inode was unchanged until the salvage changed it */
+};
+static const struct hash_shape outcome_shape = {sizeof(uint64_t), sizeof(struct outcome)};
+
+/* What a step changes in the salvage when it has succeeded: SC1. */
+struct effects {
+    uint64_t edited[EDITS_MAX];
+    uint32_t edit_count;
+    struct old_name *moved, *parked;
+    uint64_t parked_dir, copy;
+    struct name parked_name, conflict;
+};
+
+struct salvage {
+    struct lazy *l;
+    struct script *script;
+    struct base *base;
+    uint64_t since;
+    enum { STAGE_LOAD, STAGE_WALK, STAGE_REMOVE, STAGE_END } stage;
+    struct frame *frames;
+    uint32_t depth, room;
+    uint32_t next_old; /* STAGE_REMOVE: index of an old name */
+    bool removed;      /* something, in this pass over them */
+    struct hash_table outcomes;
+    struct effects effects;
+};
+
+/* One name of this replica. An attribute's `ino` is 0 where there is no such file. */
+struct item {
+    struct bytes name;
+    struct fs_attr mine, base, theirs;
+    enum base_change change;
+    bool placed; /* the base has it under this name */
+};
+
+static struct bytes bytes_of(const struct name *name)
+{
+    return (struct bytes){name->data, name->len};
+}
+
+static struct name name_of(struct bytes bytes)
+{
+    struct name name = {.len = bytes.len};
+    memcpy(name.data, bytes.data, bytes.len);
+    return name;
+}
+
+static bool is_equal(struct bytes a, struct bytes b)
+{
+    return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
+}
+
+static uint32_t type_of(const struct fs_attr *attr)
+{
+    return attr->mode & FS_TYPE;
+}
+
+/* --- looking --- */
+
+static struct fs_attr stat_at(struct salvage *v, enum side side, uint64_t ino)
+{
+    struct fs_result result = {0};
+    if (side != SIDE_BASE || v->base)
+        script_try(v->script, side, (struct fs_op){.code = FS_GETATTR, .ino = ino}, &result);
+    return result.attr.ino == ino && result.attr.nlink ? result.attr : (struct fs_attr){0};
+}
+
+static struct fs_attr look_up(struct salvage *v, uint64_t dir, struct bytes name)
+{
+    struct fs_result result;
+    script_try(v->script, SIDE_THEIRS, (struct fs_op){.code = FS_LOOKUP, .ino = dir, .name = name},
+               &result);
+    return result.attr;
+}
+
+static struct outcome outcome_of(const struct salvage *v, uint64_t ino)
+{
+    const struct outcome *found = hash_find(&v->outcomes, outcome_shape, &ino);
+    return found ? *found : (struct outcome){0};
+}
+
+/* SV2. Every change of an inode sets its ctime. */
+static bool is_unchanged(struct salvage *v, const struct fs_attr *theirs)
+{
+    const struct fs_attr base = stat_at(v, SIDE_BASE, theirs->ino);
+    return base.ino && (base.ctime == theirs->ctime || outcome_of(v, theirs->ino).edited);
+}
+
+static void note_edit(struct salvage *v, const struct fs_attr *theirs)
+{
+    INVARIANT(v->effects.edit_count < EDITS_MAX);
+    if (is_unchanged(v, theirs))
+        v->effects.edited[v->effects.edit_count++] = theirs->ino;
+}
+
+static struct bytes target_of(struct salvage *v, enum side side, uint64_t ino)
+{
+    return script_do(v->script, side, (struct fs_op){.code = FS_READLINK, .ino = ino}).value;
+}
+
+static bool has_same_contents(struct salvage *v, const struct fs_attr *mine,
+                              const struct fs_attr *theirs)
+{
+    if (!theirs->ino || type_of(mine) != type_of(theirs))
+        return false;
+    if (type_of(mine) == FS_REG)
+        return mine->size == theirs->size && script_same(v->script, mine, theirs->ino);
+    if (type_of(mine) != FS_LNK)
+        return mine->rdev == theirs->rdev;
+    struct bytes own = target_of(v, SIDE_MINE, mine->ino);
+    return is_equal(own, target_of(v, SIDE_THEIRS, theirs->ino));
+}
+
+/* --- attributes: one that was changed here is set there, unless it was changed there too --- */
+
+struct value {
+    enum err err;
+    struct bytes bytes;
+};
+
+static struct value get_xattr(struct salvage *v, enum side side, uint64_t ino, struct bytes name)
+{
+    struct fs_result result;
+    enum err err = script_try(
+        v->script, side, (struct fs_op){.code = FS_GETXATTR, .ino = ino, .name = name}, &result);
+    return (struct value){err, result.value};
+}
+
+static bool is_same_value(struct value a, struct value b)
+{
+    return a.err == b.err && is_equal(a.bytes, b.bytes);
+}
+
+static void merge_xattr(struct salvage *v, const struct item *item, struct bytes name)
+{
+    struct value mine = get_xattr(v, SIDE_MINE, item->mine.ino, name);
+    struct value theirs = get_xattr(v, SIDE_THEIRS, item->theirs.ino, name);
+    struct value base = item->base.ino ? get_xattr(v, SIDE_BASE, item->base.ino, name) : theirs;
+    if (base.err == ERR_BUSY)
+        base = item->base.ctime == item->theirs.ctime ? theirs : mine;
+    if (is_same_value(mine, base) || !is_same_value(theirs, base))
+        return;
+    script_try(v->script, SIDE_THEIRS,
+               (struct fs_op){.code = mine.err == OK ? FS_SETXATTR : FS_REMOVEXATTR,
+                              .ino = item->theirs.ino,
+                              .name = name,
+                              .value = mine.bytes},
+               NULL);
+}
+
+static void merge_xattrs_of(struct salvage *v, const struct item *item, enum side side)
+{
+    uint64_t ino = side == SIDE_MINE ? item->mine.ino : item->theirs.ino;
+    struct fs_result list;
+    script_try(v->script, side, (struct fs_op){.code = FS_LISTXATTR, .ino = ino}, &list);
+    for (size_t at = 0; at < list.value.len;) {
+        struct bytes name = {list.value.data + at, 0};
+        while (at + name.len < list.value.len && name.data[name.len])
+            name.len++;
+        merge_xattr(v, item, name);
+        at += name.len + 1;
+    }
+}
+
+/* Without a base the peer's file is a new copy, which gets all attributes. */
+static void merge_attributes(struct salvage *v, const struct item *item)
+{
+    const struct fs_attr *mine = &item->mine, *theirs = &item->theirs;
+    const struct fs_attr *base = item->base.ino ? &item->base : theirs;
+    struct fs_op op = {.code = FS_SETATTR, .ino = theirs->ino, .attr = *mine};
+    op.attr.mode &= FS_PERM;
+    if (mine->uid != base->uid && theirs->uid == base->uid)
+        op.set |= FS_SET_UID;
+    if (mine->gid != base->gid && theirs->gid == base->gid)
+        op.set |= FS_SET_GID;
+    if (mine->mode != base->mode && theirs->mode == base->mode)
+        op.set |= FS_SET_MODE;
+    if (type_of(mine) != FS_DIR && mine->mtime != base->mtime && theirs->mtime == base->mtime)
+        op.set |= FS_SET_MTIME;
+    if (op.set)
+        script_try(v->script, SIDE_THEIRS, op, NULL);
+    merge_xattrs_of(v, item, SIDE_MINE);
+    merge_xattrs_of(v, item, SIDE_THEIRS);
+}
+
+/* --- names --- */
+
+/* "report.node2-2026-12-21T09.35.46Z.odt", and with "-2" and so on for later attempts. */
+static struct name conflict_name(const struct salvage *v, struct bytes name,
+                                 const struct fs_attr *file, uint32_t attempt)
+{
+    char time[DATE_TIME_MAX], count[16] = "", mark[80];
+    size_t stem = name.len;
+    for (size_t i = 1; i < name.len; i++)
+        if (name.data[i] == '.' && name.len - i <= EXTENSION_MAX)
+            stem = i;
+    if (attempt > 1)
+        (void)snprintf(count, sizeof count, "-%u", attempt);
+    date_time_print(file->mtime > 0 ? (uint64_t)file->mtime / 1000000000 : 0, time);
+    (void)snprintf(mark, sizeof mark, ".node%u-%s%s", v->l->group.net->self, time, count);
+    const struct bytes extension = {name.data + stem, name.len - stem};
+    size_t room = FS_NAME_MAX - strlen(mark) - extension.len;
+    while (stem > room || (stem && stem < name.len && (name.data[stem] & 0xc0) == 0x80))
+        stem--;
+    struct name out = {.len = stem + strlen(mark) + extension.len};
+    uint8_t *at = out.data;
+    bytes_copy(&at, (struct bytes){name.data, stem});
+    bytes_copy(&at, bytes_from(mark));
+    bytes_copy(&at, extension);
+    return out;
+}
+
+static struct fs_op rename_op(uint64_t dir, struct bytes name, uint64_t to, struct bytes new_name)
+{
+    return (struct fs_op){.code = FS_RENAME,
+                          .ino = dir,
+                          .name = name,
+                          .ino2 = to,
+                          .name2 = new_name,
+                          .flags = FS_RENAME_NOREPLACE};
+}
+
+/* Where one of this replica's files goes at the peer. */
+struct spot {
+    uint64_t dir;
+    struct name name;
+    uint64_t found; /* the file is there already, with this number */
+    bool replaces, conflicts;
+};
+
+/* The peer's file has lost this name here. It steps aside until its own turn comes. */
+static bool park(struct salvage *v, const struct spot *spot, const struct fs_attr *theirs)
+{
+    struct old_name *old = v->base ? base_old_names(v->base, theirs->ino) : NULL;
+    struct bytes name = bytes_of(&spot->name);
+    while (old && (old->done || old->dir != spot->dir || !is_equal(old->name, name)))
+        old = old->next;
+    if (!old || v->effects.parked)
+        return false;
+    bool stays = stat_at(v, SIDE_MINE, theirs->ino).ino || type_of(theirs) == FS_DIR;
+    struct name aside = conflict_name(v, name, theirs, 1);
+    if ((!stays && !is_unchanged(v, theirs)) ||
+        script_try(v->script, SIDE_THEIRS, rename_op(spot->dir, name, spot->dir, bytes_of(&aside)),
+                   NULL) != OK)
+        return false;
+    note_edit(v, theirs);
+    v->effects.parked = old;
+    v->effects.parked_dir = spot->dir;
+    v->effects.parked_name = aside;
+    return true;
+}
+
+/* SV2 */
+static bool may_replace(struct salvage *v, const struct fs_attr *mine, const struct fs_attr *theirs)
+{
+    return type_of(mine) != FS_DIR && type_of(theirs) != FS_DIR && is_unchanged(v, theirs) &&
+           (theirs->ino == mine->ino || !stat_at(v, SIDE_MINE, theirs->ino).ino);
+}
+
+/* `moves`: the peer's own inode is to get the name, so a file with equal contents is not it. */
+static struct spot find_spot(struct salvage *v, uint64_t dir, const struct item *item, bool moves)
+{
+    struct spot spot = {.dir = dir, .name = name_of(item->name)};
+    for (uint32_t attempt = 1;; attempt++) {
+        const struct fs_attr there = look_up(v, dir, bytes_of(&spot.name));
+        if (!there.ino)
+            return spot;
+        if (moves ? there.ino == item->mine.ino : has_same_contents(v, &item->mine, &there)) {
+            spot.found = there.ino;
+            return spot;
+        }
+        spot.replaces = attempt == 1 && may_replace(v, &item->mine, &there);
+        if (spot.replaces)
+            note_edit(v, &there);
+        if (spot.replaces || (attempt == 1 && park(v, &spot, &there)))
+            return spot;
+        spot.name = conflict_name(v, item->name, &item->mine, attempt);
+        spot.conflicts = true;
+    }
+}
+
+static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
+                          const struct spot *spot)
+{
+    struct fs_op op = rename_op(dir, name, spot->dir, bytes_of(&spot->name));
+    if (spot->replaces)
+        op.flags = 0;
+    if (spot->conflicts)
+        v->effects.conflict = spot->name;
+    return script_try(v->script, SIDE_THEIRS, op, NULL);
+}
+
+/* --- directories --- */
+
+/* Directories with one name merge. */
+static uint64_t make_directory(struct salvage *v, uint64_t parent, const struct item *item)
+{
+    const struct spot spot = find_spot(v, parent, item, false);
+    const struct fs_op op = {
+        .code = FS_MKDIR, .ino = parent, .name = bytes_of(&spot.name), .mode = 0700};
+    if (spot.found)
+        return spot.found;
+    const struct item made = {.mine = item->mine,
+                              .theirs = script_do(v->script, SIDE_THEIRS, op).attr};
+    merge_attributes(v, &made);
+    return made.theirs.ino;
+}
+
+/* The peer's directory for the entries that are being visited. Those that it has removed are made
+ * again. */
+static uint64_t their_directory(struct salvage *v)
+{
+    uint32_t i = v->depth - 1;
+    while (!v->frames[i].theirs && script_ok(v->script) &&
+           !stat_at(v, SIDE_THEIRS, v->frames[i].attr.ino).ino)
+        i--;
+    uint64_t dir = v->frames[i].theirs ? v->frames[i].theirs : v->frames[i].attr.ino;
+    while (++i < v->depth) {
+        const struct item item = {.name = bytes_of(&v->frames[i].name), .mine = v->frames[i].attr};
+        dir = make_directory(v, dir, &item);
+    }
+    return dir;
+}
+
+/* --- new names and new contents --- */
+
+/* A new name for the peer's inode `ino`, or (0) a new file, under a temporary name: SV3. */
+static struct fs_attr make_draft(struct salvage *v, const struct spot *draft,
+                                 const struct fs_attr *mine, uint64_t ino)
+{
+    struct bytes name = bytes_of(&draft->name);
+    struct fs_op op = {.code = FS_MKNOD,
+                       .ino = draft->dir,
+                       .name = name,
+                       .mode = type_of(mine) | 0600,
+                       .rdev = mine->rdev};
+    if (ino) {
+        op = (struct fs_op){.code = FS_LINK, .ino = ino, .ino2 = draft->dir, .name2 = name};
+    } else if (type_of(mine) == FS_LNK) {
+        op.code = FS_SYMLINK;
+        op.value = target_of(v, SIDE_MINE, mine->ino);
+    }
+    struct fs_result result;
+    if (script_try(v->script, SIDE_THEIRS, op, &result) == OK)
+        return result.attr;
+    script_try(v->script, SIDE_THEIRS,
+               (struct fs_op){.code = FS_UNLINK, .ino = draft->dir, .name = name}, NULL);
+    return script_do(v->script, SIDE_THEIRS, op).attr;
+}
+
+/* Returns the inode that has the name. `ino`: as for make_draft. */
+static uint64_t put_file(struct salvage *v, const struct spot *spot, const struct fs_attr *mine,
+                         uint64_t ino)
+{
+    char name[40];
+    (void)snprintf(name, sizeof name, ".pactfs-salvage-node%u", v->l->group.net->self);
+    const struct spot draft = {.dir = spot->dir, .name = name_of(bytes_from(name))};
+    struct item copy = {.mine = *mine, .theirs = make_draft(v, &draft, mine, ino)};
+    if (!ino && type_of(mine) == FS_REG && mine->size) {
+        const struct fs_op size = {
+            .code = FS_SETATTR, .ino = copy.theirs.ino, .set = FS_SET_SIZE, .attr = *mine};
+        script_copy(v->script, mine, copy.theirs.ino);
+        copy.theirs = script_do(v->script, SIDE_THEIRS, size).attr;
+    }
+    if (!ino)
+        merge_attributes(v, &copy);
+    script_fail(v->script, rename_to(v, spot->dir, bytes_from(name), spot));
+    return copy.theirs.ino;
+}
+
+/* SV1. Further names of the file become links to the first copy. */
+static void copy_file(struct salvage *v, const struct item *item)
+{
+    const struct spot spot = find_spot(v, their_directory(v), item, false);
+    v->effects.copy = spot.found
+                          ? spot.found
+                          : put_file(v, &spot, &item->mine, outcome_of(v, item->mine.ino).copy);
+}
+
+/* The peer's inode gets the name that it got here. A move that the peer made holds. */
+static void move_or_link(struct salvage *v, const struct item *item)
+{
+    struct old_name *old = base_old_names(v->base, item->mine.ino);
+    while (old && old->done)
+        old = old->next;
+    if (old ? look_up(v, old->dir, old->name).ino != item->mine.ino
+            : type_of(&item->mine) == FS_DIR || item->mine.nlink < 2)
+        return;
+    const struct spot spot = find_spot(v, their_directory(v), item, true);
+    if (spot.found)
+        return;
+    if (!old)
+        put_file(v, &spot, &item->mine, item->mine.ino);
+    else if (rename_to(v, old->dir, old->name, &spot) == OK)
+        v->effects.moved = old;
+}
+
+/* Appended bytes are kept together with whatever the peer has written. */
+static bool append(struct salvage *v, const struct item *item)
+{
+    const uint64_t words[] = {v->l->group.net->self, v->since, item->mine.ino, item->mine.size,
+                              (uint64_t)item->mine.mtime};
+    return item->change == BASE_APPENDED && item->mine.size > item->base.size &&
+           item->mine.size - item->base.size <= FS_IO_MAX &&
+           script_append(v->script, &item->mine, item->base.size,
+                         checksum64(words, sizeof words, 0));
+}
+
+/* The peer has the inode, and it needs no other contents. */
+static void merge_in_place(struct salvage *v, const struct item *item)
+{
+    if (!item->base.ino)
+        return;
+    note_edit(v, &item->theirs);
+    if (!item->placed)
+        move_or_link(v, item);
+    merge_attributes(v, item);
+}
+
+static void merge_file(struct salvage *v, const struct item *item)
+{
+    bool written =
+        !item->base.ino || item->change >= BASE_APPENDED || item->mine.size != item->base.size;
+    if (!item->theirs.ino && !written && item->placed)
+        return; /* the peer has removed it, and only attributes have changed here */
+    if (item->theirs.ino && (!written || has_same_contents(v, &item->mine, &item->theirs) ||
+                             (item->base.ino && append(v, item))))
+        merge_in_place(v, item);
+    else
+        copy_file(v, item);
+}
+
+/* Returns the peer's directory, or 0 if that is not needed yet. */
+static uint64_t merge_directory(struct salvage *v, const struct item *item)
+{
+    if (!item->theirs.ino)
+        return item->placed ? 0 : make_directory(v, their_directory(v), item);
+    merge_in_place(v, item);
+    return item->theirs.ino;
+}
+
+/* --- the steps --- */
+
+static struct outcome *outcome_add(struct salvage *v, uint64_t ino)
+{
+    return hash_add(&v->outcomes, outcome_shape, &ino, NULL);
+}
+
+static void take_effects(struct salvage *v, const struct item *item)
+{
+    const struct effects *effects = &v->effects;
+    for (uint32_t i = 0; i < effects->edit_count; i++)
+        outcome_add(v, effects->edited[i])->edited = true;
+    if (effects->copy)
+        outcome_add(v, item->mine.ino)->copy = effects->copy;
+    if (effects->moved)
+        effects->moved->done = true;
+    if (effects->parked)
+        base_rename(v->base, effects->parked, effects->parked_dir, bytes_of(&effects->parked_name));
+    if (effects->conflict.len)
+        tell(&v->l->group, "both sides have a file of that name; this replica's is kept as '%s'",
+             (const char *)effects->conflict.data);
+}
+
+static void push(struct salvage *v, const struct frame *frame)
+{
+    v->frames = grow(v->frames, v->depth, &v->room, sizeof *v->frames);
+    v->frames[v->depth] = *frame;
+    v->frames[v->depth++].cookie = DIR_COOKIE_UP;
+}
+
+static void visit(struct salvage *v, const struct fs_entry *entry)
+{
+    struct frame *top = &v->frames[v->depth - 1];
+    struct item item = {.name = entry->name, .mine = entry->attr, .change = BASE_REWRITTEN};
+    uint64_t theirs = 0;
+    if (!top->all_new) {
+        item.change = base_change_of(v->base, item.mine.ino);
+        item.placed = base_has_entry(v->base, top->attr.ino, entry);
+    }
+    if (item.change != BASE_UNCHANGED || !item.placed) {
+        if (!top->all_new)
+            item.base = stat_at(v, SIDE_BASE, item.mine.ino);
+        item.theirs = stat_at(v, SIDE_THEIRS, item.mine.ino);
+        if (type_of(&item.mine) == FS_DIR)
+            theirs = merge_directory(v, &item);
+        else
+            merge_file(v, &item);
+    }
+    if (!script_ok(v->script))
+        return;
+    take_effects(v, &item);
+    top->cookie = entry->cookie;
+    /* A directory that was moved here and removed there stays whole. */
+    bool all_new = top->all_new || (item.base.ino && !item.placed && !item.theirs.ino);
+    if (type_of(&item.mine) == FS_DIR)
+        push(v, &(struct frame){.attr = item.mine,
+                                .name = name_of(item.name),
+                                .theirs = theirs,
+                                .all_new = all_new});
+}
+
+static void walk(struct salvage *v)
+{
+    const struct frame *top = &v->frames[v->depth - 1];
+    const struct fs_op list = {.code = FS_READDIR,
+                               .ino = top->attr.ino,
+                               .offset = top->cookie,
+                               .length = 1,
+                               .flags = FS_READDIR_PLUS};
+    const struct fs_result next = script_do(v->script, SIDE_MINE, list);
+    if (next.entry_count)
+        visit(v, next.entries);
+    else if (script_ok(v->script) && --v->depth == 0)
+        v->stage = v->base ? STAGE_REMOVE : STAGE_END;
+}
+
+/* SV2. False: it is a directory that is not empty yet. */
+static bool remove_name(struct salvage *v, const struct old_name *old)
+{
+    const struct fs_attr theirs = look_up(v, old->dir, old->name);
+    struct fs_op op = {.code = FS_UNLINK, .ino = old->dir, .name = old->name};
+    if (theirs.ino != old->ino)
+        return true;
+    bool needed = stat_at(v, SIDE_MINE, old->ino).ino && !outcome_of(v, old->ino).copy;
+    if (type_of(&theirs) == FS_DIR)
+        op.code = FS_RMDIR;
+    if (op.code == FS_RMDIR ? needed : (needed && theirs.nlink < 2) || !is_unchanged(v, &theirs))
+        return true;
+    note_edit(v, &theirs);
+    return script_try(v->script, SIDE_THEIRS, op, NULL) != ERR_NOTEMPTY;
+}
+
+/* In passes, until no more directories become empty. */
+static void remove_next(struct salvage *v)
+{
+    struct old_name *old = base_old_name_at(v->base, v->next_old);
+    if (!old) {
+        v->stage = v->removed ? STAGE_REMOVE : STAGE_END;
+        v->next_old = 0;
+        v->removed = false;
+        return;
+    }
+    bool done = old->done || remove_name(v, old);
+    if (!script_ok(v->script))
+        return;
+    take_effects(v, NULL);
+    v->removed |= done && !old->done;
+    old->done = done;
+    v->next_old++;
+}
+
+static void load(struct salvage *v)
+{
+    struct item root = {.placed = true};
+    if (v->base && !script_do(v->script, SIDE_LOAD, (struct fs_op){.code = FS_GETATTR}).end)
+        return;
+    root.mine = stat_at(v, SIDE_MINE, FS_ROOT_INO);
+    root.base = stat_at(v, SIDE_BASE, FS_ROOT_INO);
+    root.theirs = stat_at(v, SIDE_THEIRS, FS_ROOT_INO);
+    merge_in_place(v, &root);
+    if (!script_ok(v->script))
+        return;
+    push(v, &(struct frame){.attr = root.mine, .theirs = FS_ROOT_INO, .all_new = !v->base});
+    v->stage = STAGE_WALK;
+}
+
+static bool step(void *ctx)
+{
+    struct salvage *v = ctx;
+    v->effects = (struct effects){0};
+    switch (v->stage) {
+    case STAGE_LOAD:
+        load(v);
+        return false;
+    case STAGE_WALK:
+        walk(v);
+        return false;
+    case STAGE_REMOVE:
+        remove_next(v);
+        return false;
+    default:
+        /* The peer still accepts changes, so it is not being rebuilt itself: RB3 of rebuild.h. */
+        script_do(v->script, SIDE_THEIRS, (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
+        return true;
+    }
+}
+
+struct salvage *salvage_new(struct lazy *l, uint32_t peer, const uint64_t *since)
+{
+    struct salvage *v = zalloc(sizeof *v);
+    v->l = l;
+    v->since = since ? *since : 0;
+    v->base = since ? base_new(l->journal, l->store, *since) : NULL;
+    v->script = script_new(
+        &(struct script_options){.l = l, .peer = peer, .base = v->base, .step = step, .ctx = v});
+    return v;
+}
+
+void salvage_free(struct salvage *salvage)
+{
+    if (!salvage)
+        return;
+    script_free(salvage->script);
+    base_free(salvage->base);
+    hash_free(&salvage->outcomes);
+    free(salvage->frames);
+    free(salvage);
+}
+
+struct script *salvage_script(const struct salvage *salvage)
+{
+    return salvage->script;
+}

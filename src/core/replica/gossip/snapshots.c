@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * snapshots.c: see snapshots.h.
+ *
+ * The update has the form of one that resolves a conflict which does not exist, so that release 0.2
+ * accepts it and passes it on.
+ */
+#include "core/replica/gossip/snapshots.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/grow.h"
+#include "core/contract/traits.h"
+#include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/private.h"
+
+#define TAKES        0x100u /* flags of the update's operation; `length` is the number */
+#define DELETES      0x200u
+#define LIST_MAX     (GROUP_MAX * FS_SNAPSHOTS_MAX)
+#define SUFFIX_BYTES 12u
+#define PATIENCE     5u /* times `failover`: for updates on the way, which may delete it */
+#define FAILURES_MAX 3u
+
+/* --- the list --- */
+
+struct list {
+    struct fs_entry *entries; /* oldest first */
+    uint32_t count;
+};
+
+static bool same_name(struct bytes a, struct bytes b)
+{
+    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+}
+
+static const struct fs_entry *find(const struct list *list, struct bytes name)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (same_name(list->entries[i].name, name))
+            return &list->entries[i];
+    return NULL;
+}
+
+/* LS3 */
+static struct bytes unused_name(const struct list *list, struct bytes name, struct arena *arena)
+{
+    struct bytes unused = name;
+    size_t stem = name.len < FS_NAME_MAX - SUFFIX_BYTES ? name.len : FS_NAME_MAX - SUFFIX_BYTES;
+    for (uint32_t n = 2; find(list, unused); n++) {
+        char *text = arena_alloc(arena, stem + SUFFIX_BYTES);
+        snprintf(text, stem + SUFFIX_BYTES, "%.*s~%u", (int)stem, (const char *)name.data, n);
+        unused = bytes_from(text);
+    }
+    return unused;
+}
+
+static enum err decode(struct workspace *ws, uint64_t number, struct bytes value,
+                       struct fs_entry *out)
+{
+    const struct object_key key = snapshot_key(number);
+    const struct object_version version = {.stamp.time = number, .present = true, .value = value};
+    return fs_snapshot_decode(&ws->arena, &key, &version, out);
+}
+
+static enum err read_list(struct journal *j, struct workspace *ws, struct list *out)
+{
+    const struct ws_range range = {OBJECT_ORPHAN, OBJECT_SNAPSHOTS, 0, UINT64_MAX, LIST_MAX};
+    struct ws_scan scan;
+    enum err err = look_range(j, ws, &range, &scan);
+    if (err != OK)
+        return err;
+    *out = (struct list){.entries = ARENA_ARRAY(&ws->arena, struct fs_entry, scan.count + 1)};
+    for (; out->count < scan.count; out->count++) {
+        const struct ws_found *found = &scan.found[out->count];
+        struct fs_entry *entry = &out->entries[out->count];
+        err = decode(ws, found->key.sub, found->version.value, entry);
+        if (err != OK)
+            return err;
+        entry->name = unused_name(out, entry->name, &ws->arena);
+    }
+    return OK;
+}
+
+static enum err answer_readdir(const struct list *list, struct request *request)
+{
+    uint32_t first = 0;
+    while (first < list->count && list->entries[first].cookie <= request->op.offset)
+        first++;
+    uint32_t left = list->count - first;
+    request->result.entries = list->entries + first;
+    request->result.entry_count = left < request->op.length ? left : (uint32_t)request->op.length;
+    request->result.end = request->result.entry_count == left;
+    return request->op.length ? OK : ERR_INVAL;
+}
+
+/* --- what clients ask for --- */
+
+/* The file system checks the name and the caller, and encodes the object. */
+static enum err try_mkdir(struct journal *j, struct request *request, struct bytes *value)
+{
+    struct workspace *ws = &request->ws;
+    struct fs_op op = request->op;
+    uint64_t mark = ws_mark(ws);
+    op.code = FS_MKDIR;
+    enum err err = fs_apply(ws, j->options.volume, &op, &request->result);
+    if (err != OK)
+        return err;
+    struct bytes put = ws_write_set(ws).items[0].value;
+    *value = (struct bytes){memcpy(arena_alloc(&ws->arena, put.len), put.data, put.len), put.len};
+    ws_rollback(ws, mark);
+    return OK;
+}
+
+static enum err announce(struct journal *j, struct request *request, const struct update_call *call,
+                         const struct fs_op *order)
+{
+    struct workspace *ws = &request->ws;
+    struct apart_change change = {.subject = FS_TOLD_INO, .op = *order};
+    struct blob blob;
+    bool all = false;
+    change.op.code = FS_UNLINK;
+    change.op.ino = FS_TOLD_INO;
+    change.op.cred.checked = true;
+    change.when = (struct stamp){journal_when(j), j->author};
+    enum err err = make_update(j, ws, &change, call, &request->result);
+    if (err == OK)
+        err = blob_peek(j, ws, blob_key(BLOB_UPDATE, j->plan.next), 0, &blob);
+    if (err == OK && !blob.body.data) /* the others examine only small updates */
+        err = ERR_LIMIT;
+    if (err == OK)
+        err = settle(j, ws, &all);
+    if (err == OK)
+        plan_end(j, ws);
+    return err;
+}
+
+static enum err take(struct journal *j, struct request *request, const struct update_call *call,
+                     const struct fs_entry *there)
+{
+    struct fs_op order = {.flags = TAKES, .length = journal_when(j) + j->options.node};
+    enum err err = try_mkdir(j, request, &order.value);
+    if (err != OK || there)
+        return err ? err : ERR_EXIST;
+    ws_put(&request->ws, snapshot_key(order.length), order.value);
+    return announce(j, request, call, &order);
+}
+
+static enum err drop(struct journal *j, struct request *request, const struct update_call *call,
+                     const struct fs_entry *there)
+{
+    struct bytes unused;
+    enum err err = there ? try_mkdir(j, request, &unused) : ERR_NOENT;
+    if (!there || (err != OK && err != ERR_LIMIT))
+        return err;
+    request->result.attr = there->attr;
+    ws_delete(&request->ws, snapshot_key(there->cookie));
+    return announce(j, request, call, &(struct fs_op){.flags = DELETES, .length = there->cookie});
+}
+
+/* LZ6 of journal.h */
+static enum err was_answered(struct journal *j, struct workspace *ws,
+                             const struct update_call *call, bool *out)
+{
+    struct object_version version;
+    struct called called;
+    enum err err = call->session ? look(j, ws, called_key(call), &version) : OK;
+    *out = err == OK && call->session && called_before(&version, call, &called);
+    return err;
+}
+
+static enum err apply(struct journal *j, struct request *request, const struct update_call *call)
+{
+    const struct fs_op *op = &request->op;
+    struct list list;
+    bool answered = false;
+    enum err err = plan_begin(j, &request->ws);
+    if (err == OK)
+        err = read_list(j, &request->ws, &list);
+    if (err != OK || op->code == FS_READDIR)
+        return err ? err : answer_readdir(&list, request);
+    const struct fs_entry *there = find(&list, op->name);
+    if (op->code == FS_LOOKUP && there)
+        request->result.attr = there->attr;
+    if (op->code == FS_LOOKUP)
+        return there ? OK : ERR_NOENT;
+    err = was_answered(j, &request->ws, call, &answered);
+    if (err != OK || answered)
+        return err;
+    return op->code == FS_MKDIR ? take(j, request, call, there) : drop(j, request, call, there);
+}
+
+enum err lazy_snapshots_apply(struct lazy *l, struct request *request,
+                              const struct update_call *call)
+{
+    enum fs_code code = request->op.code;
+    struct workspace *ws = &request->ws;
+    if (code != FS_LOOKUP && code != FS_READDIR && code != FS_MKDIR && code != FS_RMDIR)
+        return fs_apply(ws, l->journal->options.volume, &request->op, &request->result);
+    if (!journal_is_settled(l->journal))
+        return ERR_MOVED;
+    uint64_t mark = ws_mark(ws);
+    request->result = (struct fs_result){0};
+    enum err err = apply(l->journal, request, call);
+    if (err != OK)
+        ws_rollback(ws, mark);
+    return err;
+}
+
+enum err lazy_snapshots_allowed(const struct lazy *l)
+{
+    if (contract_traits(&l->contract)->lacks[FEATURE_SNAPSHOTS])
+        return ERR_NOTSUP;
+    return gossip_has_old_peer(l) ? ERR_NOTSUP : OK;
+}
+
+/* --- what other replicas have asked for --- */
+
+struct order_read {
+    struct update update;
+    struct apart_change change;
+};
+
+/* False: the record is about something else. */
+static bool read_order(struct journal *j, struct workspace *ws, uint64_t seq,
+                       struct order_read *out)
+{
+    struct blob blob;
+    ws_reset(ws);
+    return blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), 0, &blob) == OK && blob.body.data &&
+           update_unpack(blob.body, &ws->arena, &out->update) == OK &&
+           !update_only_orders(&out->update) && !bundle_is(out->update.change) &&
+           ruled_decode(out->update.change, &ws->arena, &out->change) == OK &&
+           is_forgetting(&out->change.op) && (out->change.op.flags & (TAKES | DELETES));
+}
+
+static void remove_order(struct lazy_snapshots *s, uint32_t at)
+{
+    memmove(s->orders + at, s->orders + at + 1, (--s->count - at) * sizeof *s->orders);
+}
+
+static void add_order(struct lazy *l, uint64_t seq, const struct fs_op *op)
+{
+    struct lazy_snapshots *s = &l->snapshots;
+    struct object_version version;
+    bool deletes = op->flags & DELETES;
+    for (uint32_t i = s->count; i-- > 0;)
+        if (s->orders[i].number == op->length)
+            remove_order(s, i);
+    if (store_get(l->store, snapshot_key(op->length), STAMP_MAX, &version) != OK ||
+        version.present != deletes)
+        return;
+    s->orders = grow(s->orders, s->count, &s->room, sizeof *s->orders);
+    s->orders[s->count++] = (struct snapshot_order){op->length, seq, now_ns(l), deletes};
+}
+
+static void examine(struct lazy *l)
+{
+    struct journal *j = l->journal;
+    struct order_read read;
+    struct workspace ws;
+    if (l->snapshots.examined == j->state.next || l->cutting.busy || l->orderer)
+        return;
+    ws_init(&ws);
+    for (uint32_t i = 0; i < j->count; i++) {
+        const struct record *record = j->records[i];
+        if (record->seq > l->snapshots.examined && !record->plan.fresh &&
+            record->id.node != j->author && read_order(j, &ws, record->seq, &read))
+            add_order(l, record->seq, &read.change.op);
+    }
+    ws_free(&ws);
+    l->snapshots.examined = j->state.next;
+}
+
+static void end_order(struct lazy *l, enum err err)
+{
+    struct lazy_snapshots *s = &l->snapshots;
+    if (err != OK && ++s->failures < FAILURES_MAX) {
+        s->retry_ns = now_ns(l) + l->timing.failover;
+        return;
+    }
+    if (err != OK)
+        tell(&l->group, "a snapshot of another replica could not be %s here: %s",
+             s->orders[0].deletes ? "deleted" : "kept", err_text(err));
+    s->failures = 0;
+    remove_order(s, 0);
+}
+
+/* LS3: the number of another scheduled snapshot with the name of this scheduled one, or 0. */
+static enum err find_twin(struct journal *j, struct workspace *ws, const struct fs_op *op,
+                          uint64_t *out)
+{
+    struct fs_entry entry;
+    struct list list;
+    enum err err = decode(ws, op->length, op->value, &entry);
+    if (err == OK)
+        err = read_list(j, ws, &list);
+    if (err != OK)
+        return err;
+    const struct fs_entry *twin = find(&list, entry.name);
+    *out = twin && (twin->attr.flags & entry.attr.flags & FS_ATTR_SCHEDULED) ? twin->cookie : 0;
+    return OK;
+}
+
+static enum err commit(struct lazy *l, struct workspace *ws)
+{
+    struct write_set writes = ws_write_set(ws);
+    return replica_commit(l->replica, &writes, true);
+}
+
+static void keep(struct lazy *l, void *ctx, enum err err)
+{
+    struct order_read read;
+    struct workspace ws;
+    uint64_t twin = 0;
+    (void)ctx;
+    ws_init(&ws);
+    if (err == OK && !read_order(l->journal, &ws, l->snapshots.orders[0].seq, &read))
+        err = ERR_CORRUPT;
+    if (err == OK)
+        err = find_twin(l->journal, &ws, &read.change.op, &twin);
+    if (err == OK && (!twin || twin > read.change.op.length)) {
+        if (twin)
+            ws_delete(&ws, snapshot_key(twin));
+        ws_put(&ws, snapshot_key(read.change.op.length), read.change.op.value);
+        err = commit(l, &ws);
+    }
+    ws_free(&ws);
+    end_order(l, err);
+}
+
+static bool has_caught_up(const struct lazy *l)
+{
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        if (!past_covers(journal_past(l->journal), &l->neighbours[i].has))
+            return false;
+    return true;
+}
+
+static void carry_out(struct lazy *l, struct workspace *ws, const struct snapshot_order *order)
+{
+    struct order_read read;
+    if (order->deletes) {
+        ws_delete(ws, snapshot_key(order->number));
+        end_order(l, commit(l, ws));
+    } else if (!read_order(l->journal, ws, order->seq, &read)) {
+        end_order(l, ERR_CORRUPT);
+    } else if (has_caught_up(l) || now_ns(l) - order->since_ns > PATIENCE * l->timing.failover) {
+        past_add(&read.update.past, read.update.id);
+        causal_cut_start(l, &read.update.past, keep, NULL);
+    }
+}
+
+void lazy_snapshots_tick(struct lazy *l)
+{
+    struct workspace ws;
+    if (!causal_cut_may_start(l) || !lazy_snapshots_pending(l) || now_ns(l) < l->snapshots.retry_ns)
+        return;
+    ws_init(&ws);
+    carry_out(l, &ws, &l->snapshots.orders[0]);
+    ws_free(&ws);
+}
+
+bool lazy_snapshots_pending(struct lazy *l)
+{
+    examine(l);
+    return l->snapshots.count > 0;
+}
+
+void lazy_snapshots_reset(struct lazy *l)
+{
+    free(l->snapshots.orders);
+    l->snapshots = (struct lazy_snapshots){0};
+}

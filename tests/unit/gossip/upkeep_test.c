@@ -1,0 +1,664 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * upkeep_test.c: production's gossip replicas on a simulated network: restored disks, comparison
+ * and repair, snapshots, reads of a past state, and a full volume. Each site has one client, which
+ * reaches only that site.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "core/client/options.h"
+#include "core/fs/inode.h"
+#include "core/fs/snapshots.h"
+#include "core/replica/gossip/gossip.h"
+#include "sim/network.h"
+#include "sim/registry/registry.h"
+
+#define SITES    3u
+#define SOON     40u /* rounds of gossip */
+#define LONG     200u
+#define TEXT_MAX 2048u
+#define MIB      (1u << 20)
+
+struct site {
+    uint32_t node;
+    struct sim_disk *disk;
+    struct env *env, *client_env;
+    struct store *store;
+    struct replica_manager *manager;
+    struct remote *client;
+    bool failed;
+};
+
+static struct {
+    struct sim *sim;
+    struct sim_registry *registry;
+    struct contract contract;
+    struct store_identity identity;
+    struct site sites[SITES];
+    struct arena arena;
+    struct request request; /* the last one */
+    bool answered;
+    uint64_t size;
+    uint8_t data[MIB];
+} cell;
+
+static struct site *const a = &cell.sites[0], *const b = &cell.sites[1], *const c = &cell.sites[2];
+
+/* --- sites --- */
+
+static struct message decode(struct bytes bytes)
+{
+    struct message message;
+    arena_reset(&cell.arena);
+    assert_int_equal(wire_decode(bytes, &cell.arena, &message), OK);
+    return message;
+}
+
+static void to_site(void *ctx, uint32_t from, struct bytes bytes)
+{
+    struct message message = decode(bytes);
+    rm_deliver(((struct site *)ctx)->manager, from, &message);
+}
+
+static void to_client(void *ctx, uint32_t from, struct bytes bytes)
+{
+    struct message message = decode(bytes);
+    remote_deliver(((struct site *)ctx)->client, from, &message);
+}
+
+static void succeeds(void *ctx, enum err err)
+{
+    (void)ctx;
+    assert_int_equal(err, OK);
+}
+
+static void fails(void *ctx, enum err err)
+{
+    assert_int_equal(err, ERR_LOG_GONE);
+    ((struct site *)ctx)->failed = true;
+}
+
+static void say(void *ctx, const char *line)
+{
+    if (getenv("VERBOSE"))
+        print_message("node %u: %s\n", ((struct site *)ctx)->node, line);
+}
+
+static void start(struct site *site)
+{
+    struct store_options store = {.path = "/v",
+                                  .node = site->node,
+                                  .identity = &cell.identity,
+                                  .limits = store_limits_default()};
+    struct store_error error = {""};
+    struct rm_place places[SITES];
+    bool fresh = !site->disk;
+    store.limits.segment_bytes = 4 * MIB;
+    site->disk = fresh ? sim_disk_new() : site->disk;
+    site->env = sim_env_add(cell.sim, site->disk);
+    site->failed = false;
+    if (fresh) {
+        assert_int_equal(site->env->ops->dir_make(site->env, store.path), OK);
+        assert_int_equal(site->env->ops->dir_sync(site->env, "/"), OK);
+        assert_int_equal(store_format(site->env, &store, &error), OK);
+    }
+    if (store_open(site->env, &store, &site->store, &error) != OK)
+        fail_msg("%s", error.text);
+    store_set_most(site->store, cell.size);
+    const struct rm_options options = {.env = site->env,
+                                       .net = sim_net(site->env, site->node),
+                                       .registry =
+                                           sim_registry_open(cell.registry, site->env, site->node),
+                                       .identity = &cell.identity,
+                                       .contract = &cell.contract,
+                                       .say = say,
+                                       .failed = fails,
+                                       .ctx = site};
+    assert_int_equal(rm_new(&options, site->store, &site->manager), OK);
+    options.net->ops->listen(options.net, to_site, site);
+    for (uint32_t i = 0; i < SITES; i++)
+        places[i] = (struct rm_place){.node = i + 1, .votes = 1};
+    rm_assigned(site->manager, places, SITES);
+}
+
+static void kill_site(struct site *site)
+{
+    sim_stop(site->env);
+    rm_abandon(site->manager);
+    store_abandon(site->store);
+}
+
+static void start_client(struct site *site)
+{
+    struct remote_options options = volume_options(&cell.contract, CLIENT_FILES, NULL).client;
+    site->client_env = options.env = sim_env_add(cell.sim, NULL);
+    options.net = sim_net(options.env, SITES + site->node);
+    options.nodes = &site->node;
+    options.node_count = 1;
+    options.near = site->node;
+    memcpy(options.volume, cell.identity.uuid, sizeof options.volume);
+    assert_int_equal(remote_new(&options, &site->client), OK);
+    options.net->ops->listen(options.net, to_client, site);
+    remote_begin(site->client, options.patience_ns, succeeds, NULL);
+}
+
+static void kill_client(struct site *site)
+{
+    sim_stop(site->client_env);
+    remote_abandon(site->client);
+}
+
+/* A node starts its replica again when that has ended. */
+static void rounds(uint32_t count)
+{
+    for (uint32_t i = 0; i < count * SITES; i++) {
+        struct site *site = &cell.sites[i % SITES];
+        sim_advance(cell.sim, contract_timing(&cell.contract).heartbeat / SITES);
+        rm_check(site->manager);
+        if (site->failed) {
+            kill_site(site);
+            start(site);
+        }
+    }
+}
+
+static void isolate(const struct site *site, bool cut)
+{
+    for (uint32_t node = 1; node <= SITES; node++) {
+        sim_net_cut(cell.sim, site->node, node, cut && node != site->node);
+        sim_net_cut(cell.sim, node, site->node, cut && node != site->node);
+    }
+}
+
+static void begin(enum contract_preset preset, uint64_t size)
+{
+    const char *const words[] = {"replicas=3", NULL};
+    struct contract_fault fault;
+    memset(&cell, 0, sizeof cell);
+    cell.identity = (struct store_identity){.uuid = {1}, .salt = 1, .created = 1};
+    cell.size = size;
+    assert_int_equal(contract_compose_for(preset, bytes_from(""), words, &cell.contract, &fault),
+                     OK);
+    cell.sim = sim_new(1, NULL);
+    cell.registry = sim_registry_new(cell.sim, &(struct sim_registry_options){0});
+    arena_init(&cell.arena);
+    request_begin(&cell.request);
+    for (uint32_t i = 0; i < SITES; i++) {
+        cell.sites[i].node = i + 1;
+        start(&cell.sites[i]);
+        for (uint32_t node = 1; node <= SITES; node++)
+            sim_net_cut(cell.sim, SITES + i + 1, node, node != i + 1);
+    }
+    rm_found(a->manager, succeeds, NULL);
+    rounds(SOON);
+    for (uint32_t i = 0; i < SITES; i++)
+        start_client(&cell.sites[i]);
+    rounds(SOON);
+}
+
+static void end(void)
+{
+    request_end(&cell.request);
+    request_free(&cell.request);
+    for (uint32_t i = 0; i < SITES; i++) {
+        kill_client(&cell.sites[i]);
+        kill_site(&cell.sites[i]);
+    }
+    sim_registry_free(cell.registry);
+    sim_free(cell.sim);
+    for (uint32_t i = 0; i < SITES; i++)
+        sim_disk_free(cell.sites[i].disk);
+    arena_free(&cell.arena);
+}
+
+/* --- files --- */
+
+static void answered(struct request *request)
+{
+    (void)request;
+    cell.answered = true;
+}
+
+static enum err ask(struct site *site, struct fs_op op)
+{
+    struct executor *executor = remote_executor(site->client);
+    request_end(&cell.request);
+    request_begin(&cell.request);
+    cell.request.op = op;
+    cell.request.op.cred.checked = true;
+    cell.request.into = cell.data;
+    cell.request.done = answered;
+    cell.answered = executor->ops->execute(executor, &cell.request);
+    for (uint32_t i = 0; !cell.answered; i++) {
+        assert_true(i < LONG);
+        rounds(1);
+    }
+    return cell.request.err;
+}
+
+static enum err by_name(struct site *site, enum fs_code code, uint64_t dir, const char *name)
+{
+    uint32_t mode = code == FS_MKNOD ? FS_REG | 0644 : code == FS_MKDIR ? 0755 : 0;
+    return ask(site,
+               (struct fs_op){.code = code, .ino = dir, .name = bytes_from(name), .mode = mode});
+}
+
+static uint64_t must(struct site *site, enum fs_code code, uint64_t dir, const char *name)
+{
+    assert_int_equal(by_name(site, code, dir, name), OK);
+    return cell.request.result.attr.ino;
+}
+
+/* Overwrites the beginning of the file. */
+static uint64_t put(struct site *site, const char *name, const char *text)
+{
+    if (by_name(site, FS_LOOKUP, FS_ROOT_INO, name) != OK)
+        must(site, FS_MKNOD, FS_ROOT_INO, name);
+    uint64_t ino = cell.request.result.attr.ino;
+    assert_int_equal(
+        ask(site, (struct fs_op){.code = FS_WRITE, .ino = ino, .value = bytes_from(text)}), OK);
+    return ino;
+}
+
+static int by_text(const void *x, const void *y)
+{
+    return strcmp(x, y);
+}
+
+/* "name=contents" of each file in the root directory, sorted; `*` stands for a conflict copy's
+ * suffix. `txn`: the state, or 0. */
+static const char *files(struct site *site, uint64_t txn)
+{
+    static char text[TEXT_MAX];
+    char lines[32][64];
+    uint64_t inos[32];
+    uint32_t count = 0;
+    struct fs_op op = {.code = FS_READDIR, .ino = FS_ROOT_INO, .length = 32, .txn = txn};
+    assert_int_equal(ask(site, op), OK);
+    for (uint32_t i = 0; i < cell.request.result.entry_count; i++) {
+        const struct fs_entry *entry = &cell.request.result.entries[i];
+        const uint8_t *dot = memchr(entry->name.data, '.', entry->name.len);
+        int len = (int)(dot ? (size_t)(dot - entry->name.data) : entry->name.len);
+        snprintf(lines[count], sizeof *lines, "%.*s%s=", len, entry->name.data, dot ? "*" : "");
+        inos[count] = entry->attr.ino;
+        count += entry->cookie > 2;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        op = (struct fs_op){.code = FS_READ, .ino = inos[i], .length = 16, .txn = txn};
+        assert_int_equal(ask(site, op), OK);
+        strncat(lines[i], (const char *)cell.data, cell.request.result.length);
+    }
+    qsort(lines, count, sizeof *lines, by_text);
+    text[0] = 0;
+    for (size_t i = 0, at = 0; i < count; i++)
+        at += (size_t)snprintf(text + at, sizeof text - at, "%s%s", i ? " " : "", lines[i]);
+    return text;
+}
+
+static void all_have(const char *expected, uint64_t txn)
+{
+    for (uint32_t i = 0; i < SITES; i++)
+        assert_string_equal(files(&cell.sites[i], txn), expected);
+}
+
+static uint64_t unsent(const struct site *site)
+{
+    struct rm_status status;
+    rm_status(site->manager, &status);
+    return status.unsent;
+}
+
+/* --- restored disks --- */
+
+static struct sim_disk *back_up(struct site *site)
+{
+    kill_site(site);
+    struct sim_disk *copy = sim_disk_clone(site->disk);
+    start(site);
+    rounds(SOON);
+    return copy;
+}
+
+static void restore(struct site *site, struct sim_disk *copy)
+{
+    kill_client(site);
+    kill_site(site);
+    sim_disk_free(site->disk);
+    site->disk = copy;
+    start(site);
+    start_client(site);
+    rounds(SOON);
+}
+
+/* Site c returns to a state before changes that the others have discarded since. */
+static void restore_isolated(enum contract_preset preset)
+{
+    begin(preset, 0);
+    put(a, "both", "old");
+    put(a, "gone", "old");
+    put(a, "mine", "old");
+    put(a, "theirs", "old");
+    put(a, "unwanted", "old");
+    rounds(SOON);
+    struct sim_disk *copy = back_up(c);
+    put(a, "both", "aaa");
+    put(a, "theirs", "aaa");
+    put(a, "new", "aaa");
+    must(a, FS_UNLINK, FS_ROOT_INO, "gone");
+    rounds(LONG);
+    isolate(c, true);
+    restore(c, copy);
+    put(c, "both", "ccc");
+    put(c, "mine", "ccc");
+    must(c, FS_UNLINK, FS_ROOT_INO, "unwanted");
+    for (uint32_t i = 0; i < SOON; i++) /* its clock overtakes the others' floor */
+        put(c, "made", "ccc");
+}
+
+#define MERGED "both*=ccc both=aaa made=ccc mine=ccc new=aaa theirs=aaa"
+
+static void a_restored_replica_converges_and_loses_nothing(void **state)
+{
+    static const enum contract_preset presets[] = {PRESET_EDGE, PRESET_CALENDAR};
+    (void)state;
+    for (size_t i = 0; i < sizeof presets / sizeof *presets; i++) {
+        restore_isolated(presets[i]);
+        isolate(c, false);
+        for (uint32_t round = 0; unsent(c); round++) {
+            assert_true(round < LONG);
+            rounds(1);
+        }
+        isolate(c, true); /* it has said that this is safe */
+        rounds(SOON);
+        assert_string_equal(files(b, 0), MERGED);
+        isolate(c, false);
+        rounds(LONG);
+        all_have(MERGED, 0);
+        assert_int_equal(unsent(c), 0);
+        end();
+    }
+}
+
+static void a_rebuild_survives_crashes(void **state)
+{
+    (void)state;
+    for (uint32_t delay = 0; delay < 12; delay++) {
+        restore_isolated(PRESET_EDGE);
+        isolate(c, false);
+        for (uint32_t crashes = 0; crashes < 3; crashes++) {
+            sim_advance(cell.sim, (delay + 1) * contract_timing(&cell.contract).heartbeat / 3);
+            kill_site(c);
+            sim_disk_crash(c->disk, delay);
+            start(c);
+        }
+        rounds(LONG);
+        all_have(MERGED, 0);
+        end();
+    }
+}
+
+static void a_restart_rebuilds_nothing(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    put(a, "file", "aaa");
+    isolate(c, true);
+    sim_disk_free(back_up(c));
+    uint64_t ino = put(c, "made", "ccc");
+    rounds(LONG);
+    isolate(c, false);
+    rounds(LONG);
+    assert_int_equal(must(a, FS_LOOKUP, FS_ROOT_INO, "made"), ino); /* a salvage makes a new one */
+    end();
+}
+
+/* --- comparison --- */
+
+static void scrubbed(struct rm_scrub *scrub)
+{
+    (void)scrub;
+    cell.answered = true;
+}
+
+static struct rm_scrub scrub(struct site *site)
+{
+    struct rm_scrub result = {.done = scrubbed};
+    cell.answered = false;
+    rm_scrub(site->manager, &result);
+    for (uint32_t i = 0; !cell.answered; i++) {
+        assert_true(i < LONG);
+        rounds(1);
+    }
+    return result;
+}
+
+/* As a bug would: other contents, without an update. */
+static void diverge(struct site *site, uint64_t ino, const char *text)
+{
+    struct workspace ws;
+    ws_init(&ws);
+    ws_write_chunks(&ws, key_block(ino, 0), 0, bytes_from(text), NULL);
+    struct write_set writes = ws_write_set(&ws);
+    assert_int_equal(
+        replica_commit(((struct lazy *)(void *)site->manager)->replica, &writes, false), OK);
+    ws_free(&ws);
+}
+
+static void a_scrub_rebuilds_the_replica_that_differs(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    uint64_t ino = put(a, "file", "good");
+    rounds(SOON);
+    struct rm_scrub result = scrub(a);
+    assert_true(result.compared && !result.replaced);
+    diverge(a, ino, "evil");
+    result = scrub(b);
+    assert_true(result.compared && !result.replaced);
+    assert_int_equal(scrub(a).replaced, 1);
+    rounds(LONG);
+    all_have("file*=evil file=good", 0);
+    result = scrub(a);
+    assert_true(result.compared && !result.replaced);
+    isolate(c, true);
+    assert_int_equal(scrub(a).compare_err, ERR_TIMEOUT);
+    end();
+}
+
+static void replicas_compare_unasked(void **state)
+{
+    (void)state;
+    begin(PRESET_CALENDAR, 0);
+    uint64_t ino = put(a, "file", "good");
+    rounds(SOON);
+    diverge(c, ino, "evil");
+    rounds((uint32_t)(UINT64_C(400000000000) / contract_timing(&cell.contract).heartbeat));
+    all_have("file*=evil file=good", 0);
+    end();
+}
+
+static void a_peer_with_later_updates_gives_the_same_digest(void **state)
+{
+    struct tree_sum sums[SITES];
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    put(a, "file", "old");
+    rounds(SOON);
+    isolate(a, true);
+    put(b, "file", "bbb");
+    put(b, "more", "bbb");
+    put(a, "file", "aaa");
+    lazy_compare(a->manager, 7);
+    rounds(1);
+    isolate(a, false);
+    rounds(SOON);
+    for (uint32_t i = 0; i < SITES; i++) {
+        assert_int_equal(lazy_digest(cell.sites[i].manager, 7, &sums[i]), OK);
+        assert_int_equal(sums[i].hash, sums[0].hash);
+    }
+    all_have("file*=bbb file=aaa more=bbb", 0);
+    end();
+}
+
+/* --- past states --- */
+
+static uint64_t snapshot(struct site *site, const char *name)
+{
+    return FS_TXN_SNAPSHOT | must(site, FS_LOOKUP, FS_SNAPSHOTS_INO, name);
+}
+
+static void a_snapshot_is_the_same_on_all_replicas(void **state)
+{
+    static const enum contract_preset presets[] = {PRESET_EDGE, PRESET_CALENDAR};
+    (void)state;
+    for (size_t i = 0; i < sizeof presets / sizeof *presets; i++) {
+        begin(presets[i], 0);
+        put(a, "file", "old");
+        rounds(SOON);
+        isolate(c, true);
+        put(a, "file", "aaa");
+        put(c, "file", "ccc");
+        put(c, "more", "ccc");
+        must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+        must(c, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+        assert_int_equal(by_name(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s"), ERR_EXIST);
+        put(a, "later", "aaa");
+        isolate(c, false);
+        rounds(LONG);
+        sim_disk_free(back_up(b)); /* a restart */
+        uint64_t second = snapshot(b, "s~2");
+        all_have("file=aaa", snapshot(c, "s"));
+        all_have("file=ccc more=ccc", second);
+        all_have("file*=aaa file=ccc later=aaa more=ccc", 0);
+        must(b, FS_RMDIR, FS_SNAPSHOTS_INO, "s");
+        rounds(SOON);
+        kill_site(a); /* a new replica gets the snapshots, too */
+        sim_disk_free(a->disk);
+        a->disk = NULL;
+        start(a);
+        rounds(LONG);
+        for (uint32_t k = 0; k < SITES; k++)
+            assert_int_equal(snapshot(&cell.sites[k], "s"), second);
+        all_have("file=ccc more=ccc", second);
+        end();
+    }
+}
+
+/* As a backup reads. */
+static void a_past_state_has_no_later_changes(void **state)
+{
+    const struct fs_op hold = {
+        .code = FS_BEGIN, .flags = FS_BEGIN_AT, .offset = UINT64_MAX, .txn = 9};
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    put(a, "file", "old");
+    put(a, "gone", "old");
+    assert_int_equal(ask(a, hold), OK);
+    put(a, "file", "newer");
+    put(a, "more", "new");
+    must(a, FS_UNLINK, FS_ROOT_INO, "gone");
+    assert_string_equal(files(a, hold.txn), "file=old gone=old");
+    end();
+}
+
+/* --- a full volume --- */
+
+static uint32_t fill(struct site *site, const char *name, uint32_t most)
+{
+    struct fs_op op = {.code = FS_WRITE, .value = {cell.data, MIB}};
+    op.ino = must(site, FS_MKNOD, FS_ROOT_INO, name);
+    memset(cell.data, 'x', MIB);
+    while (op.offset / MIB < most && ask(site, op) == OK)
+        op.offset += MIB;
+    return (uint32_t)(op.offset / MIB);
+}
+
+static void removing_files_makes_room(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, 24 * MIB);
+    assert_in_range(fill(a, "all", 30), 20, 24);
+    assert_int_equal(cell.request.err, ERR_NOSPC);
+    must(a, FS_UNLINK, FS_ROOT_INO, "all");
+    rounds(LONG);
+    isolate(c, true); /* together, the two sides write more than fits */
+    assert_int_equal(fill(a, "left", 10), 10);
+    assert_int_equal(fill(c, "right", 10), 10);
+    isolate(c, false);
+    rounds(LONG);
+    must(b, FS_UNLINK, FS_ROOT_INO, "left");
+    must(b, FS_UNLINK, FS_ROOT_INO, "right");
+    rounds(LONG);
+    assert_int_equal(fill(c, "again", 20), 20);
+    end();
+}
+
+static void a_snapshot_takes_back_the_merge_of_a_large_file(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    fill(a, "big", 4);
+    rounds(SOON);
+    isolate(a, true);
+    put(c, "big", "ccc");
+    put(a, "big", "aaa");
+    must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+    isolate(a, false);
+    rounds(LONG);
+    all_have("big=aaaxxxxxxxxxxxxx", snapshot(a, "s"));
+    struct rm_scrub result = scrub(c);
+    assert_true(result.compared && !result.replaced);
+    end();
+}
+
+static void each_scheduled_snapshot_is_kept_once(void **state)
+{
+    const struct fs_op list = {.code = FS_READDIR, .ino = FS_SNAPSHOTS_INO, .length = 8};
+    uint64_t number = 0;
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    cell.contract.snapshots[0] = 2;
+    for (uint32_t i = 0; i < SITES; i++) {
+        isolate(&cell.sites[i], true);
+        kill_site(&cell.sites[i]);
+        start(&cell.sites[i]);
+    }
+    rounds(SOON);
+    for (uint32_t i = 0; i < SITES; i++)
+        isolate(&cell.sites[i], false);
+    rounds(LONG);
+    for (uint32_t i = 0; i < SITES; i++) {
+        assert_int_equal(ask(&cell.sites[i], list), OK);
+        assert_int_equal(cell.request.result.entry_count, 1);
+        number = i ? number : cell.request.result.entries[0].attr.ino;
+        assert_int_equal(cell.request.result.entries[0].attr.ino, number);
+    }
+    end();
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_restored_replica_converges_and_loses_nothing),
+        cmocka_unit_test(a_rebuild_survives_crashes),
+        cmocka_unit_test(a_restart_rebuilds_nothing),
+        cmocka_unit_test(a_scrub_rebuilds_the_replica_that_differs),
+        cmocka_unit_test(replicas_compare_unasked),
+        cmocka_unit_test(a_peer_with_later_updates_gives_the_same_digest),
+        cmocka_unit_test(a_snapshot_is_the_same_on_all_replicas),
+        cmocka_unit_test(a_past_state_has_no_later_changes),
+        cmocka_unit_test(removing_files_makes_room),
+        cmocka_unit_test(a_snapshot_takes_back_the_merge_of_a_large_file),
+        cmocka_unit_test(each_scheduled_snapshot_is_kept_once),
+    };
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
