@@ -243,7 +243,7 @@ static int say_setting(const struct arguments *arguments, const char *value, enu
     if (err == ERR_FAILED)
         return EXIT_FAILED;
     if (err == ERR_NOTSUP)
-        return complain("'%s' does not have this setting: its contract has no snapshots, or an "
+        return complain("'%s' does not have this setting: its contract does not allow it, or an "
                         "earlier version of PactFS serves it; upgrade that first",
                         volume);
     if (err == ERR_PERM)

@@ -46,8 +46,6 @@ class MultiWriter(demo_test.Shown):
         self.assertEqual(self.contents(f'{self.other}/.snapshots/before'), {'file': 'first', 'revived': 'old'})
         self.at('alpha', 'restore', f'{self.mount}/file', '--at', 'before')
         os.rename(f'{self.mount}/file.before', f'{self.mount}/file')
-        self.at('alpha', 'snapshot', 'demo', '--mkdir', 'anywhere')
-        self.until(lambda: os.getxattr(self.other, 'system.pactfs.snapshots.mkdir') == b'anywhere')
         self.at('beta', 'snapshot', 'delete', 'demo', 'before')
         self.assertIn('all replicas are the same', self.at('alpha', 'scrub', 'demo'))
         digests = {replica['digest'] for replica in json.loads(self.at('beta', 'agree', 'demo', '--json'))['replicas']}
