@@ -80,13 +80,13 @@ class Gossip(unittest.TestCase):
         git(f'{one}/project', 'fsck', '--strict')
         self.assertEqual(insert(f'{two}/base', 'third'), 3)
         for node in self.nodes:
-            self.assertEqual([one['path'] for one in node.json('conflicts', 'work')['conflicts']], ['/' + beside[0]])
+            self.assertEqual(sorted(one['path'] for one in node.json('conflicts', 'work')['conflicts']), ['/' + beside[0], '/removed'])
         for node, goes in ((self.nodes[0], 'both'), (self.nodes[2], beside[0])):
             self.assertEqual(self.nodes[1].json('conflicts', '--keep', node.name, 'work', 'both', '--dry-run')['lost'], ['/' + goes])
         self.nodes[1].run('conflicts', '--merge', 'union', 'work', '--home', self.nodes[1].home)
         self.until_alike()
         self.assertEqual(read(f'{away}/both'), 'at home\non the way\n')
-        self.assertEqual(self.nodes[2].json('conflicts', 'work')['conflicts'], [])
+        self.assertEqual([one['path'] for one in self.nodes[2].json('conflicts', 'work')['conflicts']], ['/removed'])
         self.assertIn(os.getxattr(f'{away}/both', 'system.pactfs.state'), (b'tentative', b'stable'))
 
     def test_another_replica(self):

@@ -191,7 +191,7 @@ class Take(unittest.TestCase):
         self.assertEqual(read(f'{self.there}/both'), 'by the others\n')
         self.assertNotIn(beside[0], os.listdir(self.there))
         told = self.node.json('conflicts', 'work')['conflicts']
-        self.assertEqual(sorted(one['path'] for one in told), ['/marked', f'/shared/{other}'])
+        self.assertEqual(sorted(one['path'] for one in told), ['/marked', '/removed', f'/shared/{other}'])
         self.node.run('conflicts', '--forget', 'work', '--home', self.node.home)
         self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
 

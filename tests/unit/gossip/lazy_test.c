@@ -129,6 +129,12 @@ static void move_something(struct replica *r, const struct place *from)
     replica_do(r, &op);
 }
 
+static void rule_of_any_release(struct replica *r, uint64_t dir)
+{
+    journal_limit_rules(r->journal, false);
+    rule_something(r, dir);
+}
+
 static void do_something(struct replica *r)
 {
     struct place place = find_place(r);
@@ -138,7 +144,7 @@ static void do_something(struct replica *r)
         .code = dir ? FS_RMDIR : FS_UNLINK, .ino = place.dir, .name = text(place.name)};
     remove.flags = some_level(r);
     if (!r->plain && !r->w->judges && draw(r->w, 12) == 0)
-        rule_something(r, place.dir);
+        rule_of_any_release(r, place.dir);
     else if (!place.ino)
         make_something(r, &place);
     else if (what < 2)
@@ -227,6 +233,7 @@ static bool try_seed(uint64_t seed, bool judged)
     for (uint32_t i = 20 + draw(&w, 60); i > 0; i--) {
         struct replica *r = &w.replicas[draw(&w, w.count)];
         uint32_t what = draw(&w, 20);
+        journal_limit_rules(r->journal, seed % 5 == 0 && i % 32 < 24); /* updates as of 0.2 */
         if (what == 0)
             replica_restart(r);
         else if (draw(&w, 30) == 0)

@@ -269,7 +269,7 @@ static void play_round(struct story *s, bool both)
 void anything_elsewhere(void **state)
 {
     uint64_t from = getenv("JOURNEY_FAR") ? strtoull(getenv("JOURNEY_FAR"), NULL, 10) : 1;
-    uint64_t most = getenv("JOURNEY_FAR") ? 1 : 2;
+    uint64_t most = getenv("JOURNEY_FAR") || !journey_is_long ? 1 : 2;
     (void)state;
     for (uint64_t seed = from; seed < from + most; seed++) {
         struct story *s = calloc(1, sizeof *s);

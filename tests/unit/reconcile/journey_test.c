@@ -351,7 +351,7 @@ static void full_volume(void **state)
         sim_disk_full(j->nodes[i].disk, true);
     sim_advance(j->sim, 60 * SECOND); /* others use what is left */
     machine_cut(&j->machines[0], false);
-    sim_advance(j->sim, 60 * SECOND);
+    sim_advance(j->sim, 5 * rounds(12) * SECOND);
     assert_int_not_equal(machine_state(&j->machines[0]), APART_TOGETHER);
     for (uint32_t i = 0; i < NODES; i++)
         sim_disk_full(j->nodes[i].disk, false);
@@ -659,7 +659,7 @@ static void any_journeys(uint64_t seeds, struct journey *(*begin)(uint64_t seed)
             fprintf(stderr, "seed %llu\n", (unsigned long long)seed);
         if (seed % 2 && !j->behind)
             spoil_network(j);
-        for (uint32_t i = 0; i < 20; i++) {
+        for (uint32_t i = 0; i < 4 * rounds(5); i++) {
             sim_advance(j->sim, 100 * MS * (1 + chance_below(&j->chance, 60)));
             trouble(j);
         }

@@ -76,6 +76,8 @@ const struct row rows[] = {
     {"edit, and save with the old one moved away", "w f old", "w f a", "e f b", "f=b f~A=a", NULL},
     {"save with the old one moved away, and edit", "w f old", "e f a", "w f b", "f=b f~A=a", NULL},
     {"two saves with the old one moved away", "w f old", "e f a", "e f b", "f=b f~A=a", NULL},
+    {"edit, and edit and save with the old one moved away", "w f old", "w f a", "a f x;e f b",
+     "f=b f~A=a", NULL},
     {"two equal saves", "w f old", "s f new", "s f new", "f=new", NULL},
     {"save and delete", "w f old", "s f a", "rm f", "f=a", NULL},
     {"chmod and save", "w f old", "chmod 600 f", "s f b", "f=b[600]", NULL},

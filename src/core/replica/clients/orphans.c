@@ -40,8 +40,11 @@ static void look(struct clients *c, uint64_t now)
     if (!o->inos)
         o->inos = calloc(WIRE_ENTRIES_MAX, sizeof *o->inos);
     INVARIANT(o->inos != NULL);
-    if (store_scan(c->store, OBJECT_ORPHAN, 0, 0, UINT64_MAX, STAMP_MAX, note, o) == OK && o->count)
+    if (store_scan(c->store, OBJECT_ORPHAN, 0, o->from, UINT64_MAX, STAMP_MAX, note, o) == OK &&
+        o->count)
         o->step = ORPHANS_SEEN;
+    /* Those that are kept for offline clients must not hide the others. */
+    o->from = o->count == WIRE_ENTRIES_MAX ? o->inos[o->count - 1] + 1 : 0;
 }
 
 void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t asker)

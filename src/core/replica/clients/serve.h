@@ -132,7 +132,7 @@ enum orphan_step { ORPHANS_REST, ORPHANS_SEEN, ORPHANS_ASKED, ORPHANS_RECLAIM };
 
 struct orphans {
     enum orphan_step step;
-    uint64_t since, round;
+    uint64_t since, round, from; /* from: where the next look begins */
     uint64_t *inos;
     uint32_t count, next;
 };

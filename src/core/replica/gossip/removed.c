@@ -82,7 +82,8 @@ static void forget_one(struct workspace *ws, const struct object_key *key,
 {
     struct trace trace;
     if (!version->present || trace_decode(version->value, &trace) != OK ||
-        trace.other.time > until || (key->sub == TRACE_ALIAS && trace.left != LEFT_REMOVED))
+        trace.other.time > until || (key->sub == TRACE_ALIAS && trace.left != LEFT_REMOVED) ||
+        (key->sub & ~TRACE_HASH) == TRACE_REROUTED)
         return;
     ws_delete(ws, *key);
 }

@@ -27,7 +27,9 @@ static uint64_t list_part(uint64_t ino, enum apart_fate fate)
     return TRACE_TOLD | (checksum64(&ino, sizeof ino, fate) & TRACE_HASH);
 }
 
-void list_put(struct replay *r, const struct link *link, enum apart_fate fate, struct stamp other)
+/* `key`: the inode, or for a conflict copy key_of_copy. */
+static void list_as(struct replay *r, uint64_t key, const struct link *link, enum apart_fate fate,
+                    struct stamp other)
 {
     const struct trace told = {.when = r->change->when,
                                .order = r->change->past ? r->ancestor : r->change->seen,
@@ -36,7 +38,29 @@ void list_put(struct replay *r, const struct link *link, enum apart_fate fate, s
                                .name = link->name,
                                .fate = fate,
                                .other = other};
-    keep_trace(r, 0, list_part(link->ino, fate), &told);
+    keep_trace(r, 0, list_part(key, fate), &told);
+}
+
+void list_put(struct replay *r, const struct link *link, enum apart_fate fate, struct stamp other)
+{
+    list_as(r, link->ino, link, fate, other);
+}
+
+enum err list_follow(struct replay *r, const struct link *to)
+{
+    struct trace told;
+    enum err err = trace_get(r->ws, 0, list_part(to->ino, APART_KEPT), &told);
+    told.dir = to->dir;
+    told.name = to->name;
+    if (err == OK && trace_is(&told))
+        trace_put(r->ws, 0, list_part(to->ino, APART_KEPT), &told);
+    return err;
+}
+
+/* A file with several names may be a copy of several. */
+static uint64_t key_of_copy(const struct link *name, uint64_t ino)
+{
+    return number_of(name) ^ ino;
 }
 
 void list_drop(struct replay *r, uint64_t ino, enum apart_fate fate)
@@ -89,7 +113,7 @@ static void quit(struct replay *r, const struct link *name, uint64_t ino)
     drop_trace(r, number_of(name), TRACE_MEMBER | ino);
     drop_trace(r, ino, TRACE_CONTEST);
     drop_trace(r, ino, TRACE_COMPARED);
-    list_drop(r, ino, APART_BESIDE);
+    list_drop(r, key_of_copy(name, ino), APART_BESIDE);
 }
 
 /* It is settled when the change is done. name->ino: the member that was changed; or 0. */
@@ -108,7 +132,8 @@ static enum err list_copy(struct replay *r, const struct link *copy, struct stam
     uint64_t ancestor = r->ancestor;
     enum err err = trace_get(r->ws, copy->ino, TRACE_CONTEST, &contest);
     r->ancestor = contest.ino;
-    list_put(r, copy, APART_BESIDE, other);
+    list_as(r, key_of_copy(&(struct link){contest.dir, contest.name, 0}, copy->ino), copy,
+            APART_BESIDE, other);
     r->ancestor = ancestor;
     if (r->out->fate == APART_DONE) {
         tell_beside(r, copy, other);
@@ -158,13 +183,21 @@ enum err contest_renew(struct replay *r, uint64_t ino)
     return OK;
 }
 
-enum err contest_leave(struct replay *r, uint64_t ino)
+enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost)
 {
     struct trace contest;
     enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
     if (err != OK || !trace_is(&contest))
         return err;
     const struct link name = {contest.dir, contest.name, 0};
+    struct trace member;
+    uint64_t there = 0;
+    err = trace_get(r->ws, number_of(&name), TRACE_MEMBER | ino, &member);
+    if (err == OK && lost && member.name.len &&
+        !same_place(lost, &(struct link){name.dir, member.name, 0}))
+        err = look_up(r, name.dir, member.name, &there);
+    if ((err != OK && err != ERR_STALE) || there == ino) /* it has lost another name */
+        return err;
     quit(r, &name, ino);
     touch(r, &name);
     return OK;
@@ -247,7 +280,7 @@ static enum err move_member(struct replay *r, const struct link *name, struct me
 
 static enum err give_name(struct replay *r, const struct link *name, struct member *m)
 {
-    list_drop(r, m->link.ino, APART_BESIDE);
+    list_drop(r, key_of_copy(name, m->link.ino), APART_BESIDE);
     return move_member(r, name, m, name);
 }
 
@@ -286,7 +319,7 @@ static enum err hide(struct replay *r, const struct link *name, struct member *m
     keep_trace(r, m->link.ino, TRACE_ALIAS, &trace);
     m->link.name = (struct bytes){0};
     put_member(r, name, &m->link);
-    list_drop(r, m->link.ino, APART_BESIDE);
+    list_drop(r, key_of_copy(name, m->link.ino), APART_BESIDE);
     if (r->out->listed)
         *r->out = (struct apart_outcome){.fate = APART_NOTHING};
     return OK;

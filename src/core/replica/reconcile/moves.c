@@ -108,9 +108,9 @@ static enum err move(struct replay *r, struct move *m)
     if (m->quiet && m->inode.nlink)
         err = version_last(r, m->to.ino, &when, &unseen);
     if (err == OK)
-        err = contest_leave(r, m->to.ino);
+        err = contest_leave(r, m->to.ino, &m->from.link);
     if (err == OK && m->replaces)
-        err = contest_leave(r, there);
+        err = contest_leave(r, there, &m->to);
     if (err == OK && !m->replaces)
         err = claim(r, &(struct claim){&m->to, inode_is_dir(&m->inode), when});
     struct fs_op op = {.code = FS_RENAME,
@@ -118,6 +118,8 @@ static enum err move(struct replay *r, struct move *m)
                        .name = m->from.link.name,
                        .ino2 = m->to.dir,
                        .name2 = m->to.name};
+    if (err == OK)
+        err = list_follow(r, &m->to);
     if (err == OK)
         err = carry(r, m, &op);
     if (err != OK || m->quiet)
@@ -168,7 +170,7 @@ static enum err open_victim(struct replay *r, const struct link *link, struct vi
     out->there = err == OK && out->at.from.where == WHERE_HERE;
     out->changed = heir || !seen(r, &contents);
     if (err == OK && (heir || !out->there))
-        err = contest_leave(r, link->ino); /* it may be hidden */
+        err = contest_leave(r, link->ino, link); /* it may be hidden */
     return err == ERR_STALE ? OK : err;
 }
 
@@ -363,13 +365,32 @@ static enum err find_draft(struct replay *r, const struct victim *v, struct move
     return err == ERR_STALE ? OK : err;
 }
 
+/* Another's version, which went along with the old file. That was no change of it. */
+static enum err move_back(struct replay *r, const struct link *home, uint64_t ino)
+{
+    struct trace place, head;
+    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = version_head(r->ws, ino, &head);
+    if (err != OK)
+        return err;
+    head.dir = place.dir;
+    head.name = place.name;
+    if (trace_is(&head) && trace_is(&place))
+        trace_put(r->ws, ino, TRACE_PLACE, &head);
+    return version_put(r, &(struct link){home->dir, home->name, ino});
+}
+
 /* The old file was moved away, a new one made in its place, and now the old one is removed. */
 static enum err finish_save(struct replay *r, const struct victim *v, struct move *draft,
                             const struct trace *overridden)
 {
     struct link home = draft->from.link;
+    struct trace_list kin;
     bool named;
-    enum err err = succeed(r, v, draft);
+    enum err err = contest_kin(r, v->at.inode.ino, &kin);
+    if (err == OK)
+        err = succeed(r, v, draft);
     if (err == OK && !seen(r, overridden))
         home = (struct link){overridden->dir, overridden->name, 0};
     else if (err == OK && v->at.from.moved.time)
@@ -380,15 +401,11 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
         err = retire(r, v, draft->inode.ino);
     if (err == OK)
         err = version_put(r, &(struct link){home.dir, home.name, draft->inode.ino});
-    if (err != OK || !v->changed)
-        return err;
-    struct trace place;
-    err = version_head(r->ws, v->at.inode.ino, &place); /* to move it away was no change of it */
-    place.dir = v->at.from.link.dir;
-    place.name = v->at.from.link.name;
-    if (err == OK && trace_is(&place))
-        trace_put(r->ws, v->at.inode.ino, TRACE_PLACE, &place);
-    return err == OK ? version_put(r, &(struct link){home.dir, home.name, v->at.inode.ino}) : err;
+    if (err == OK && v->changed)
+        err = move_back(r, &home, v->at.inode.ino);
+    for (uint32_t i = 0; err == OK && i < kin.count; i++)
+        err = move_back(r, &home, kin.traces[i].ino);
+    return err;
 }
 
 /* `rm -r` of a directory that somebody moved takes nothing that the mover saw in it. */

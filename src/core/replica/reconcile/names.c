@@ -211,7 +211,7 @@ enum err replay_link(struct replay *r)
         return OK;
     }
     if (!inode.nlink && keeps_versions(r))
-        err = contest_leave(r, link.ino); /* it may be hidden */
+        err = contest_leave(r, link.ino, NULL); /* it may be hidden */
     if (err == OK)
         err = claim(r, &(struct claim){&link, false, r->change->when});
     op = (struct fs_op){.code = FS_LINK, .ino = link.ino, .ino2 = link.dir, .name2 = link.name};

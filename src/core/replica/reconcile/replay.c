@@ -91,7 +91,9 @@ enum err act_as(struct replay *r, struct fs_op *op, struct stamp when)
     if (err == OK)
         apart_note(r->apart, when, op, &r->result);
     bool removes = op->code == FS_UNLINK || op->code == FS_RMDIR;
-    return err == OK && removes && keeps_versions(r) ? contest_leave(r, r->result.attr.ino) : err;
+    return err == OK && removes && keeps_versions(r)
+               ? contest_leave(r, r->result.attr.ino, &(struct link){op->ino, op->name, 0})
+               : err;
 }
 
 enum err act(struct replay *r, struct fs_op *op)
@@ -179,6 +181,15 @@ static enum err note_machine(struct replay *r)
     return err;
 }
 
+#define NO_INODE (2 * APART_INO - 1)
+
+/* For its author the old file has no name any more. Who still has that open must not write into the
+ * new one, and is led to a number that nothing has. */
+static bool is_folded_save(const struct replay *r)
+{
+    return !r->change->past && r->change->subject && r->change->subject != r->named;
+}
+
 static enum err replay_one(struct replay *r, struct apart_change *change)
 {
     bool asked = false, in_set = change->set && !MUTANT(apart_mixes_sets);
@@ -195,7 +206,7 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
     err = replay_kind(r);
     r->change = change;
     if (err == OK && r->wrote && change->op.code == FS_WRITE && !is_legacy(r->apart))
-        err = version_reroute(r, r->named, r->wrote);
+        err = version_reroute(r, r->named, is_folded_save(r) ? NO_INODE : r->wrote);
     if (err == OK && in_set)
         err = together_leave(r);
     return err == OK ? contests_settle(r) : err;

@@ -107,8 +107,8 @@ enum err version_put(struct replay *r, struct link *to);
 enum err contest_claim(struct replay *r, const struct claim *claim);
 /* The inode was changed under the name that it contends for, if any. */
 enum err contest_renew(struct replay *r, uint64_t ino);
-/* The inode has lost the name that it had, or would have had. */
-enum err contest_leave(struct replay *r, uint64_t ino);
+/* The inode loses this name; NULL: it has none. */
+enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost);
 /* The other versions of the file in its contest that the author has not seen. */
 enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out);
 /* Both are versions of one file. */
@@ -117,6 +117,8 @@ enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino);
 enum err contests_settle(struct replay *r);
 /* An entry in the list of conflicts, one for each inode and fate. */
 void list_put(struct replay *r, const struct link *link, enum apart_fate fate, struct stamp other);
+/* What is listed as kept has moved. */
+enum err list_follow(struct replay *r, const struct link *to);
 void list_drop(struct replay *r, uint64_t ino, enum apart_fate fate);
 
 /* --- compare.c --- */
