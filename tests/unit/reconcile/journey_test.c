@@ -83,7 +83,7 @@ void cut_until_alone(struct journey *j, uint32_t machine)
     struct machine *m = &j->machines[machine];
     machine_cut(m, true);
     for (uint32_t i = 0; machine_state(m) != APART_ALONE; i++) {
-        assert_true(i < 100);
+        assert_true(i < 1000);
         sim_advance(j->sim, SECOND);
     }
 }

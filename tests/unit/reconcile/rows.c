@@ -81,6 +81,7 @@ const struct row rows[] = {
     {"two equal saves", "w f old", "s f new", "s f new", "f=new", NULL},
     {"save and delete", "w f old", "s f a", "rm f", "f=a", NULL},
     {"chmod and save", "w f old", "chmod 600 f", "s f b", "f=b[600]", NULL},
+    {"chmod, and another file moved over it", "w f 1;w g 2", "chmod 666 f", "mv g f", "f=2", NULL},
     {"save and chmod", "w f old", "s f a", "chmod 600 f", "f=a[600]", NULL},
     {"edit, and edit and rename", "w f old", "w f a", "w f b;mv f g", "g=b g~A=a", NULL},
     {"edit, and edit and chmod", "w f old", "w f a", "w f b;chmod 600 f", "f=b[600] f~A=a[600]",

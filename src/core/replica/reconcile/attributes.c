@@ -66,8 +66,9 @@ static enum err set_attributes(struct replay *r, struct fs_op *op, bool knows_co
     if ((op->set & FS_SET_MODE) && !seen(r, &theirs) &&
         ((op->attr.mode ^ r->change->op.attr.mode) & FS_PERM))
         tell_fate(r, APART_COMBINED, theirs.when);
-    rights.fate = 1; /* write.c: another's version is under way */
-    if (!knows_contents && (op->set & (FS_SET_MODE | FS_SET_UID | FS_SET_GID)))
+    rights.fate = !knows_contents; /* write.c: another's version is under way */
+    trace_add_past(r, &rights);
+    if (op->set & (FS_SET_MODE | FS_SET_UID | FS_SET_GID))
         trace_put(r->ws, op->ino, TRACE_RIGHTS, &rights);
     return OK;
 }

@@ -14,28 +14,38 @@
 
 /* --- what the author of the last move had seen --- */
 
-static void note_mover(struct replay *r, uint64_t ino)
+void trace_add_past(struct replay *r, struct trace *trace)
 {
     const struct past *past = r->change->past;
-    struct trace trace = trace_here(r);
-    uint8_t bytes[PAST_BYTES(MOVER_MOST)];
-    struct cursor c = cursor_over(bytes, sizeof bytes);
     if (!past)
         return;
-    put_past(&c, &(struct past){past->floor, past->count < MOVER_MOST ? past->count : MOVER_MOST,
-                                past->last});
-    trace.name = (struct bytes){bytes, sizeof bytes - cursor_left(&c)};
-    trace_put(r->ws, ino, TRACE_MOVER, &trace);
+    uint32_t count = past->count < MOVER_MOST ? past->count : MOVER_MOST;
+    struct cursor c = cursor_over(arena_alloc(&r->ws->arena, PAST_BYTES(count)), PAST_BYTES(count));
+    trace->name = (struct bytes){c.at, PAST_BYTES(count)};
+    put_past(&c, &(struct past){past->floor, count, past->last});
 }
 
-/* Nothing, where it is not known. */
+struct past trace_past(struct replay *r, const struct trace *trace)
+{
+    struct cursor c = cursor_over(trace->name.data, trace->name.len);
+    struct past past = trace->name.len ? get_past(&c, &r->ws->arena) : (struct past){0};
+    return c.bad ? (struct past){0} : past;
+}
+
+static void note_mover(struct replay *r, uint64_t ino)
+{
+    struct trace trace = trace_here(r);
+    trace_add_past(r, &trace);
+    if (r->change->past)
+        trace_put(r->ws, ino, TRACE_MOVER, &trace);
+}
+
 static enum err get_mover(struct replay *r, uint64_t ino, struct past *out)
 {
     struct trace trace;
     enum err err = trace_get(r->ws, ino, TRACE_MOVER, &trace);
-    struct cursor c = cursor_over(trace.name.data, trace.name.len);
-    *out = trace.name.len ? get_past(&c, &r->ws->arena) : (struct past){0};
-    return err == OK && c.bad ? ERR_CORRUPT : err;
+    *out = trace_past(r, &trace);
+    return err;
 }
 
 /* --- putting an inode somewhere --- */

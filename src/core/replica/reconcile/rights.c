@@ -174,17 +174,20 @@ static enum err inherit_xattrs(struct replay *r, struct inode *heir, const struc
 enum err rights_inherit(struct replay *r, uint64_t heir, uint64_t ino)
 {
     const struct apart_rights *was = &r->change->before;
-    struct trace rights;
+    struct trace rights, born;
     struct inode old, inode;
     enum err err = trace_get(r->ws, ino, TRACE_RIGHTS, &rights);
+    if (err == OK)
+        err = trace_get(r->ws, heir, TRACE_BORN, &born);
     if (err == OK)
         err = get_inode(r, ino, &old);
     if (err == OK)
         err = get_inode(r, heir, &inode);
     if (err == OK && old.xattr_bytes)
         err = inherit_xattrs(r, &inode, &old);
-    if (err != OK || seen(r, &rights))
-        return err;
+    const struct past setter = trace_past(r, &rights);
+    if (err != OK || seen(r, &rights) || (rights.name.len && past_has(&setter, born.other)))
+        return err; /* who set them knew both files, and meant the other one */
     uint32_t changed = (was->mode ^ inode.mode) & 0777; /* AP8: set-id bits go */
     inode.mode = FS_REG | (old.mode & 0777 & ~changed) | (inode.mode & changed);
     inode.uid = inode.uid == was->uid ? old.uid : inode.uid;

@@ -96,6 +96,9 @@ enum err version_keep_ancestor(struct replay *r, uint64_t ino);
 
 /* --- moves.c --- */
 
+/* The vector clock of the author, if it has one, as the `name` of a trace; and back. */
+void trace_add_past(struct replay *r, struct trace *trace);
+struct past trace_past(struct replay *r, const struct trace *trace);
 enum err version_rename(struct replay *r);
 enum err version_remove(struct replay *r);
 /* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
