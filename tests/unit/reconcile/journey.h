@@ -172,7 +172,7 @@ uint64_t machine_make(struct machine *m, const char *name);
 void machine_put(struct machine *m, uint64_t ino, uint64_t at, const char *text);
 /* So many with PACTFS_SOAK or any argument, such as a mutant; else a few. */
 uint32_t rounds(uint32_t all);
-extern bool journey_is_long;
+extern bool journey_is_long, journey_is_busy; /* busy: programs ask as often as in a long one */
 uint64_t machine_find(struct machine *m, const char *name); /* in the root */
 void machine_expect(struct machine *m, uint64_t ino, const char *text);
 /* How many changes somebody should know of; *number: of the first. */

@@ -488,6 +488,7 @@ static uint64_t find(struct machine *m, const char *name)
 /* A program goes on with it when the machine is back; or it gets a name, there or here. */
 void made_without_a_name(void **state)
 {
+    journey_is_busy = true;
     struct journey *j = journey_begun(23);
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     (void)state;
@@ -590,7 +591,7 @@ uint64_t machine_find(struct machine *m, const char *name)
     return ino;
 }
 
-bool journey_is_long;
+bool journey_is_long, journey_is_busy;
 
 uint32_t rounds(uint32_t all)
 {

@@ -34,6 +34,7 @@ struct journey *journey_begun(uint64_t seed)
 
 void journey_over(struct journey *j)
 {
+    journey_is_busy = false;
     journey_wait(j, all_together, "all machines are back");
     programs_rest(j);
     journey_wait(j, all_together, "what was on its way is there"); /* cache = write-back */
@@ -83,7 +84,7 @@ void cut_until_alone(struct journey *j, uint32_t machine)
     struct machine *m = &j->machines[machine];
     machine_cut(m, true);
     for (uint32_t i = 0; machine_state(m) != APART_ALONE; i++) {
-        assert_true(i < 1000);
+        assert_true(i < 100);
         sim_advance(j->sim, SECOND);
     }
 }
@@ -114,6 +115,7 @@ static enum err lock(struct machine *m, uint64_t first_byte, uint32_t flags)
 /* The first lock was there before, the second was taken alone, the third others have meanwhile. */
 static void locks(void **state)
 {
+    journey_is_busy = true;
     struct journey *j = journey_begun(3);
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     struct apart_status status;
@@ -199,7 +201,7 @@ static void two_versions(void **state)
     assert_int_equal(journey_told(j, &number), 0);
     machine_cut(ahead, false);
     journey_wait(j, all_together, "they are back");
-    machine_expect(&j->machines[TRAVELLERS], note, "later");
+    machine_expect(right, machine_find(right, "note"), "later");
     assert_int_equal(journey_told(j, &number), 1);
     const struct fs_op forget = {.code = FS_UNLINK, .ino = FS_TOLD_INO, .offset = number};
     assert_int_equal(machine_ask(&j->machines[TRAVELLERS], &request, &forget), OK);

@@ -300,7 +300,7 @@ static void due(struct env_timer *timer)
 void program_go_on(struct program *p)
 {
     struct env *env = p->machine->env;
-    uint64_t ns = (uint64_t)draw(p, journey_is_long ? 100 : 250) * MS;
+    uint64_t ns = (uint64_t)draw(p, journey_is_long || journey_is_busy ? 100 : 250) * MS;
     p->timer.fire = due;
     env->ops->timer_start(env, &p->timer, ns);
 }
