@@ -72,8 +72,7 @@ static void say_rest(struct speaker *s, const struct contract *c)
     say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
            "lose messages. The clients' histories are checked against these guarantees. pactfs sim "
            "repeats it: scenarios gossip-* and bayou-*.");
-    say(s, "Known faults: a file that both sides of a partition change can lose or mix data. See "
-           "docs/guides/conflicts.md.");
+
     say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
            "are right to a few seconds.");
 }
@@ -99,6 +98,6 @@ void explain_lazy_brief(struct speaker *s, const struct contract *contract,
         "What was answered is on the disk of one replica, and a moment later on those of all %u.",
         contract->replicas);
     s->topic = EXPLAIN_LOSS;
-    say(s, "Partitioned machines continue, and conflicting changes can lose data; a lost disk "
+    say(s, "Partitioned machines continue, and conflicts make copies; a lost disk "
            "takes with it the changes that only its replica had.");
 }

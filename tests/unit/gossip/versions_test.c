@@ -43,13 +43,13 @@ static void rows_hold(const struct row *all, size_t count)
     char tree[4096];
     for (size_t i = 0; i < count * 2 * SHIFTS; i++) {
         const struct row *row = &all[i / 2 / SHIFTS];
-        diverge(row, (uint32_t)(i % (2 * SHIFTS)));
+        diverge(row, (uint32_t)(i % SHIFTS + i / SHIFTS % 2 * SHIFTS));
         print_tree(fixture_of(&w, 1), tree, sizeof tree);
         world_end(&w);
         if (!strcmp(tree, row->then) || (row->b_first && !strcmp(tree, row->b_first)))
             continue;
-        print_error("%s (%u): '%s', not '%s'\n", row->name, (unsigned)(i % (2 * SHIFTS)), tree,
-                    row->then);
+        print_error("%s (%u): '%s', not '%s'\n", row->name,
+                    (unsigned)(i % SHIFTS + i / SHIFTS % 2 * SHIFTS), tree, row->then);
         wrong++;
     }
     assert_int_equal(wrong, 0);

@@ -19,7 +19,7 @@ struct progress {
 static enum err fingerprint(struct replay *r, uint64_t ino, uint64_t *out)
 {
     struct trace head;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = version_head(r->ws, ino, &head);
     if (err == OK)
         err = get_inode(r, ino, &inode);

@@ -23,7 +23,7 @@ static enum err number_of_copy(struct fork *f, uint64_t source, uint64_t *ino, b
     const struct stamp cause = f->r.apart->cause;
     for (uint64_t attempt = 0;; attempt++) {
         const uint64_t words[] = {cause.time, cause.node, source, f->task->kind, attempt};
-        struct inode inode;
+        struct inode inode = {0};
         struct trace of;
         *ino = APART_INO | checksum64(words, sizeof words, 0) % APART_INO;
         *made = false;
@@ -42,7 +42,7 @@ static enum err number_of_copy(struct fork *f, uint64_t source, uint64_t *ino, b
 static enum err begin_file(struct fork *f, uint64_t source, uint64_t ino)
 {
     struct apart_task *t = f->task;
-    struct inode had, inode;
+    struct inode had = {0}, inode = {0};
     struct stamp rival;
     enum err err = f->view->inode(f->view->ctx, source, &had, &rival);
     if (err == OK)
@@ -63,7 +63,7 @@ static enum err copy_block(struct fork *f, struct inode *inode, uint32_t *copied
     uint64_t before = inode->chunks;
     enum err err = f->view->block(f->view->ctx, key_block(file->source, file->block), chunks);
     for (uint32_t i = 0; err == OK && i < BLOCK_CHUNKS; i++) {
-        uint64_t at = file->block * BLOCK_SIZE + (uint64_t)i * CHUNK_SIZE;
+        uint64_t at = file->block * CHUNK_SIZE * BLOCK_CHUNKS + (uint64_t)i * CHUNK_SIZE;
         if (!chunks[i] || at >= inode->size)
             continue;
         size_t len = inode->size - at < CHUNK_SIZE ? inode->size - at : CHUNK_SIZE;
@@ -89,12 +89,13 @@ static enum err copy_append(struct fork *f)
 static enum err copy_file(struct fork *f)
 {
     struct apart_copying *file = &f->task->file;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = get_inode(&f->r, file->ino, &inode), missing = OK;
     if (err != OK)
         return err;
     uint32_t copied = 0, looked = 0;
-    for (; file->block * BLOCK_SIZE < inode.size && inode.chunks < file->chunks; file->block++) {
+    for (; file->block * CHUNK_SIZE * BLOCK_CHUNKS < inode.size && inode.chunks < file->chunks;
+         file->block++) {
         if (copied == STEP_BLOCKS || looked++ == STEP_HOLES)
             break;
         err = copy_block(f, &inode, &copied);
@@ -129,7 +130,7 @@ static enum err note_copy(struct fork *f, const struct link *copy, uint64_t sour
 static enum err add_entry(struct fork *f, const struct link *copy, bool made)
 {
     struct place place;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = place_open(&f->r.call, copy->dir, copy->name, &place);
     if (err == OK)
         err = get_inode(&f->r, copy->ino, &inode);
@@ -154,7 +155,7 @@ static enum err copy_entry(struct fork *f, const struct dir_entry *entry)
 {
     struct apart_task *t = f->task;
     struct link copy = {t->dir, entry->name, 0};
-    struct inode inode;
+    struct inode inode = {0};
     bool made = false;
     enum err err = get_inode(&f->r, entry->ino, &inode);
     if (err == OK)
@@ -227,7 +228,7 @@ static enum err copy_next(struct fork *f, bool *done)
 static enum err begin(struct fork *f)
 {
     struct apart_task *t = f->task;
-    struct inode like, had;
+    struct inode like = {0}, had = {0};
     struct stamp rival = STAMP_ZERO;
     bool made;
     enum err err = get_inode(&f->r, t->source, &like);

@@ -275,7 +275,7 @@ static enum err override(struct replay *r, const struct move *m, bool mine_holds
 /* Two symbolic links that lead to the same: one is enough. */
 static enum err drop_twin(struct replay *r, const struct move *m, bool *dropped)
 {
-    struct inode twin;
+    struct inode twin = {0};
     uint64_t there = 0;
     bool may = !m->replaces && m->from.where == WHERE_HERE && (m->inode.mode & FS_TYPE) == FS_LNK;
     enum err err = may ? look_up(r, m->to.dir, m->to.name, &there) : OK;

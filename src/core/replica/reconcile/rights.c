@@ -75,7 +75,7 @@ enum err rights_of_new(struct replay *r, uint64_t dir, struct inode *out)
 
 static enum err set_mode(struct replay *r, uint64_t ino, uint32_t mode)
 {
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = get_inode(r, ino, &inode);
     if (err != OK)
         return err;
@@ -96,7 +96,7 @@ static void put_wish(struct replay *r, uint64_t dir, struct trace wish, const st
 enum err rights_merge(struct replay *r, const struct link *link, const struct inode *other)
 {
     struct trace first, place;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = get_inode(r, link->ino, &inode);
     if (err == OK)
         err = trace_get(r->ws, link->ino, TRACE_WISH | link->ino, &first);
@@ -175,7 +175,7 @@ enum err rights_inherit(struct replay *r, uint64_t heir, uint64_t ino)
 {
     const struct apart_rights *was = &r->change->before;
     struct trace rights, born;
-    struct inode old, inode;
+    struct inode old = {0}, inode = {0};
     enum err err = trace_get(r->ws, ino, TRACE_RIGHTS, &rights);
     if (err == OK)
         err = trace_get(r->ws, heir, TRACE_BORN, &born);

@@ -158,7 +158,7 @@ static enum err bring_companion(struct replay *r, uint32_t which, const struct t
     uint64_t named = change->versions->companions[which];
     struct link to = {r->set, set_companion(&r->ws->arena, change, which), named};
     struct trace origin;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = version_route(r, &to.ino);
     uint64_t ino = to.ino;
     if (err == OK)
@@ -216,7 +216,7 @@ static enum err map_change(struct replay *r, const struct trace *origin,
 /* A branch is made without a name, so with no count of its subdirectories. */
 static enum err count_subdirectories(struct replay *r, const struct trace *origin)
 {
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = get_inode(r, r->set, &inode);
     if (err == OK && inode_is_dir(&inode)) {
         inode.nlink += (uint32_t)origin->dir;

@@ -125,7 +125,7 @@ enum err version_route(struct replay *r, uint64_t *ino)
 static enum err next_heir(struct replay *r, uint64_t ino, uint64_t *heir)
 {
     struct trace alias, gone, from = {0}, born = {0};
-    struct inode inode;
+    struct inode inode = {0};
     uint64_t next = 0;
     *heir = 0;
     enum err err = trace_get(r->ws, ino, TRACE_ALIAS, &alias);
@@ -152,7 +152,7 @@ enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir)
 {
     *heir = 0;
     for (uint32_t i = 0; ino && i < HOPS_MOST; i++) {
-        struct inode inode;
+        struct inode inode = {0};
         enum err err = get_inode(r, ino, &inode);
         if (err == OK && inode.nlink > 0) {
             *heir = i ? ino : 0;
@@ -264,7 +264,7 @@ static enum err inherit_traces(struct replay *r, uint64_t from, uint64_t to, boo
 static enum err place_branch(struct replay *r, uint64_t parent, uint64_t ino)
 {
     struct trace place, gone = trace_here(r);
-    struct inode inode;
+    struct inode inode = {0};
     struct link home;
     bool named;
     enum err err = version_home(r, parent, &home, &named);

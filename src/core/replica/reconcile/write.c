@@ -93,7 +93,7 @@ static enum err is_barred(struct replay *r, const struct inode *inode, struct ap
 static enum err give_to_author(struct replay *r, uint64_t ino)
 {
     struct trace origin;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = trace_get(r->ws, ino, TRACE_ORIGIN, &origin);
     if (err == OK)
         err = get_inode(r, ino, &inode);
@@ -141,7 +141,7 @@ enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
 {
     struct apart_task task = {.kind = TASK_BRANCH, .source = *ino};
     struct trace theirs;
-    struct inode inode;
+    struct inode inode = {0};
     enum err err = get_inode(r, *ino, &inode);
     if (err == OK)
         err = is_barred(r, &inode, &task);
@@ -181,7 +181,7 @@ enum err version_write(struct replay *r)
     const struct apart_contents *contents = r->change->contents;
     uint64_t ino = r->change->op.ino;
     struct trace theirs;
-    struct inode inode;
+    struct inode inode = {0};
     bool done = false;
     enum err err = was_appended(r, ino, &done);
     if (err == OK && done)
