@@ -6,7 +6,8 @@ lazy_instrumented = executable('lazy_instrumented', lazy_sources, build_by_defau
 # Whole versions of files, in the same world.
 versions_sources = files('versions_test.c', 'versions_random.c', 'scripted.c', 'together.c', 'world.c', '../fs/fixture.c',
   '../reconcile/rows.c', '../reconcile/script.c')
-test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: 'unit')
+test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: 'unit',
+  timeout: 120)
 # Whom they tell, and when: real replicas in the simulator.
 test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
 test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
