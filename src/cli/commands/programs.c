@@ -50,7 +50,7 @@ const struct command program_commands[] = {
      "--wait: returns when this mount includes the changes of TOKEN, so that all later reads see\n"
      "them. Other users of the mount do not wait.\n"
      "Exit code 75: they have not arrived after --timeout seconds (10).\n"
-     "See docs/guides/multi-site.md.\n"
+     "See docs/guides/tokens.md.\n"
      "\n"
      "  pactfs token ~/field\n"
      "  pactfs token ~/field --wait \"$token\" && cat ~/field/order",
