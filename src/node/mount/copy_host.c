@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/client/offline/hoard_read.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/mount/copy_part.h"
@@ -81,7 +82,7 @@ static bool ask_agent(struct copy_host *host, struct request *request, bool sync
     struct executor *to = apart_executor(host->agent);
     request_push(request, host, agent_answered);
     host->under_way++;
-    if (!(syncs ? to->ops->sync : to->ops->execute)(to, request))
+    if (!(syncs ? to->ops->sync(to, request) : hoard_execute(host->agent, request)))
         return false;
     request_pop(request);
     host->under_way--;

@@ -11,5 +11,6 @@ core_sources += files(
   'apart_search.c',
   'apart_sets.c',
   'apart_tentative.c',
+  'hoard_read.c',
   'whence.c',
 )
