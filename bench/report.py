@@ -33,6 +33,7 @@ SECTIONS = (
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
+           'whole_file.py': 'a large file behind a slow link, from the disk cache and from a hoard',
            'reads.py': 'rereading small files', 'repair.py': 'state transfer, and client latency meanwhile',
            'scale.py': 'memory, disk space and start-up with a million files', 'snapshot.py': 'a snapshot of a million files',
            'starved.py': 'small files when every process gets a fifth of a core', 'group.py': 'sixteen replicas under load',

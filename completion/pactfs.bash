@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where leave volume quota snapshot restore trash versions take conflicts agree certificates web txn backup apply demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -24,7 +24,7 @@ _pactfs() {
     metrics) options='--home --help' ;;
     log) options='--log --slow --home --help' ;;
     status | explain | scrub | clean) options='--home --json --help' ;;
-    mount) options='--all --at --committed --home --allow-other --nosuid --nodev --noexec --help' ;;
+    mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
     down) options='--force --help' ;;
@@ -36,6 +36,7 @@ _pactfs() {
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
     leave | trash | agree | apply) options='--home --json --help' ;;
+    cache) options='--clear --recover --discard --force --home --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
     conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
     restore) options='--at --over --home --help' ;;
@@ -50,7 +51,7 @@ _pactfs() {
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
     help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash
-        versions take conflicts
+        versions cache take conflicts
         agree certificates web txn backup apply demo check record sim top metrics log' ;;
     *) options='--help' ;;
     esac
@@ -103,7 +104,7 @@ _pactfs() {
         compopt -o filenames
         mapfile -t COMPREPLY < <(compgen -d -- "$word")
         case $command in
-        mount | where | explain | scrub | clean | backup | take | conflicts | agree | top | metrics | log) [[ $before == -* || ${#plain[@]} -gt 0 ]] || _pactfs_names volumes ;;
+        mount | where | explain | scrub | clean | backup | cache | take | conflicts | agree | top | metrics | log) [[ $before == -* || ${#plain[@]} -gt 0 ]] || _pactfs_names volumes ;;
         umount | txn) [[ $before == -* ]] || _pactfs_names mounts ;;
         quota)
             [ ${#plain[@]} = 0 ] && mapfile -t -O ${#COMPREPLY[@]} COMPREPLY < <(compgen -W 'set remove' -- "$word")

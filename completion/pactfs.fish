@@ -9,7 +9,7 @@ function __pactfs_names
     $words[1] complete $argv[1] $home 2>/dev/null
 end
 set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash versions \
-    take conflicts agree certificates web txn backup apply demo check record sim top metrics log help
+    cache take conflicts agree certificates web txn backup apply demo check record sim top metrics log help
 set -l verbs create list show set delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
@@ -45,9 +45,9 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l only -d "one fi
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l volume -d "where there are several"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l replace -d "files of the same name"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l json -d "print JSON"
-set -l cell status explain scrub mount umount txn backup apply invite nodes where leave volume quota snapshot restore trash versions take conflicts agree certificates web top metrics log
+set -l cell status explain scrub mount umount txn backup apply invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
-complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where leave volume quota snapshot restore trash versions take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from nodes" -l zone -d "the lines for DNS"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"
@@ -56,6 +56,11 @@ complete -c pactfs -n "__fish_seen_subcommand_from restore" -l over -d "in the p
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -x -l show -d "writes one out: its number"
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -x -l restore -d "brings one back: its number"
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -l all -d "not only the latest 50"
+complete -c pactfs -n "__fish_seen_subcommand_from mount" -x -l cache -d "size of the disk cache, as 50G"
+complete -c pactfs -n "__fish_seen_subcommand_from cache" -l clear -d "delete the cached files"
+complete -c pactfs -n "__fish_seen_subcommand_from cache" -x -l recover -d "write unpublished changes into a file"
+complete -c pactfs -n "__fish_seen_subcommand_from cache" -x -l discard -d "delete unpublished changes"
+complete -c pactfs -n "__fish_seen_subcommand_from cache" -l force -d "also into another version"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l off -d "remove the copy"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l list -d "what was taken along"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l machines -d "who has the volume along"

@@ -11,7 +11,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *status* [_HOME_] [*--json*]++
 *pactfs* *explain* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
 *pactfs* *scrub* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
-*pactfs* *mount* [_CELL_/]_VOLUME_ _DIR_ [*--at* _TIME_|_SNAPSHOT_ | *--committed*] [*--home* _HOME_] [*--allow-other*]++
+*pactfs* *mount* [_CELL_/]_VOLUME_ _DIR_ [*--at* _TIME_|_SNAPSHOT_ | *--committed*] [*--cache* _SIZE_] [*--home* _HOME_] [*--allow-other*]++
 *pactfs* *mount* _DIR_ [_HOME_] [*--allow-other*]++
 *pactfs* *mount* *--all* [_DIR_] [*--home* _HOME_]... [*--allow-other*]++
 *pactfs* *umount* _DIR_|[_HOME_] [*--force*] [*--home* _HOME_]++
@@ -37,6 +37,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--home* _HOME_]++
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
+*pactfs* *cache* [_VOLUME_] [*--clear*] [*--home* _HOME_] [*--json*]++
+*pactfs* *cache* *--recover* _ID_ _FILE_ [*--force*]|*--discard* _ID_ [*--home* _HOME_] [*--json*]++
 *pactfs* *take* _VOLUME_|_DIR_ [_PATH_...] [*--home* _HOME_] [*--json*]++
 *pactfs* *take* *--off* _VOLUME_|_DIR_ [_PATH_...] [*--force*|*--dry-run*]|*--list* [*--home* _HOME_] [*--json*]++
 *pactfs* *take* *--machines*|*--gone* _MACHINE_ _VOLUME_ [*--home* _HOME_] [*--json*]++
@@ -107,6 +109,9 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	*--at* mounts a snapshot or an earlier time, read-only. *--committed* mounts only the committed changes of a volume with
 	_replicate = bayou_, read-only. *--all* shows every volume with _mount = auto_ or _boot_ at _DIR_/CELL/VOLUME, by default
 	below _/pactfs_; see _docs/guides/discovery.md_.
+
+	*--cache* sets the size of the disk cache of a volume with _access = whole-file_, such as 50G. The size is remembered, and is
+	10G at first; 0 mounts without the cache.
 
 *umount*
 	Unmount, and leave the volume running. *--force* works as for *down*.
@@ -235,6 +240,11 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	Run _COMMAND_ as a transaction over the volumes at the _MOUNTs_. Its changes take effect atomically if it exits with 0.
 	*--retry* repeats it up to _N_ times after a conflict, and *--timeout* ends it after _S_ seconds. The exit code is that of
 	_COMMAND_, or one of those below. See _docs/guides/transactions.md_.
+
+*cache*
+	List the disk caches of volumes with _access = whole-file_, and the changes that a killed mount or a failed *close*(2) has left
+	unpublished. *--clear* deletes the cached files. *--recover* writes unpublished changes into _FILE_; with *--force*, also if
+	that is not the version that was changed. *--discard* deletes them. See _docs/guides/whole-file.md_.
 
 *take*
 	Hoard a mounted volume with _apart = yes_ for disconnected operation, or only the contents of the _PATHs_. *--off* removes the

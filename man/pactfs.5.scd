@@ -29,7 +29,7 @@ The contract of a local volume is the file *HOME/contract*, which is read at the
 where only *size* can be chosen.
 
 PactFS refuses a contract that it could not keep, and names the line, the reason and the nearest legal line. It knows the
-keys *guarantee* and *locate*, and values such as *access = whole-file*, only to refuse them with the reason.
+keys *guarantee* and *locate* only to refuse them with the reason.
 
 # PRESETS
 
@@ -91,8 +91,8 @@ All presets but *local* and *strong* are experimental.
 *share* = unix, session, transaction, immutable
 	The sharing semantics: when other machines see a write. It is fixed when the volume is created.
 
-*access* = cache, remote
-	Whether clients cache.
+*access* = cache, remote, whole-file
+	Whether clients cache, and whether on their disks.
 
 *cache* = write-through+invalidate, write-back, write-through+update, expire(5s)
 	The write policy and coherence of the clients' caches.
@@ -224,6 +224,8 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 - *cache*: a client answers from its cache of names, attributes and small files, under leases, until another machine changes
   them.
 - *remote*: a client asks a replica each time. *cache* cannot be chosen then.
+- *whole-file*: as *cache*, and a mount keeps file contents on its disk; see *pactfs mount --cache*. It implies
+  *share = session*, unless you choose *transaction* or *immutable*.
 
 ## cache
 

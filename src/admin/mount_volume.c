@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/caches.h"
 #include "admin/mounts.h"
 #include "core/base/line.h"
 #include "io/fuse/mount.h"
@@ -98,6 +99,8 @@ static int start_mount(const struct mount_start *start, bool quiet)
     else if (!answer)
         code = complain("the mount's process ended before it was usable; its log is in %s/mounts",
                         start->home);
+    if (answer_ok(answer))
+        caches_warn(start->home, start->volume);
     json_decref(answer);
     return code;
 }

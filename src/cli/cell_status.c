@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/caches.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "cli/cell_status.h"
@@ -37,6 +38,8 @@ static void add_trouble(const char *home, const struct mount_entry *entry, json_
         json_object_set_new(one, "state", json_string(state));
     if (trouble[0])
         json_object_set_new(one, "trouble", json_string(trouble));
+    if (json_object_get(status, "cache"))
+        json_object_set(one, "cache", json_object_get(status, "cache"));
     json_decref(status);
     client_close(&client);
 }
@@ -75,6 +78,10 @@ static void print_mounts(const json_t *mounts)
                      shell_word(answer_text(one, "dir")));
         if (json_object_get(one, "trouble"))
             printf("          TROUBLE: %s\n", answer_text(one, "trouble"));
+        const json_t *cache = json_object_get(one, "cache");
+        if (json_object_get(cache, "trouble"))
+            printf("          TROUBLE with the cache %s: %s\n", answer_text(cache, "path"),
+                   answer_text(cache, "trouble"));
     }
 }
 
@@ -191,13 +198,14 @@ static void print_status(const json_t *status, bool here)
 
 /* Of this machine, whatever the cell says. */
 struct own {
-    json_t *mounts, *taken;
+    json_t *mounts, *taken, *caches;
 };
 
 static void print_own(const struct own *own)
 {
     print_mounts(own->mounts);
     print_taken(own->taken);
+    caches_print(own->caches);
 }
 
 static int print_whole(const struct arguments *arguments, const struct cell_home *home,
@@ -209,6 +217,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
     if (option_given(arguments, "--json")) {
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
+        json_object_set(answer, "caches", own->caches);
         if (!here) /* the process of another machine */
             json_object_del(answer, "pid");
         print_json(json_incref(answer));
@@ -231,9 +240,9 @@ static int at_rest(const struct arguments *arguments, const struct cell_home *ho
 {
     const char *why = answer_text(answer, "error");
     if (option_given(arguments, "--json")) {
-        print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:O, s:O}", "ok", 1, "running", 0, "home",
-                             json_name(home->path), "cell", home->file.name, "error", why, "mounts",
-                             own->mounts, "taken", own->taken));
+        print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:O, s:O, s:O}", "ok", 1, "running", 0,
+                             "home", json_name(home->path), "cell", home->file.name, "error", why,
+                             "mounts", own->mounts, "taken", own->taken, "caches", own->caches));
         return EXIT_STOPPED;
     }
     printf("cell      %s\nhome      %s, of %s\n", home->file.name, home->path,
@@ -278,7 +287,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
 {
     struct client client;
     json_t *answer;
-    struct own own = {json_array(), taken_all(home->path)};
+    struct own own = {json_array(), taken_all(home->path), caches_list(home->path)};
     struct found_mounts found = {home->path, own.mounts};
     mounts_each(home->path, add_mount, &found);
     if (!home->file.node) {
@@ -296,6 +305,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     json_decref(answer);
     json_decref(own.mounts);
     json_decref(own.taken);
+    json_decref(own.caches);
     return code;
 }
 

@@ -4,6 +4,7 @@
  */
 #include <sys/prctl.h>
 
+#include "admin/caches.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
 #include "node/mount/mounting.h"
@@ -28,11 +29,19 @@ int command_agent(const struct arguments *arguments)
     if (!option_number(arguments, &range, &wait_s) ||
         !option_number(arguments, &states, &options.at_state) || !log_options_sound(arguments))
         return EXIT_USAGE;
+    const char *given = option_value(arguments, "--flags");
+    char flags[CACHES_OPTIONS_MAX];
+    uint64_t cache_bytes;
+    snprintf(flags, sizeof flags, "%s", given ? given : "");
+    if (!caches_take_option(flags, &cache_bytes))
+        return EXIT_USAGE;
+    options.flags = flags[0] ? flags : NULL;
+    options.cache_bytes = cache_bytes == UINT64_MAX ? 0 : cache_bytes;
+    options.uncached = cache_bytes == 0;
     options.patience_ns = wait_s * 1000000000;
     options.at_name = option_value(arguments, "--snapshot");
     options.source = option_value(arguments, "--source");
     options.hides = options.source != NULL;
-    options.flags = option_value(arguments, "--flags");
     prctl(PR_SET_NAME, "pactfs"); /* as pactfs mount starts it, the kernel would call it "exe" */
     if (ready && (options.ready_fd = ready_descriptor(ready)) < 0)
         return complain("--ready-fd names no open descriptor; it is for pactfs mount");

@@ -368,6 +368,10 @@ int command_mount_any(const struct arguments *arguments)
         complain("with --all, name nothing but the directory: pactfs mount --all [DIR]");
         return EXIT_USAGE;
     }
+    if (all && option_given(arguments, "--cache")) {
+        complain("--cache is for one volume. Mount it once with that size, which is remembered");
+        return EXIT_USAGE;
+    }
     if (!all && !arguments->words[0]) {
         complain("something is missing: pactfs mount VOLUME DIR, or pactfs mount --all");
         return EXIT_USAGE;

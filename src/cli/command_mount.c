@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/caches.h"
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
@@ -25,13 +26,15 @@
 static int mount_cell(const struct arguments *arguments, const struct cell_home *home,
                       const char *volume, const char *dir)
 {
-    char flags[MOUNT_FLAGS_MAX];
+    char flags[CACHES_OPTIONS_MAX];
     mount_flags_given(arguments, flags);
     struct mount_start start = {.home = home->path,
                                 .volume = volume,
                                 .flags = flags,
                                 .allow_other = option_given(arguments, "--allow-other"),
                                 .committed = option_given(arguments, "--committed")};
+    if (!caches_add_option(flags, option_value(arguments, "--cache")))
+        return EXIT_USAGE;
     if (!dir)
         return complain("say where '%s' is to be mounted: pactfs mount %s DIR", volume, volume);
     if (!record_name_sound(volume))
@@ -100,6 +103,9 @@ int command_mount(const struct arguments *arguments)
         code = EXIT_FAILED;
     else if (option_given(arguments, "--committed"))
         code = complain("--committed is for volumes of a cell with replicate = bayou");
+    else if (option_given(arguments, "--cache"))
+        code = complain("mount --cache is for volumes of a cell with access = whole-file; a local "
+                        "volume is on this machine's disk already");
     else if (option_given(arguments, "--at"))
         code = complain("--at is for volumes of a cell. Of a volume of this machine alone, "
                         ".snapshots/NAME in each directory shows what was in it");

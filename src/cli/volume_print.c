@@ -66,7 +66,7 @@ static void print_clients(const json_t *volume)
     }
     printf("clients   %llu %s", (unsigned long long)sessions,
            c.server == SERVER_STATELESS ? "remembered for their locks" : "remembered");
-    if (c.access == ACCESS_CACHE)
+    if (c.access != ACCESS_REMOTE)
         printf(", with leases on %llu files", answer_number(volume, "leases"));
     printf(", %llu locks\n", (unsigned long long)locks);
 }

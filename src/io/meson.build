@@ -1,6 +1,7 @@
 whole_file_lib = static_library('pactfs_whole_file', 'nofollow.c', 'whole_file.c', include_directories: root_inc, dependencies: core_dep)
 whole_file_dep = declare_dependency(link_with: whole_file_lib, include_directories: root_inc, dependencies: core_dep)
 subdir('uv')
+subdir('cache')
 subdir('control')
 subdir('fuse')
 subdir('backup')

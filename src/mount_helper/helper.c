@@ -16,6 +16,7 @@
 #undef BLOCK_SIZE /* not of disks */
 #include <unistd.h>
 
+#include "admin/caches.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
@@ -85,7 +86,7 @@ static int choose_then(const struct cell_home *home, const char *text, struct mo
 
 static int mount_from(struct asked *asked, const struct cell_home *home, const char *volume)
 {
-    char flags[ASKED_FLAGS_MAX];
+    char flags[CACHES_OPTIONS_MAX];
     struct mount_start start = {.home = home->path,
                                 .volume = volume,
                                 .allow_other = asked->allow_other,
@@ -96,9 +97,8 @@ static int mount_from(struct asked *asked, const struct cell_home *home, const c
                                 .ctx = asked};
     hint_home(home->path, may_invite(&home->file));
     asked_flags(asked, flags);
-    if (asked->cache)
-        return complain("cache= is for the home of one volume; the memory for a cell's volumes "
-                        "needs no setting");
+    if (!caches_add_option(flags, asked->cache))
+        return EXIT_USAGE;
     int code = choose_then(home, asked->at, &start);
     if (code != EXIT_DONE || asked->fake)
         return code;

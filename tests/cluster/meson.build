@@ -1,6 +1,6 @@
 # Real nodes in network namespaces, with disks of their own. Alone: they measure time, and load both processors.
 if is_variable('pactfs')
-  foreach name : ['three_machines', 'failover', 'sequences', 'stateless', 'take', 'merge', 'gossip', 'where', 'slow_link']
+  foreach name : ['three_machines', 'failover', 'sequences', 'stateless', 'take', 'merge', 'gossip', 'where', 'slow_link', 'whole_file']
     test('cluster_' + name, python, suite: 'cluster', args: files(name + '_test.py'), depends: pactfs,
       env: environment({'PACTFS': pactfs.full_path()}), timeout: 300, is_parallel: false, priority: -1)
   endforeach

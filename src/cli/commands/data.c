@@ -3,6 +3,7 @@
  * data.c: options and help of the commands for the files in a volume: quotas, past states,
  * transactions, offline work.
  */
+#include "cli/command_cache.h"
 #include "cli/commands/private.h"
 #include "core/rule/rule.h"
 
@@ -18,6 +19,14 @@ static const struct option for_take[] = {{"--off", NULL},
                                          JSON,
                                          HELP,
                                          END};
+static const struct option for_cache[] = {{"--clear", NULL},
+                                          {"--recover", "5f3a9c01"},
+                                          {"--discard", "5f3a9c01"},
+                                          FORCE,
+                                          HOME_OPTION,
+                                          JSON,
+                                          HELP,
+                                          END};
 static const struct option for_conflicts[] = {{"--forget", NULL},
                                               {"--keep", "beside"},
                                               {"--merge", "text"},
@@ -199,6 +208,23 @@ const struct command data_commands[] = {
      "  pactfs take work thesis 'photos/last summer'\n"
      "  pactfs take --off work",
      for_take, 0, WORDS_MAX - 1, command_take},
+    {"cache",
+     "cache [VOLUME] [--clear] [--home HOME] [--json]\n"
+     "       cache --recover ID FILE [--force]\n"
+     "       cache --discard ID",
+     "disk caches of whole files, and unpublished changes in them",
+     "Lists this machine's caches of volumes with access = whole-file, and the changes that a\n"
+     "killed mount or a failed close has left unpublished. It needs neither mount nor cell.\n"
+     "--clear: deletes the cached files, but no unpublished changes.\n"
+     "--recover: writes unpublished changes into FILE, and removes them from the cache. FILE is\n"
+     "the original in the mount or a copy made with cp -p; if the whole file was saved, it can\n"
+     "be a new file. --force: also if FILE is not the version that was changed.\n"
+     "--discard: deletes unpublished changes.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs cache\n"
+     "  pactfs cache --recover 5f3a9c01 ~/assets/scene.blend\n"
+     "  pactfs cache --clear assets",
+     for_cache, 0, 1, command_cache},
     {"conflicts",
      "conflicts VOLUME [--home HOME] [--json]\n"
      "       conflicts --forget VOLUME [PATTERN]... [--dry-run]\n"

@@ -8,6 +8,7 @@
 
 static const struct option for_mount[] = {{"--at", "'10m ago'"},
                                           {"--committed", NULL},
+                                          {"--cache", "50G"},
                                           {"--all", NULL},
                                           HOME_OPTION,
                                           ALLOW_OTHER,
@@ -130,6 +131,7 @@ const struct command local_commands[] = {
      for_cell, 0, 1, command_scrub},
     {"mount",
      "mount [CELL/]VOLUME DIR [--at TIME|SNAPSHOT | --committed] [--home HOME] [--allow-other]\n"
+     "             [--cache SIZE]\n"
      "       mount DIR [HOME] [--allow-other]\n"
      "       mount --all [DIR] [--home HOME]... [--allow-other]",
      "mount a volume of the cell, or a running local volume",
@@ -140,6 +142,8 @@ const struct command local_commands[] = {
      "contract keeps versions. TIME is like '2026-12-21 09:30' (local time),\n"
      "2026-12-21T09:30:00Z or '10m ago'.\n"
      "--committed: read-only, without tentative changes; for replicate = bayou.\n"
+     "--cache: the size of the volume's cache on this machine's disk, for access = whole-file.\n"
+     "It is remembered, and 10G at first; 0 mounts without the cache.\n"
      "--nosuid, --nodev, --noexec: as in mount(8). A guest's mounts are always nosuid and nodev.\n"
      "--all: every volume with mount = auto or boot, of every cell that this machine has joined,\n"
      "at DIR/CELL/VOLUME; DIR defaults to /pactfs. With auto, a volume is mounted on first\n"

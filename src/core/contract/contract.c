@@ -113,6 +113,8 @@ uint32_t contract_since(const struct contract *contract)
                contract->guests != GUESTS_NONE || kept_any(contract->snapshots) ||
                contract->apart || contract->versions == VERSIONS_CLOSE ||
                contract->conflict == CONFLICT_SERIAL;
+    if (contract->access == ACCESS_WHOLE_FILE)
+        return 3;
     return new ? 2 : 1;
 }
 

@@ -79,7 +79,7 @@ enum contract_share { SHARE_UNIX, SHARE_SESSION, SHARE_TRANSACTION, SHARE_IMMUTA
 /* What becomes of a file that another machine has changed since it was opened here. */
 /* SERIAL: as ABORT, but whoever has written a file anew, without looking, holds as with IGNORE. */
 enum contract_conflict { CONFLICT_ABORT, CONFLICT_IGNORE, CONFLICT_KEEP_BOTH, CONFLICT_SERIAL };
-enum contract_access { ACCESS_CACHE, ACCESS_REMOTE };
+enum contract_access { ACCESS_CACHE, ACCESS_REMOTE, ACCESS_WHOLE_FILE };
 enum contract_cache { CACHE_INVALIDATE, CACHE_WRITE_BACK, CACHE_UPDATE, CACHE_EXPIRE };
 /* Do the replicas remember their clients? */
 enum contract_server { SERVER_STATEFUL, SERVER_STATELESS };
@@ -119,7 +119,7 @@ struct contract {
     enum contract_write write;
     enum contract_access access;
     enum contract_server server;   /* STATELESS with ACCESS_REMOTE only */
-    enum contract_cache cache;     /* with ACCESS_CACHE */
+    enum contract_cache cache;     /* unless ACCESS_REMOTE */
     enum contract_isolate isolate; /* of several copies, with SERVER_STATEFUL */
     enum contract_commit commit;   /* likewise */
     enum contract_durable durable; /* of several copies */
@@ -215,7 +215,7 @@ static inline bool contract_ends_with_view(const struct contract *contract)
 {
     return contract->replicate == REPLICATE_AVAILABLE || contract->replicate == REPLICATE_PARTITION;
 }
-/* The version of the protocol whose nodes can read such a contract: 1 or 2. */
+/* The version of the protocol whose nodes can read such a contract: 1 to 3. */
 uint32_t contract_since(const struct contract *contract);
 /* REPLICATE_QUORUM: the votes of the replica on that node, and of all replicas. */
 uint32_t contract_votes_of(const struct contract *contract, const char *node);

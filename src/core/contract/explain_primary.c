@@ -138,13 +138,15 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
         say_reads(s, c, t);
     if (c->share != SHARE_UNIX)
         explain_share(s, c);
-    if (c->access == ACCESS_CACHE && c->cache != CACHE_EXPIRE && !contract_has_tokens(c))
+    if (c->access != ACCESS_REMOTE && c->cache != CACHE_EXPIRE && !contract_has_tokens(c))
         say(s,
             "Each client caches names, attributes and small files under leases. A change by "
-            "another machine waits until these are called back (access = cache). A machine that "
+            "another machine waits until these are called back (access = %s). A machine that "
             "does not answer is waited for until its lease has ended, for %s at most.",
-            t->suspect);
-    if (c->access == ACCESS_CACHE && c->cache == CACHE_UPDATE)
+            c->access == ACCESS_CACHE ? "cache" : "whole-file", t->suspect);
+    if (c->access == ACCESS_WHOLE_FILE)
+        explain_whole_file(s, c);
+    if (c->access != ACCESS_REMOTE && c->cache == CACHE_UPDATE)
         say(s, "When another machine changes cached data, the client fetches the new state at once "
                "(cache = write-through+update).");
     if (is_seen_at_once(c))

@@ -87,6 +87,7 @@ void explain_apart(struct speaker *s, const struct contract *contract);
 /* Who sees a write, and when, unless share = unix. */
 void explain_share(struct speaker *s, const struct contract *contract);
 /* What is on the disks, and when, where files are seen as they were closed. */
+void explain_whole_file(struct speaker *s, const struct contract *c);
 void explain_closed(struct speaker *s, const struct contract *contract);
 
 #endif

@@ -67,13 +67,27 @@ static void say_session(struct speaker *s, const struct contract *c)
            "Linux 6.6 or newer.");
 }
 
+void explain_whole_file(struct speaker *s, const struct contract *c)
+{
+    say(s, "An open file is downloaded into a cache on the local disk, which outlives the mount "
+           "(pactfs mount --cache SIZE). Cached blocks are used only while the volume has the same "
+           "ones, and only if their checksums match. A file that does not fit is read remotely.");
+    if (c->share != SHARE_IMMUTABLE)
+        say(s, "Writes go to that cache, and the changed parts are uploaded when the file is "
+               "published. A full volume or an exceeded quota is therefore reported then, and not "
+               "by write.");
+}
+
 void explain_closed(struct speaker *s, const struct contract *c)
 {
     say(s,
         "When close%s returns, what was written into a file is on the disk of every member of the "
         "view: of all %u replicas while none is away, and never of fewer than %u (least = %u). "
-        "Before, it is in the memories of this machine and of the primary.",
-        c->share == SHARE_SESSION ? ", or fsync," : "", c->replicas, c->least, c->least);
+        "Before, it is in %s.",
+        c->share == SHARE_SESSION ? ", or fsync," : "", c->replicas, c->least, c->least,
+        c->access == ACCESS_WHOLE_FILE
+            ? "this machine's cache; if the mount is killed, pactfs cache recovers it"
+            : "the memories of this machine and of the primary");
     if (c->durable == DURABLE_SYNCED)
         say(s, "Names and attributes are in the memories of all members when the call returns that "
                "changes them (durable = synced), and on their disks with fsync, or within a "

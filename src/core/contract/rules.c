@@ -52,8 +52,11 @@ const struct rule rules[RULES] = {
                    RULE_WORD,
                    {"unix", "session", "transaction", "immutable"},
                    {NULL}},
-    [KEY_ACCESS] =
-        {"access", "whether clients cache", RULE_WORD, {"cache", "remote"}, {"whole-file"}},
+    [KEY_ACCESS] = {"access",
+                    "whether clients cache, and whether on their disks",
+                    RULE_WORD,
+                    {"cache", "remote", "whole-file"},
+                    {NULL}},
     [KEY_CACHE] = {"cache",
                    "the write policy and coherence of the clients' caches",
                    RULE_WORD,

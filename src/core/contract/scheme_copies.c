@@ -104,8 +104,9 @@ const struct scheme scheme_copies = {
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
                            "where each replica answers reads, nobody remembers how a file was when "
                            "it was opened"},
-            [KEY_ACCESS] = {LEGAL_ALL, "a machine answers names and attributes by itself under "
-                                       "leases, or asks the replica nearby each time"},
+            [KEY_ACCESS] = {LEGAL(ACCESS_CACHE) | LEGAL(ACCESS_REMOTE),
+                            "a machine answers names and attributes by itself under "
+                            "leases, or asks the replica nearby each time"},
             [KEY_CACHE] = {LEGAL(CACHE_INVALIDATE) | LEGAL(CACHE_UPDATE),
                            "a replica answers reads by itself, so each change has to be there "
                            "before it is answered"},

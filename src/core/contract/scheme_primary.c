@@ -169,10 +169,48 @@ static enum err check_apart(struct reading *r)
     return OK;
 }
 
+static enum err not_whole_file(struct reading *r, const char *setting, const char *why)
+{
+    r->number = r->where[KEY_ACCESS];
+    return contract_refuse(r,
+                           "'access = whole-file' is not legal with '%s': %s; the nearest legal "
+                           "line is 'access = %s'",
+                           setting, why,
+                           r->contract.read == READ_ONE || r->contract.server == SERVER_STATELESS
+                               ? "remote"
+                               : "cache");
+}
+
+/* A file on a client's disk is validated under a lease, and changes reach others at its close. */
+static enum err check_whole_file(struct reading *r)
+{
+    struct contract *c = &r->contract;
+    if (c->access != ACCESS_WHOLE_FILE)
+        return OK;
+    const char *unleased = c->server == SERVER_STATELESS ? "server = stateless"
+                           : c->read == READ_ONE         ? "read = one"
+                           : c->cache == CACHE_EXPIRE    ? "cache = expire"
+                                                         : NULL;
+    if (unleased)
+        return not_whole_file(r, unleased, "a cached file is valid only under the primary's lease");
+    if (c->apart)
+        return not_whole_file(r, "apart = yes",
+                              "pactfs take keeps such a volume's files on the local disk");
+    if (c->share == SHARE_UNIX && reading_named(r, KEY_SHARE))
+        return not_whole_file(r, "share = unix",
+                              "a file is uploaded when it is closed, so the volume must be created "
+                              "with share = session, transaction or immutable");
+    if (c->share == SHARE_UNIX)
+        c->share = SHARE_SESSION;
+    return OK;
+}
+
 /* What several keys must be together. */
 static enum err check_together(struct reading *r)
 {
-    enum err err = check_server(r);
+    enum err err = check_whole_file(r);
+    if (err == OK)
+        err = check_server(r);
     if (err == OK)
         err = check_access(r);
     if (err == OK)

@@ -12,7 +12,7 @@
 #include "core/base/assert.h"
 #include "core/wire/message.h"
 
-#define WIRE_CURRENT 2u /* what the product speaks */
+#define WIRE_CURRENT 3u /* what the product speaks */
 #ifndef WIRE_VERSION
 #define WIRE_VERSION WIRE_CURRENT /* what this build speaks; message.h's do not depend on it */
 #endif

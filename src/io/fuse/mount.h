@@ -22,6 +22,7 @@
 struct activity;
 struct mount;
 struct editions;
+struct file_cache;
 
 struct mount_options {
     const char *dir;    /* an existing, empty directory that is no mount point; copied */
@@ -42,6 +43,7 @@ struct mount_options {
     const char *machine;       /* see mount_number_closes */
     struct activity *activity; /* where requests are counted (core/metrics); or NULL */
     struct editions *editions; /* of SHARE_SESSION and SHARE_TRANSACTION; the agent's executor */
+    struct file_cache *cache;  /* is told which files are open (io/cache); or NULL */
     uint32_t expire_ms;    /* shared: so long the kernel may keep what it was told, whatever others
                               change; 0: as long as the agent promises */
     bool renews;           /* shared: what others have changed is asked for again at once */

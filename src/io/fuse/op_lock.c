@@ -18,6 +18,7 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/closing.h"
+#include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 
 struct lock_user {
@@ -266,6 +267,7 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     session_closed(mount, fi->fh);
     closing_ended(mount, fi->fh);
     judged_closed(mount, fi->fh);
+    fetching_ended(mount, fi->fh);
     if (!user_of(mount, ino)) {
         fuse_reply_err(req, 0);
         return;

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 #include "io/os/mountinfo.h"
 
@@ -113,6 +114,8 @@ static void answer_open(struct call *call, const struct opened *opened)
         fuse_reply_err(call->req, err_errno(call->request.err));
     if (failed || fuse_reply_open(call->req, &fi) != 0)
         session_closed(mount, call->file);
+    else
+        fetching_begun(mount, call->file, call->opens, &call->request.op);
     call_end(call);
 }
 

@@ -42,6 +42,7 @@
 #include <unistd.h>
 
 #include "io/fuse/closing.h"
+#include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 
 /* From protocol 7.39 on; bit 36 of the flags. */
@@ -99,8 +100,12 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         shared_opened(mount, fi);
         if (making_is_finished(mount, ino))
             fi->direct_io = !(fi->keep_cache = 1);
-        closing_begun(mount, fi, ino, (uint32_t)fuse_req_ctx(req)->pid);
-        fuse_reply_open(req, fi);
+        const struct fuse_ctx *ctx = fuse_req_ctx(req);
+        const struct fs_op opener = {.ino = ino,
+                                     .cred = {.uid = ctx->uid, .gid = ctx->gid, .checked = true}};
+        closing_begun(mount, fi, ino, (uint32_t)ctx->pid);
+        if (fuse_reply_open(req, fi) == 0)
+            fetching_begun(mount, fi->fh, fi->flags, &opener);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);
     } else {

@@ -91,6 +91,9 @@ static void status(struct mounting *mounting, struct control_peer *peer)
     json_t *copy = copy_host_json(mounting);
     if (copy)
         json_object_set_new(json, "copy", copy);
+    json_t *cache = caching_json(mounting);
+    if (cache)
+        json_object_set_new(json, "cache", cache);
     control_finish_json(peer, json);
 }
 
@@ -133,6 +136,7 @@ static void metrics(const struct mounting *mounting, struct control_peer *peer)
         figures_add(&figures, &silent, labels, (double)remote.silent_ns / 1e9);
     }
     copy_host_figures(mounting, &figures, labels);
+    caching_figures(mounting, &figures, labels);
     if (mounting->mount)
         figures_of_mount(&figures, labels, mounting->mount, &mounting->activity);
     figures_print(&figures, &text);

@@ -97,6 +97,11 @@ static void close_copy(struct mounting *mounting)
     copy_host_close(mounting, close_connection);
 }
 
+static void close_cache(struct mounting *mounting)
+{
+    caching_close(mounting, close_copy);
+}
+
 /* From the loop, not from inside the end of a request. */
 static void let_go(uv_timer_t *timer)
 {
@@ -104,7 +109,7 @@ static void let_go(uv_timer_t *timer)
     agent_free(mounting->agent);
     mounting->agent = NULL;
     sharing_free(mounting);
-    other_volumes_close(mounting, close_copy);
+    other_volumes_close(mounting, close_cache);
 }
 
 static void written_back(struct request *request)
@@ -423,17 +428,19 @@ static bool asks_always(const struct mounting *mounting)
 
 static enum err open_mount(struct mounting *mounting)
 {
-    if (!sharing_begin(mounting))
+    if (!caching_begin(mounting) || !sharing_begin(mounting))
         return ERR_NOTSUP;
     struct env *env = mounting->connection.env;
-    struct executor *executor =
-        mounting->as_of ? as_of_executor(mounting->as_of) : transacting_executor(mounting);
+    struct executor *executor = mounting->as_of
+                                    ? caching_executor(mounting, as_of_executor(mounting->as_of))
+                                    : transacting_executor(mounting);
     copy_host_attach(mounting);
     if (mounting->options->committed) {
         committed_init(&mounting->committed, remote_executor(mounting->connection.remote));
         executor = &mounting->committed;
     } else if (!is_settled(mounting) && !mounting->editions && !mounting->connection.guest) {
-        executor = snapshots_view_init(&mounting->snapshots, copy_host_executor(mounting),
+        executor = snapshots_view_init(&mounting->snapshots,
+                                       caching_executor(mounting, copy_host_executor(mounting)),
                                        env->ops->wall_ns(env));
     }
     struct mount_options options = mounting_mount_options(&mounting->connection);
@@ -445,6 +452,7 @@ static enum err open_mount(struct mounting *mounting)
         mounting->as_of || mounting->connection.guest || mounting->options->committed;
     options.over = mounting->transacting != NULL;
     options.editions = mounting->editions;
+    options.cache = mounting->caching.files;
     options.machine = sharing_closer(mounting);
     options.activity = &mounting->activity;
     options.expire_ms = expire_ms(mounting);

@@ -76,6 +76,8 @@ struct mounting_options {
     uint64_t at_state;    /* beside at_ns: names that state (core/client/moment.h); 0: at_ns does */
     const char *at_name;  /* and its snapshot, for people; or NULL */
     bool committed;       /* shows only what has its final place (replicate = bayou); read-only */
+    uint64_t cache_bytes; /* the size of the disk cache; 0: as it was last set */
+    bool uncached;        /* no disk cache, whatever the contract says */
     uint64_t patience_ns; /* so long it waits for a cell that may be starting */
     const char *flags;    /* of mount(8), as in mount_options; NULL: none */
     const char *source;   /* what mount(8) shows; NULL: the volume's name */

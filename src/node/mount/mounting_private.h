@@ -7,6 +7,7 @@
  *   entry.c           the files in HOME/mounts
  *   control.c         what the process is asked
  *   sharing.c         files that are seen as they were closed
+ *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
  *   other_volumes.c   the other volumes that it goes over
  *   as_of.c           the volume as it was
@@ -35,6 +36,7 @@
 #include "node/client/connection.h"
 #include "node/journal.h"
 #include "node/mount/as_of.h"
+#include "node/mount/caching.h"
 #include "node/mount/copy_host.h"
 #include "node/mount/mounting.h"
 #include "node/mount/other_volumes.h"
@@ -65,6 +67,7 @@ struct mounting {
     struct as_of *as_of;             /* or NULL */
     struct executor committed;       /* of a mount that shows only what is committed */
     struct copy_host copy;
+    struct caching caching;
     struct snapshots_view snapshots; /* of a mount that shows the volume as it is */
     struct editions *editions;       /* or NULL; see sharing.h */
     char machine[64];                /* its name */

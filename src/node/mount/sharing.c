@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/transaction/editions.h"
+#include "io/cache/file_cache.h"
 #include "node/mount/mounting_private.h"
 
 /* Before 6.6 files are read through pages that all who have them open share (io/fuse/shared.c). */
@@ -65,7 +66,9 @@ bool sharing_begin(struct mounting *mounting)
         return false;
     }
     options.editions.env = connection->env;
-    options.editions.inner = remote_executor(connection->remote);
+    options.editions.inner = caching_executor(mounting, remote_executor(connection->remote));
+    if (mounting->caching.files)
+        options.editions.observer = file_cache_observer(mounting->caching.files);
     options.editions.machine = mounting->machine;
     mounting->editions = editions_new(&options.editions);
     return true;

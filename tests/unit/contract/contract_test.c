@@ -130,7 +130,7 @@ static void refuses(void **state)
         {"preset = strong\nread = quorum", 2, "'read = primary'"},
         {"preset = strong\nwrite = gossip", 2, "'write = primary'"},
         {"preset = strong\nread = one\naccess = cache", 3, "'access = remote'"},
-        {"preset = strong\naccess = whole-file", 2, "known and not built yet"},
+        {"preset = strong\naccess = whole-file\nshare = unix", 2, "share = session"},
         {"preset = strong\ncache = expire", 2, "'cache = expire(5s)'"},
         {"preset = strong\ncache = expire()", 2, "'cache = expire(5s)'"},
         {"preset = strong\ncache = expire(5s", 2, "'cache = expire(5s)'"},

@@ -11,7 +11,7 @@
 #include "core/wire/message.h"
 #include "core/wire/versions.h"
 
-#define NEXT 3u /* which has MESSAGE_GREETING */
+#define NEXT 4u /* which has MESSAGE_GREETING */
 
 /* A net of which the test is the other end. */
 static struct wire {

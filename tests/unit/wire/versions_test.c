@@ -12,7 +12,9 @@
 #include "core/wire/message.h"
 #include "version.h"
 
-static const struct codec *const codecs[] = {&codec_1, &codec_2, &codec_3};
+#define NEXT 4u
+
+static const struct codec *const codecs[NEXT] = {&codec_1, &codec_2, &codec_3, &codec_4};
 
 /* What the older does not know, it says so of. */
 static void all_samples_pass(const struct codec *from, const struct codec *to)
@@ -27,31 +29,31 @@ static void all_samples_pass(const struct codec *from, const struct codec *to)
         assert_int_equal(view.err, known ? OK : ERR_NOTSUP);
         assert_int_equal(view.version, from->version);
         assert_int_equal(view.same, known);
-        assert_int_equal(view.newest, from->version == 3 && to->version == 3 ? 3 : 0);
+        assert_int_equal(view.newest, from->version == NEXT && to->version == NEXT ? NEXT : 0);
     }
     assert_true(n > (from->version == 1 ? 30 : 62)); /* with 32 of schemes */
     arena_free(&arena);
 }
 
-static void they_are_three(void **state)
+static void only_the_next_adds_a_field(void **state)
 {
     (void)state;
     struct arena arena;
-    struct bytes bytes[3];
+    struct bytes bytes[NEXT];
     arena_init(&arena);
-    for (uint32_t i = 0; i < 3; i++) {
+    for (uint32_t i = 0; i < NEXT; i++) {
         assert_int_equal(codecs[i]->version, i + 1);
         assert_true(codecs[i]->encode(0, &arena, &bytes[i]));
     }
-    assert_true(bytes[1].len == bytes[0].len && bytes[2].len > bytes[1].len);
+    assert_true(bytes[NEXT - 2].len == bytes[0].len && bytes[NEXT - 1].len > bytes[0].len);
     arena_free(&arena);
 }
 
 static void each_reads_all(void **state)
 {
     (void)state;
-    for (int from = 0; from < 3; from++)
-        for (int to = 0; to < 3; to++)
+    for (uint32_t from = 0; from < NEXT; from++)
+        for (uint32_t to = 0; to < NEXT; to++)
             all_samples_pass(codecs[from], codecs[to]);
 }
 
@@ -60,13 +62,13 @@ static void the_older_counts_what_it_does_not_know(void **state)
     (void)state;
     struct arena arena;
     arena_init(&arena);
-    struct bytes greeting = codec_3.greet(&arena);
-    for (int to = 0; to < 3; to++) {
+    struct bytes greeting = codec_4.greet(&arena);
+    for (uint32_t to = 0; to < NEXT; to++) {
         struct codec_view view = codecs[to]->decode(0, greeting, &arena);
-        assert_int_equal(view.err, to < 2 ? ERR_NOTSUP : OK);
-        assert_int_equal(view.version, 3);
+        assert_int_equal(view.err, to < NEXT - 1 ? ERR_NOTSUP : OK);
+        assert_int_equal(view.version, NEXT);
         assert_int_equal(view.kind, MESSAGE_GREETING);
-        assert_int_equal(view.newest, to < 2 ? 0 : 3);
+        assert_int_equal(view.newest, to < NEXT - 1 ? 0 : NEXT);
     }
     arena_free(&arena);
 }
@@ -74,7 +76,7 @@ static void the_older_counts_what_it_does_not_know(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(they_are_three),
+        cmocka_unit_test(only_the_next_adds_a_field),
         cmocka_unit_test(each_reads_all),
         cmocka_unit_test(the_older_counts_what_it_does_not_know),
     };

@@ -128,10 +128,18 @@ void edition_ask(struct edition *e, struct executor *executor, enum fs_code code
         done(&e->own);
 }
 
+void edition_end_transaction(struct edition *e, bool lost)
+{
+    const struct edition_observer *observer = &e->all->options.observer;
+    if (observer->ended)
+        observer->ended(observer->ctx, e->isolated.txn, lost);
+    isolated_free(&e->isolated);
+}
+
 void edition_lose(struct edition *e, enum err err)
 {
     if (in_transaction(e))
-        isolated_free(&e->isolated);
+        edition_end_transaction(e, e->writes && err != ERR_ABORTED);
     forget_redo(e);
     e->state = EDITION_LOST;
     e->err = err;
@@ -206,7 +214,7 @@ static void begun(void *ctx, enum err err)
         return;
     }
     /* There are too many, or no answer: whoever waits is told, and the next one tries again. */
-    isolated_free(&e->isolated);
+    edition_end_transaction(e, e->writes);
     e->state = EDITION_NEW;
     if (e->writes)
         edition_lose(e, err);
@@ -235,8 +243,16 @@ static void refuse(struct edition *e, enum err err)
 void edition_hold(struct edition *e)
 {
     INVARIANT(!in_transaction(e) || e->state == EDITION_GONE);
+    const struct edition_observer *observer = &e->all->options.observer;
+    const struct edition_transaction transaction = {
+        .txn = editions_txn(e->all),
+        .ino = e->ino,
+        .replaces = e->state == EDITION_GONE ? e->isolated.txn : 0,
+        .name = {e->name, e->name_length}};
+    if (observer->began)
+        observer->began(observer->ctx, &transaction);
     e->state = EDITION_HOLDING;
-    isolated_init(&e->isolated, e->all->options.inner, editions_txn(e->all));
+    isolated_init(&e->isolated, e->all->options.inner, transaction.txn);
     isolated_begin(&e->isolated, false, begun, e);
 }
 
@@ -393,7 +409,7 @@ static void followed(void *ctx, enum err err)
     struct edition *e = ctx;
     bool read = e->read; /* what programs here have read they know as before */
     (void)err;
-    isolated_free(&e->isolated);
+    edition_end_transaction(e, false);
     edition_released(e);
     e->read = read;
     edition_settle(e);
@@ -427,7 +443,7 @@ static void rolled_back(void *ctx, enum err err)
 {
     struct edition *e = ctx;
     (void)err;
-    isolated_free(&e->isolated);
+    edition_end_transaction(e, e->writes);
     edition_released(e);
     if (e->opens)
         edition_settle(e);

@@ -18,6 +18,23 @@
 struct editions;
 struct edition;
 
+/* The transaction in which an edition is held. */
+struct edition_transaction {
+    uint64_t txn, ino;
+    uint64_t replaces; /* one that was lost in a failover, and so has no end of its own; or 0 */
+    struct bytes name; /* as edition_place was told, or empty; valid during the call */
+};
+
+/* For an `inner` that keeps changes locally. Its answers to them have provisional times, and its
+ * answer to the commit has the final attributes. Zeroed: there is none. */
+struct edition_observer {
+    /* Before the transaction's first request. */
+    void (*began)(void *ctx, const struct edition_transaction *transaction);
+    /* After its last. `lost`: it had changes that neither were published nor lost a conflict. */
+    void (*ended)(void *ctx, uint64_t txn, bool lost);
+    void *ctx;
+};
+
 struct editions_options {
     struct env *env;
     struct executor *inner; /* client/session/remote.h, with leases */
@@ -25,6 +42,7 @@ struct editions_options {
     const char *machine;  /* its name, for CONFLICT_KEEP_BOTH and `versions`; copied */
     bool versions;        /* what is published is a version: fs/closed.h */
     uint64_t failover_ns; /* timing.failover */
+    struct edition_observer observer;
 };
 
 /* Env and inner stay the caller's and must outlive it. */

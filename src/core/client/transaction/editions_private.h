@@ -87,6 +87,8 @@ void edition_ask(struct edition *e, struct executor *executor, enum fs_code code
 void edition_settle(struct edition *e);
 /* It is in a transaction from now on: E4. */
 void edition_hold(struct edition *e);
+/* Its transaction is over. `lost`: as for edition_observer.ended. */
+void edition_end_transaction(struct edition *e, bool lost);
 /* It cannot go on. */
 void edition_lose(struct edition *e, enum err err);
 /* Its transaction is no more, and nothing of it has happened: it will be done again, if there is

@@ -76,7 +76,7 @@ void publish_answer(struct edition *e, enum err err)
 /* It has taken effect. */
 static void published(struct edition *e)
 {
-    isolated_free(&e->isolated);
+    edition_end_transaction(e, false);
     edition_released(e);
     publish_answer(e, OK);
 }
@@ -189,7 +189,10 @@ static void judge(struct edition *e)
 static void committed(void *ctx, enum err err)
 {
     struct edition *e = ctx;
+    const struct fs_attr *final = &e->isolated.request.result.attr;
     e->rewriting.attempts = 0;
+    if (err == OK && final->ino == e->ino) /* see edition_observer */
+        e->attr = *final;
     if (err == OK)
         published(e);
     else if (err == ERR_ABORTED && e->isolated.broken == OK)
