@@ -74,7 +74,8 @@ class BothSides:
         try:
             self.states['open'][side] = shell.finish(child, 'sqlite3').decode().strip()
         except shell.Failed as failure:
-            self.assertIn('readonly database', failure.said)
+            with self.subTest('the open connection', side=side):
+                self.assertIn('readonly database', failure.said)
 
     def test_both_versions_are_intact(self):
         os.mkdir(f'{self.top}/work')
