@@ -9,6 +9,9 @@ if is_variable('pactfs')
   test('chaos_short', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
     args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
       '--faults', 'none,kill:primary,partition:primary', '--hold', '2', '--patience', '60', '--recovery', '120'])
+  # A sample of `make reconcile`.
+  test('chaos_reconcile', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
+    args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])
   test('chaos_features', python, suite: 'chaos', args: files('features_test.py'), depends: pactfs,
     env: environment({'PACTFS': pactfs.full_path()}), timeout: 400, is_parallel: false, priority: -1)
 endif
