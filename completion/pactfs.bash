@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -27,6 +27,8 @@ _pactfs() {
     mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
+    group) options='--order --members --follow --no-history --keep --buffer --force --home --json --help' ;;
+    token) options='--wait --timeout --json --help' ;;
     down) options='--force --help' ;;
     umount) options='--force --home --help' ;;
     init) options='--listen --name --cell --etcd --etcd-tls --no-start --json --help' ;;
@@ -52,7 +54,7 @@ _pactfs() {
         --keep-going --list --json --help' ;;
     help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash
         versions cache take conflicts
-        agree certificates web txn backup apply demo check record sim top metrics log' ;;
+        agree certificates web txn backup apply group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
     esac
     local before=${COMP_WORDS[COMP_CWORD - 1]} plain=() i
@@ -72,6 +74,8 @@ _pactfs() {
         [ "$command" = demo ] && _pactfs_names keys
     elif [ "$before" = --log ]; then
         mapfile -t COMPREPLY < <(compgen -W 'error info debug' -- "$word")
+    elif [ "$before" = --order ]; then
+        mapfile -t COMPREPLY < <(compgen -W 'fifo causal sequencer agreed' -- "$word")
     elif [ "$before" = --sort ]; then
         mapfile -t COMPREPLY < <(compgen -W 'operations time read written longest' -- "$word")
     elif [ "$before" = --workload ]; then

@@ -56,6 +56,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *txn* [*--retry* _N_] [*--timeout* _S_] [*--home* _HOME_] _MOUNT_... *--* _COMMAND_...++
 *pactfs* *apply* _RULE_ _DIR_ [_WORD_]... [*--home* _HOME_] [*--json*]++
+*pactfs* *group* _NAME_ [*--order* _ORDER_] [*--members* _N_] [*--follow*] [*--no-history*] [*--keep* _SIZE_] [*--buffer* _SIZE_] [*--force*] [*--home* _HOME_] [*--json*|*--* _COMMAND_...]++
+*pactfs* *token* _PATH_ [*--wait* _TOKEN_ [*--timeout* _S_]] [*--json*]++
 *pactfs* *help* [_COMMAND_]++
 *pactfs* *--version*
 
@@ -76,6 +78,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *--json*
 	Print exactly one JSON document, also after an error. *backup* to *-* and *versions --show* ignore it.
+	*group* prints one object for each event.
 
 *--allow-other*
 	Open a mount to other users. Root's mounts always are; other users need _user_allow_other_ in _/etc/fuse.conf_.
@@ -262,6 +265,19 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	Submit the Lua program _RULE_, with the _WORDs_ as arguments, as an update of _DIR_ in a volume with _replicate = bayou_ or
 	_gossip_. A failing rule has no effect. See _docs/guides/rules.md_.
 
+# COORDINATING PROGRAMS
+
+*group*
+	Join the process group _NAME_ on this node, multicast each line of standard input, and print the messages and views. _ORDER_ is
+	*fifo*, *causal*, *sequencer* or *agreed*. The member leaves at the end of its input, unless *--follow* is given. *--members*
+	holds the input back until there are _N_ members. With a _COMMAND_, the messages are its input (active replication). A late
+	member first gets the history, of which each member keeps *--keep* bytes; *--no-history* skips it. A member that falls
+	*--buffer* bytes behind is disconnected. *--force* starts the group anew if no member answers. See _docs/guides/groups.md_.
+
+*token*
+	Print the causality token of the mount that holds _PATH_. With *--wait*, return when this mount includes all that the mount of
+	_TOKEN_ had seen, or fail after _S_ seconds (10). See _docs/guides/tokens.md_.
+
 # TESTING
 
 *demo*
@@ -302,7 +318,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *5* a promise is broken (*check*, *sim*)++
 *6* a promise is undecided (*check*)++
 *74* the transaction's outcome is unknown (*txn*)++
-*75* the transaction was aborted, and may be retried (*txn*)++
+*75* the transaction was aborted, and may be retried (*txn*); the token's changes have not arrived (*token*)++
 *124* the transaction timed out, and had no effect (*txn*)
 
 # FILES
