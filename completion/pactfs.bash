@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -34,10 +34,10 @@ _pactfs() {
     init) options='--listen --name --cell --etcd --etcd-tls --no-start --json --help' ;;
     join) options='--listen --name --no-start --json --help' ;;
     invite) options='--client --administrator --guest --minutes --days --name --uid --home --json --help' ;;
-    nodes) options='--zone --home --json --help' ;;
+    nodes) options='--where --zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
-    leave | trash | agree | apply) options='--home --json --help' ;;
+    leave | ring | trash | agree | apply) options='--home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
     conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
@@ -45,14 +45,14 @@ _pactfs() {
     versions) options='--show --restore --all --home --json --help' ;;
     certificates) options='--revoke --guests --home --json --help' ;;
     web) options='--listen --certificate --token --revoke --foreground --home --json --help' ;;
-    volume) options='--contract --on --node --yes --watch --home --json --help' ;;
+    volume) options='--contract --on --where --ldif --map --node --yes --watch --home --json --help' ;;
     quota) options='--user --group --files --home --json --help' ;;
     demo) options='--contract --nodes --mounts --deaf --mute --dir --mount --keep --json --help' ;;
     check) options='--promise --all --svg --steps --promises --json --help' ;;
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash
+    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash
         versions cache take conflicts
         agree certificates web txn backup apply group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
@@ -60,7 +60,7 @@ _pactfs() {
     local before=${COMP_WORDS[COMP_CWORD - 1]} plain=() i
     for ((i = 2; i < COMP_CWORD; i++)); do
         case ${COMP_WORDS[i]} in
-        --home | --on | --node | --contract | --at | --retry | --timeout | --keep | --key | --state | --only | --volume | --log | --slow | --sort) ((i++)) ;;
+        --home | --on | --where | --map | --node | --contract | --at | --retry | --timeout | --keep | --key | --state | --only | --volume | --log | --slow | --sort) ((i++)) ;;
         -*) ;;
         *) plain+=("${COMP_WORDS[i]}") ;;
         esac
@@ -80,10 +80,17 @@ _pactfs() {
         mapfile -t COMPREPLY < <(compgen -W 'operations time read written longest' -- "$word")
     elif [ "$before" = --workload ]; then
         mapfile -t COMPREPLY < <(compgen -W 'register list set counter bank tree locks' -- "$word")
+    elif [[ $before == --where || $before == --map ]]; then
+        return
+    elif [ ${#plain[@]} = 0 ] && [ "$command" = ring ] && [[ $word != -* && $before != --home ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'invite join show leave' -- "$word")
+    elif [ "$command" = nodes ] && [[ $word != -* && $before != --home ]]; then
+        [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W label -- "$word")
+        [ "${plain[*]}" = label ] && _pactfs_names nodes
     elif [ "$command" = leave ] && [[ $word != -* ]]; then
         _pactfs_names nodes
     elif [ ${#plain[@]} = 0 ] && [ "$command" = volume ] && [[ $word != -* && $before != -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W 'create list show set delete restore move rescue' -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W 'create list show set label delete restore move rescue' -- "$word")
     elif [[ $before == --user || $before == --group ]]; then
         mapfile -t COMPREPLY < <(compgen -A "${before#--}" -- "$word")
     elif [[ $command == snapshot || $command == trash ]] && [[ $word != -* && $before != --home ]]; then
@@ -95,7 +102,7 @@ _pactfs() {
         [[ ${plain[0]} == create || ${plain[0]} == list ]] || _pactfs_names volumes
     elif [ "$command" = volume ] && [ "${plain[0]}" = move ] && [[ $word != -* && $before != -* ]]; then
         _pactfs_names nodes
-    elif [ "$command" = volume ] && [ ${#plain[@]} -gt 1 ] && [[ $word != -* && $before != --contract && $before != --home ]]; then
+    elif [ "$command" = volume ] && [ ${#plain[@]} -gt 1 ] && [[ ${plain[0]} != label && $word != -* && $before != --contract && $before != --home ]]; then
         compopt -o nospace
         _pactfs_names keys
     elif [[ $command == check || $command == sim || $command == versions || $command == apply || ($command == take && ${#plain[@]} -gt 0) ]] && [[ $word != -* ]]; then

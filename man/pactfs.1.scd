@@ -25,11 +25,15 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *invite* [*--client*|*--administrator*] [*--minutes* _N_|*--days* _N_] [*--uid* _N_] [*--home* _HOME_] [*--json*]++
 *pactfs* *invite* *--guest* [*--days* _N_] [*--name* _NAME_] [*--home* _HOME_] [*--json*]++
 *pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--no-start*] [*--json*]++
-*pactfs* *nodes* [_HOST_[:_PORT_]] [*--zone*] [*--home* _HOME_] [*--json*]++
+*pactfs* *nodes* [_HOST_[:_PORT_]] [*--where* _SELECTOR_] [*--zone*] [*--home* _HOME_] [*--json*]++
+*pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
+*pactfs* *ring* *invite*|*join* _CODE_|*show*|*leave* [*--home* _HOME_] [*--json*]++
 *pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
 *pactfs* *leave* [_NODE_] [*--home* _HOME_] [*--json*]++
-*pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...] [_KEY=VALUE_]...++
-*pactfs* *volume* *list*|*show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_|*move* _NAME_ _NODE_++
+*pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...|_SELECTOR_] [_KEY=VALUE_]...++
+*pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
+*pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
+*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_|*move* _NAME_ _NODE_++
 *pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_] [*--yes*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
@@ -143,6 +147,10 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *where*
 	Print a volume's UUID, cell and replicas. *--trace* shows how the nodes were found.
 
+*ring*
+	Store the cell's signed addresses in a Chord ring of cells, so that machines find it without DNS. *invite* prints a code, with
+	which other cells *join*. *show* prints the cell's neighbours. See _docs/guides/ring.md_.
+
 *leave*
 	Remove a node, by default this machine's. The cell moves its replicas, and then revokes its certificates.
 
@@ -161,6 +169,11 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *volume set*
 	Change contract keys. *--on* moves the replicas, and *--on any* lets the cell place them.
+
+*volume label*, *nodes label*
+	Set labels, remove them with _KEY-_, and print them. A _SELECTOR_ matches labels: the conditions _KEY=VALUE_, _KEY!=VALUE_,
+	_KEY_ and _!KEY_, separated by commas, must all hold. *--where* selects what is listed, and *--on* the nodes for replicas.
+	*volume list --ldif* prints an automount map for LDAP, with the _DN_ of *--map*. See _docs/guides/labels.md_.
 
 *volume delete*, *volume restore*
 	Delete a volume after a confirmation, or restore it within a day.
@@ -338,7 +351,7 @@ _docs/reference/formats.md_ lists all files. The unit _pactfs@.service_ runs *pa
 	The default home.
 
 *PACTFS_WAYS*
-	The permitted discovery methods; by default _kept,dns,lan,cell_.
+	The permitted discovery methods; by default _kept,dns,lan,cell,ring_.
 
 *PACTFS_CELLS*
 	The directory of links from cell names to homes.

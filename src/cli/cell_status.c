@@ -122,6 +122,19 @@ static void print_alone(const json_t *volumes)
     }
 }
 
+static void print_ldap(const json_t *ldap)
+{
+    if (answer_text(ldap, "trouble")[0])
+        printf("ldap      NOT CURRENT: %s\n", answer_text(ldap, "trouble"));
+    else if (json_get_true(ldap, "current"))
+        printf("ldap      %s is current, with %llu of the volumes\n", answer_text(ldap, "map"),
+               answer_number(ldap, "entries"));
+    else if (ldap)
+        printf("ldap      %s is %s\n", answer_text(ldap, "map"),
+               json_get_true(ldap, "leader") ? "being updated"
+                                             : "kept by the running node with the lowest number");
+}
+
 static void print_registry(const json_t *registry)
 {
     size_t i;
@@ -190,6 +203,7 @@ static void print_status(const json_t *status, bool here)
            (unsigned long long)(up % 3600 / 60),
            print_bytes(answer_number(status, "resident_bytes"), memory, sizeof memory));
     print_registry(json_object_get(status, "registry"));
+    print_ldap(json_object_get(status, "ldap"));
     if (until)
         printf("identity  its certificate is good until %s; it renews itself before\n",
                certificate_day((int64_t)until, day));

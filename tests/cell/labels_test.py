@@ -158,6 +158,7 @@ class Ldap(Case):
 
         self.configure(directory, base, 'Wr0ng')
         self.trouble('Invalid credentials')
+        troubled = self.pactfs('status')
         self.assertNotIn('Wr0ng', node.log())
         self.configure(directory, base)
         self.wait_for('the map', lambda: directory.entries(base) == directory.entries(other))
@@ -185,6 +186,8 @@ class Ldap(Case):
         directory.start()
         self.wait_for('the map catches up', lambda: self.good(node, 'status')['ldap']['current'])
         self.assertEqual(directory.entries(base), {'work': {'project=gemini'}, 'nfs': set()})
+        self.assertIn('is current, with 1 of', self.pactfs('status'))
+        self.assertRegex(troubled, 'NOT CURRENT: .*Invalid credentials')
 
 
 if __name__ == '__main__':

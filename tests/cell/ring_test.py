@@ -10,8 +10,9 @@ import subprocess
 import time
 
 import cell
+import mount_test
 
-PACTFS = os.environ['PACTFS']
+PACTFS = mount_test.PACTFS
 PING, PUT, FIND, GET = 3, 4, 5, 6
 
 
@@ -116,6 +117,23 @@ class Ring(cell.Case):
         a.end(signal.SIGTERM)
         self.wait_for('b is the member', lambda: (state := b.ask('ring-show')).get('reached') and state['replicas'] == 2)
         self.wait_for('one ring', lambda: self.is_one_ring([b, oslo]))
+
+    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK') and os.access('/dev/fuse', os.W_OK), 'a long test: PACTFS_SOAK=1, and /dev/fuse')
+    def test_a_mount_follows(self):
+        """It learns of the ring by itself, and goes on at the cell's new address."""
+        lab, oslo = self.new_cell('lab'), self.new_cell('oslo')
+        self.volume('work', replicas=2)
+        home = self.machine('client', lab, 'client')
+        mount = mount_test.Mount(home, 'work', os.path.join(self.top, 'mnt'))
+        self.addCleanup(mount.end, signal.SIGKILL)
+        os.mkdir(f'{mount.where}/before')
+        self.pactfs(lab.home, 'ring', 'join', self.pactfs(oslo.home, 'ring', 'invite').strip())
+        self.wait_for('the mount knows the ring', lambda: os.path.exists(f'{home}/ring'))
+        lab.end(signal.SIGKILL)
+        self.addCleanup(self.pactfs, None, 'down', lab.home)
+        self.pactfs(None, 'up', lab.home, '--listen', f'127.0.0.2:{cell.free_port()}')
+        subprocess.run(['mkdir', f'{mount.where}/after'], check=True, timeout=cell.PATIENCE_S)
+        self.assertEqual(sorted(os.listdir(mount.where)), ['after', 'before'])
 
 
 if __name__ == '__main__':

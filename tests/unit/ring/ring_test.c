@@ -128,6 +128,10 @@ static void churn(struct world *world, uint32_t changes, uint64_t pause_ms)
 static void a_thousand_cells(void **state)
 {
     (void)state;
+#ifdef __SANITIZE_ADDRESS__
+    if (!getenv("PACTFS_SOAK"))
+        skip(); /* too slow here; the other cases run the same code */
+#endif
     for (uint64_t seed = 1; seed <= seeds(1); seed++) {
         struct world *world = world_new(1280, seed);
         populate(world, 1024, 50);
