@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup apply group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -39,6 +39,7 @@ _pactfs() {
     snapshot) options='--mkdir --home --json --help' ;;
     leave | ring | trash | agree | apply) options='--home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;
+    records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
     conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
     restore) options='--at --over --home --help' ;;
@@ -54,7 +55,7 @@ _pactfs() {
         --keep-going --list --json --help' ;;
     help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash
         versions cache take conflicts
-        agree certificates web txn backup apply group token demo check record sim top metrics log' ;;
+        agree certificates web txn backup records apply group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
     esac
     local before=${COMP_WORDS[COMP_CWORD - 1]} plain=() i
@@ -96,6 +97,8 @@ _pactfs() {
     elif [[ $command == snapshot || $command == trash ]] && [[ $word != -* && $before != --home ]]; then
         [[ $command == snapshot && ${#plain[@]} == 0 ]] && mapfile -t COMPREPLY < <(compgen -W 'list delete' -- "$word")
         [[ ${#plain[@]} == 0 || ${plain[0]} == list || ${plain[0]} == delete ]] && _pactfs_names volumes
+    elif [ "$COMP_CWORD" = 2 ] && [ "$command" = records ] && [[ $word != -* ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'put get delete scan load' -- "$word")
     elif [ "$COMP_CWORD" = 2 ] && [ "$command" = demo ] && [[ $word != -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W 'kill stop cont cut slow corrupt heal status down' -- "$word")
     elif [ "$command" = volume ] && [ ${#plain[@]} = 1 ] && [[ $word != -* && $before != -* ]]; then
@@ -105,7 +108,7 @@ _pactfs() {
     elif [ "$command" = volume ] && [ ${#plain[@]} -gt 1 ] && [[ ${plain[0]} != label && $word != -* && $before != --contract && $before != --home ]]; then
         compopt -o nospace
         _pactfs_names keys
-    elif [[ $command == check || $command == sim || $command == versions || $command == apply || ($command == take && ${#plain[@]} -gt 0) ]] && [[ $word != -* ]]; then
+    elif [[ $command == check || $command == sim || $command == versions || $command == apply || $command == records || ($command == take && ${#plain[@]} -gt 0) ]] && [[ $word != -* ]]; then
         compopt -o filenames
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
         [ "$command" = sim ] && _pactfs_names scenarios

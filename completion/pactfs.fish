@@ -9,7 +9,7 @@ function __pactfs_names
     $words[1] complete $argv[1] $home 2>/dev/null
 end
 set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash versions \
-    cache take conflicts agree certificates web txn backup apply demo check record sim top metrics log help
+    cache take conflicts agree certificates web txn backup records apply demo check record sim top metrics log help
 set -l verbs create list show set delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
@@ -48,6 +48,21 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -l json -d "print JSO
 set -l cell status explain scrub mount umount txn backup apply invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
 complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l stdin -d "read the value from standard input"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l raw -d "print the value without a line end"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l from -d "the first key"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l to -d "the last key"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l prefix -d "keys that begin so"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l limit -d "at most so many records"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l header -d "the first row names the columns"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l no-header -d "the first row is a record"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l key -d "the column of the keys"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l separator -d "between fields"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l no-quotes -d "quotes are ordinary characters"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l skip -d "lines above the table"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l timeout -d "seconds to wait for a lock"
+complete -c pactfs -n "__fish_seen_subcommand_from records" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from nodes" -l zone -d "the lines for DNS"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"

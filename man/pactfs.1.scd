@@ -59,6 +59,9 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *txn* [*--retry* _N_] [*--timeout* _S_] [*--home* _HOME_] _MOUNT_... *--* _COMMAND_...++
+*pactfs* *records* *put*|*get*|*delete* _FILE_ _KEY_ [_VALUE_|*--stdin*|*--raw*] [*--timeout* _S_] [*--json*]++
+*pactfs* *records* *scan* _FILE_ [*--from* _KEY_] [*--to* _KEY_] [*--prefix* _TEXT_] [*--limit* _N_]++
+*pactfs* *records* *load* _FILE_ [_TABLE_] [*--header*|*--no-header*] [*--key* _COLUMN_] [*--separator* _C_] [*--no-quotes*] [*--skip* _N_]++
 *pactfs* *apply* _RULE_ _DIR_ [_WORD_]... [*--home* _HOME_] [*--json*]++
 *pactfs* *group* _NAME_ [*--order* _ORDER_] [*--members* _N_] [*--follow*] [*--no-history*] [*--keep* _SIZE_] [*--buffer* _SIZE_] [*--force*] [*--home* _HOME_] [*--json*|*--* _COMMAND_...]++
 *pactfs* *token* _PATH_ [*--wait* _TOKEN_ [*--timeout* _S_]] [*--json*]++
@@ -273,6 +276,11 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	machine, *others*, *beside* (the conflict copy) or *named*. *--merge* merges both versions as *text*, as a *union* of lines, or
 	by a _COMMAND_ that gets the named version, the ancestor and the conflict copy. *--forget* clears the list. *--dry-run* only
 	reports, but still runs a _COMMAND_. See _docs/guides/conflicts.md_.
+
+*records*
+	Store and read records by key in _FILE_, an SQLite database that several machines can use at once, also inside *txn*. Each command is
+	one transaction, and waits *--timeout* seconds for a lock. *scan* prints TSV in key order. *load* reads CSV or TSV from _TABLE_ or
+	standard input, and changes nothing after an error. See _docs/guides/records.md_.
 
 *apply*
 	Submit the Lua program _RULE_, with the _WORDs_ as arguments, as an update of _DIR_ in a volume with _replicate = bayou_ or

@@ -55,6 +55,7 @@ int command_versions(const struct arguments *arguments);
 int command_apply(const struct arguments *arguments);
 int command_token(const struct arguments *arguments);
 int command_group(const struct arguments *arguments);
+int command_records(const struct arguments *arguments);
 int command_take(const struct arguments *arguments);
 int command_conflicts(const struct arguments *arguments);
 int command_agent(const struct arguments *arguments);

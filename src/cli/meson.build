@@ -49,9 +49,10 @@ subdir('commands')
 subdir('conflicts')
 subdir('demo')
 subdir('group')
+subdir('records')
 subdir('top')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   '-DPACTFS_DATADIR="@0@"'.format(get_option('prefix') / get_option('datadir'))]
-cli_io_deps = [archive_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep]
+cli_io_deps = [archive_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep, sqlite]
 cli_deps = [sim_dep] + cli_io_deps

@@ -27,6 +27,22 @@ static const struct option for_cache[] = {{"--clear", NULL},
                                           JSON,
                                           HELP,
                                           END};
+static const struct option for_records[] = {{"--stdin", NULL},
+                                            {"--raw", NULL},
+                                            {"--from", "bolt"},
+                                            {"--to", "nut"},
+                                            {"--prefix", "bolt"},
+                                            {"--limit", "100"},
+                                            {"--header", NULL},
+                                            {"--no-header", NULL},
+                                            {"--key", "part"},
+                                            {"--separator", "';'"},
+                                            {"--no-quotes", NULL},
+                                            {"--skip", "2"},
+                                            {"--timeout", "60"},
+                                            JSON,
+                                            HELP,
+                                            END};
 static const struct option for_conflicts[] = {{"--forget", NULL},
                                               {"--keep", "beside"},
                                               {"--merge", "text"},
@@ -171,6 +187,25 @@ const struct command data_commands[] = {
      "  pactfs txn ~/work ~/archive -- mv ~/work/2025 ~/archive/\n"
      "  pactfs txn --retry 20 ~/work -- sh -c 'n=$(cat n); echo $((n + 1)) > n'",
      for_txn, 1, 64, command_txn},
+    {"records",
+     "records put|get|delete FILE KEY [VALUE|--stdin|--raw] [--timeout S] [--json]\n"
+     "       records scan FILE [--from KEY] [--to KEY] [--prefix TEXT] [--limit N]\n"
+     "       records load FILE [TABLE] [--header|--no-header] [--key COLUMN]\n"
+     "                    [--separator C] [--no-quotes] [--skip N]",
+     "store and read records by key, in an indexed file",
+     "FILE is an SQLite database with the table records(key, value); put and load create it.\n"
+     "Several machines can use it at once, also inside pactfs txn. Each command is one\n"
+     "transaction. put --stdin reads the value, and get --raw prints it without a line end.\n"
+     "scan prints TSV in key order; --from and --to are included. load reads CSV or TSV from\n"
+     "TABLE or standard input. Its first column, or that of --key, is the key. It detects the\n"
+     "separator and the encoding; after an error nothing has changed. See docs/guides/records.md.\n"
+     "Exit code 75: the file stayed locked for --timeout (60) seconds. 74: it is not known\n"
+     "whether the change has committed.\n"
+     "\n"
+     "  pactfs records put ~/work/stock.db bolt-m4 250\n"
+     "  pactfs records load ~/work/stock.db stock.csv --header\n"
+     "  pactfs records scan ~/work/stock.db --from bolt --to nut",
+     for_records, 1, 4, command_records},
     {"apply", "apply RULE DIR [WORD]... [--home HOME] [--json]",
      "an update with a dependency check and a merge procedure (Bayou)",
      "For volumes whose replicas accept changes during a network partition (replicate = bayou\n"

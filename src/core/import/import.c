@@ -196,13 +196,22 @@ static uint32_t column_named(const struct csv_row *row, const char *name)
     return CSV_FIELDS_MAX;
 }
 
+static bool names_key_and_value(const struct csv_row *row)
+{
+    return column_named(row, "key") < CSV_FIELDS_MAX && column_named(row, "value") < CSV_FIELDS_MAX;
+}
+
 /* The first row is in im->header. It stays there, or is left to be read again. */
 static bool choose_header(struct import *im, const struct survey *survey, size_t first_at)
 {
     const struct import_options *options = &im->options;
     uint32_t key = column_named(&im->header, options->key ? options->key : "key");
-    bool named = key < CSV_FIELDS_MAX && column_named(&im->header, "value") < CSV_FIELDS_MAX;
+    bool named = names_key_and_value(&im->header);
     bool unknown = options->header == IMPORT_HEADER_UNKNOWN;
+    if (options->header != IMPORT_HEADER_NO && survey->title_likely && check_width(im, &im->header))
+        return fail(im, im->row_line,
+                    "this row looks like a title; leave out lines above the table with --skip, or "
+                    "add --no-header if it is a record");
     if (options->key && key == CSV_FIELDS_MAX)
         return fail(im, im->row_line, "the header has no column '%.100s'", options->key);
     if (options->header == IMPORT_HEADER_YES || options->key || (unknown && named)) {
@@ -238,7 +247,7 @@ static bool begin(struct import *im)
         return fail(im, im->row_line,
                     "both '%c' and '%c' could be the separator; name it with --separator",
                     dialect->separator, rival);
-    return choose_header(im, &survey, im->at - im->header.len);
+    return choose_header(im, &survey, im->at - im->header.len) && !im->fault.text[0];
 }
 
 /* --- records --- */
@@ -284,6 +293,10 @@ bool import_next(struct import *im, struct import_record *out)
         return im->any ? false : fail(im, 0, "the table has no records");
     if (!check_width(im, &im->row))
         return false;
+    if (im->options.header != IMPORT_HEADER_NO && names_key_and_value(&im->row))
+        return fail(im, im->row_line,
+                    "this row looks like a header; leave out lines above it with --skip, remove "
+                    "it, or add --no-header if all rows are records");
     *out = (struct import_record){.key = csv_field(&im->row, im->key), .line = im->row_line};
     if (!out->key.len)
         return fail(im, im->row_line, "the key, in column %u, is empty", im->key + 1);

@@ -23,6 +23,7 @@ struct survey {
     uint32_t stray_quotes; /* rows with one */
     bool broken;
     bool decimal_commas; /* every comma stands between digits */
+    bool title_likely;   /* the first row has one field, and most others have more */
     bool header_likely;  /* a column has a word in the first row, and only numbers below it */
 };
 

@@ -59,6 +59,7 @@ struct survey survey_with(const struct sample *sample, struct csv_dialect dialec
 {
     struct survey survey = {.dialect = dialect, .narrowest = UINT32_MAX, .decimal_commas = true};
     struct kinds first = {0}, below = {0};
+    bool lone_first = false;
     for (size_t at = 0; at < sample->text.len && survey.rows < SAMPLE_ROWS;
          at += sample->row->len) {
         struct bytes rest = {sample->text.data + at, sample->text.len - at};
@@ -69,11 +70,13 @@ struct survey survey_with(const struct sample *sample, struct csv_dialect dialec
         if (!sample->row->filled)
             continue;
         struct kinds kinds = survey_row(&survey, sample->row);
+        lone_first |= survey.rows == 1 && sample->row->filled == 1;
         if (survey.rows == 1)
             first = kinds;
         else
             below = (struct kinds){below.words | kinds.words, below.numbers | kinds.numbers};
     }
+    survey.title_likely = lone_first && 2 * survey.split >= survey.rows;
     survey.header_likely = survey.rows > 2 && (first.words & below.numbers & ~below.words);
     return survey;
 }

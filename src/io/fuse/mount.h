@@ -63,6 +63,8 @@ struct mount_options {
     /* The kernel has let go, and nobody waits any more for what is still under way: it has to end.
      * NULL: it will anyway. */
     void (*give_up)(void *ctx);
+    /* Why programs cannot rely on locks now, or NULL (core/lock/attribute.h). NULL: they can. */
+    const char *(*lock_gap)(void *ctx);
     void *ctx;
 };
 

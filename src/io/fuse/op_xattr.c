@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/lock/attribute.h"
 #include "io/fuse/private.h"
 
 void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size,
@@ -25,17 +26,21 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 }
 
 /* The value, or its length when the kernel only asked for that. */
+static void reply_sized(fuse_req_t req, struct bytes value, size_t room)
+{
+    if (room == 0)
+        fuse_reply_xattr(req, value.len);
+    else if (value.len > room)
+        fuse_reply_err(req, ERANGE);
+    else
+        fuse_reply_buf(req, (const char *)value.data, value.len);
+}
+
 static void reply_value(struct call *call)
 {
     if (reply_failed(call))
         return;
-    struct bytes value = call->request.result.value;
-    if (call->room == 0)
-        fuse_reply_xattr(call->req, value.len);
-    else if (value.len > call->room)
-        fuse_reply_err(call->req, ERANGE);
-    else
-        fuse_reply_buf(call->req, (const char *)value.data, value.len);
+    reply_sized(call->req, call->request.result.value, call->room);
     call_end(call);
 }
 
@@ -51,8 +56,20 @@ static void reply_label(struct call *call)
     call_end(call);
 }
 
+static void reply_locks(fuse_req_t req, size_t room)
+{
+    const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
+    const char *gap = options->lock_gap ? options->lock_gap(options->ctx) : NULL;
+    const char *value = gap ? gap : options->over ? LOCKS_TRANSACTION : LOCKS_HOLD;
+    reply_sized(req, bytes_from(value), room);
+}
+
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
+    if (strcmp(name, LOCKS_ATTRIBUTE) == 0) {
+        reply_locks(req, size);
+        return;
+    }
     struct call *call = call_new(req, FS_GETXATTR, ino);
     call_name(call, name);
     call->room = size;

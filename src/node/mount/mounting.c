@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
@@ -294,6 +295,21 @@ static bool stalled_here(void *ctx)
     return !copy_host_alone(OWNER(ctx, struct mounting, connection)) && stalled(ctx);
 }
 
+static const char *lock_gap(void *ctx)
+{
+    return contract_lock_gap(&((const struct connection *)ctx)->contract);
+}
+
+static const char *lock_gap_here(void *ctx)
+{
+    const struct mounting *mounting = OWNER(ctx, struct mounting, connection);
+    if (mounting->as_of || mounting->connection.guest)
+        return "this mount is read-only, and its locks hold on this machine alone";
+    if (copy_host_alone(mounting))
+        return "this machine is disconnected, so other machines do not see its locks. Reconnect it";
+    return lock_gap(ctx);
+}
+
 struct mount_options mounting_mount_options(struct connection *connection)
 {
     return (struct mount_options){.fsname = connection->volume,
@@ -304,6 +320,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .space = space,
                                   .stalled = stalled,
                                   .give_up = give_up,
+                                  .lock_gap = lock_gap,
                                   .ctx = connection};
 }
 
@@ -466,6 +483,7 @@ static enum err open_mount(struct mounting *mounting)
     options.on_unmounted = on_unmounted;
     options.space = space_here;
     options.stalled = stalled_here;
+    options.lock_gap = lock_gap_here;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(mounting->connection.env, executor, &limits, &mounting->agent);
     if (err == OK)

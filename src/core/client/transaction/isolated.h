@@ -11,6 +11,8 @@
  *       call and its answer; IO when it is not known; after any other answer nothing of it has.
  *   I3  A transaction that changed nothing is not judged: all that it saw was true at the moment
  *       at which it began, so it commits, whatever has happened since.
+ *   I4  A lock that is asked for by core/lock/attribute.h is the session's, and ends with it. A
+ *       transaction that has lost one does not commit.
  */
 #ifndef PACTFS_AGENT_ISOLATED_H
 #define PACTFS_AGENT_ISOLATED_H
@@ -26,6 +28,7 @@ struct isolated {
     struct bytes volumes; /* then: all of them, 16 bytes each */
     enum err broken;      /* why it cannot commit any more, or OK */
     bool used, changed;
+    bool locks;            /* it holds one outside: I4 */
     bool parted;           /* it has committed, and may be undone yet (request.h) */
     uint32_t commit_flags; /* FS_COMMIT_* */
     struct {

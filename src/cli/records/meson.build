@@ -1,0 +1,1 @@
+cli_sources += files('command.c', 'file.c', 'load.c', 'scan.c')
