@@ -8,9 +8,9 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where leave volume quota snapshot restore trash versions \
+set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash versions \
     cache take conflicts agree certificates web txn backup records apply demo check record sim top metrics log help
-set -l verbs create list show set delete restore move rescue
+set -l verbs create list show set label delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve" -l mount -r -d "where to mount"
@@ -45,9 +45,9 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l only -d "one fi
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l volume -d "where there are several"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l replace -d "files of the same name"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l json -d "print JSON"
-set -l cell status explain scrub mount umount txn backup apply invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+set -l cell status explain scrub mount umount txn backup apply invite nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
-complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where leave volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l stdin -d "read the value from standard input"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l raw -d "print the value without a line end"
@@ -64,6 +64,11 @@ complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l skip -d "lines
 complete -c pactfs -n "__fish_seen_subcommand_from records" -x -l timeout -d "seconds to wait for a lock"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from nodes" -l zone -d "the lines for DNS"
+complete -c pactfs -n "__fish_seen_subcommand_from nodes" -f -a "label (__pactfs_names nodes)"
+complete -c pactfs -n "__fish_seen_subcommand_from nodes volume" -x -l where -d "only those with these labels"
+complete -c pactfs -n "__fish_seen_subcommand_from volume" -l ldif -d "print an automount map"
+complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l map -d "its DN"
+complete -c pactfs -n "__fish_seen_subcommand_from ring" -f -a "invite join show leave"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"
 complete -c pactfs -n "__fish_seen_subcommand_from mount restore" -x -l at -d "a snapshot, or a time"
@@ -108,7 +113,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from web" -r -l token -d "for prog
 complete -c pactfs -n "__fish_seen_subcommand_from web" -l revoke -d "end all links and sessions"
 complete -c pactfs -n "__fish_seen_subcommand_from web" -l foreground -d "for service managers"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and not __fish_seen_subcommand_from $verbs" -f -a "$verbs"
-complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from show set delete restore move rescue" -f -a "(__pactfs_names volumes)"
+complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from show set label delete restore move rescue" -f -a "(__pactfs_names volumes)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from create set" -f -a "(__pactfs_names keys)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from move" -f -a "(__pactfs_names nodes)"
 complete -c pactfs -n "__fish_seen_subcommand_from mount where explain scrub clean backup snapshot trash take conflicts agree top metrics log" -a "(__pactfs_names volumes)"
