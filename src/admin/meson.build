@@ -1,7 +1,6 @@
 cli_sources += files(
   'arguments.c',
   'caches.c',
-  '../cli/command_cache.c',
   'cell_client.c',
   'client.c',
   'format.c',

@@ -13,6 +13,7 @@
 #include "admin/caches.h"
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "core/base/assert.h"
 #include "io/cache/draft.h"
 #include "io/json.h"
 #include "io/nofollow.h"
@@ -169,6 +170,7 @@ static int recover(const struct arguments *arguments, const struct draft *draft)
 {
     const char *path = arguments->words[0];
     struct stat st;
+    INVARIANT(path != NULL);
     bool exists = stat(path, &st) == 0;
     int code = check_target(draft, path, exists ? &st : NULL, option_given(arguments, "--force"));
     enum err err = code == EXIT_DONE ? write_target(draft, path) : OK;

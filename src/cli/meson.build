@@ -6,6 +6,7 @@ cli_sources += files(
   'command_apply.c',
   'command_automount.c',
   'command_backup.c',
+  'command_cache.c',
   'command_cell.c',
   'command_certificates.c',
   'command_check.c',

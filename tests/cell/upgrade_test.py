@@ -38,8 +38,6 @@ class Upgrade(mount_test.Mounting):
         try:
             for count, node in enumerate(self.nodes, 1):
                 self.change(node, NEXT, writer)
-                if self.wire(node)['version'] == 3:
-                    self.skipTest('pactfs_next speaks the version of the product: raise WIRE_VERSION in tests/cell/meson.build')
                 self.assertEqual([self.wire(one)['version'] for one in self.nodes], [4] * count + [3] * (3 - count))
                 if count < 3:
                     self.assertEqual([self.wire(one)['common'] for one in self.nodes], [3, 3, 3])

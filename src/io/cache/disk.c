@@ -478,7 +478,7 @@ static uint64_t unit_sum(const struct piece_key *key, uint32_t unit, const uint8
 static enum err read_verified(int fd, const struct piece_key *key, uint32_t offset,
                               struct env_iov into)
 {
-    uint64_t sums[UNITS];
+    uint64_t sums[UNITS] = {0};
     uint32_t first = offset / UNIT, end = units_in(offset + (uint32_t)into.len);
     uint32_t from = first * UNIT, to = end * UNIT < key->length ? end * UNIT : key->length;
     bool aligned = to - from == into.len;

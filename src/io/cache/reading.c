@@ -66,7 +66,8 @@ static void end_fetch(struct fetch *fetch)
 static void store(struct env_job *job)
 {
     struct fetch *fetch = OWNER(job, struct fetch, job);
-    fetch->stored = disk_store(fetch->cache->options.disk, &fetch->key, fetch->data);
+    if (fetch->stored == OK)
+        fetch->stored = disk_store(fetch->cache->options.disk, &fetch->key, fetch->data);
 }
 
 static void stored(struct env_job *job);
@@ -82,14 +83,12 @@ static struct fetch *oldest_arrived(const struct file_cache *cache)
 /* One at a time: they share a lock, and would only occupy the workers. */
 static void store_next(struct file_cache *cache)
 {
-    struct fetch *fetch;
-    while (!cache->storing && (fetch = oldest_arrived(cache))) {
-        cache->storing = cache->status.failure == OK;
-        if (cache->storing)
-            cache_submit(cache, &fetch->job, store, stored);
-        else
-            end_fetch(fetch);
-    }
+    struct fetch *fetch = cache->storing ? NULL : oldest_arrived(cache);
+    if (!fetch)
+        return;
+    cache->storing = true;
+    fetch->stored = cache->status.failure; /* a failing disk is not tried for each piece */
+    cache_submit(cache, &fetch->job, store, stored);
 }
 
 static void stored(struct env_job *job)
@@ -98,9 +97,10 @@ static void stored(struct env_job *job)
     struct file_cache *cache = fetch->cache;
     cache_job_done(cache);
     cache_note_store(cache, fetch->stored);
-    end_fetch(fetch);
     cache->storing = false;
+    fetch->arrived = false; /* it is stored, and ends now */
     store_next(cache);
+    end_fetch(fetch);
 }
 
 static void fetched(struct request *request)
