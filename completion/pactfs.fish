@@ -9,7 +9,7 @@ function __pactfs_names
     $words[1] complete $argv[1] $home 2>/dev/null
 end
 set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash versions \
-    cache take conflicts agree certificates web txn backup records apply demo check record sim top metrics log help
+    cache take conflicts agree certificates web txn backup records apply group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
@@ -45,7 +45,17 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l only -d "one fi
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l volume -d "where there are several"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l replace -d "files of the same name"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l json -d "print JSON"
-set -l cell status explain scrub mount umount txn backup apply invite nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l order -a "fifo causal sequencer agreed" -d "of the messages"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l members -d "wait for so many"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -l follow -d "stay after the end of the input"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -l no-history -d "new messages only"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l keep -d "history for late members"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l buffer -d "for unread messages"
+complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start anew if no member answers"
+complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
+complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
+complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
+set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
 complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
