@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "admin/admin.h"
@@ -142,8 +143,21 @@ static json_t *outcome(int code)
     return json;
 }
 
+/* A reader that leaves a pipe has got what it wanted. */
+static bool text_is_lost(void)
+{
+    struct stat st;
+    if (fflush(stdout) == 0 && !ferror(stdout))
+        return false;
+    return fstat(STDOUT_FILENO, &st) != 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
+}
+
 int output_json_end(int code)
 {
+    if (!output.document && code == EXIT_DONE && text_is_lost()) {
+        output_error("standard output cannot be written");
+        return EXIT_FAILED;
+    }
     if (!output.document)
         return code;
     if (output.lost && code == EXIT_DONE)

@@ -45,7 +45,7 @@ void output_json_begin(void);
  *
  *     {"ok": false, "error": SENTENCES, "exit_code": N}     "output": what was held back, if any
  *
- * Returns the exit code: `code`, or 1 if that is 0 and the document could not be written. */
+ * Returns the exit code: `code`, or 1 if that is 0 and the output could not be written. */
 int output_json_end(int code);
 
 #endif

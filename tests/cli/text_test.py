@@ -51,6 +51,12 @@ class Text(volume.Case):
             self.assertIn('--no-such-option', json.loads(out)['error'])
         self.assertIn('pactfs status', json.loads(self.good('status', '--help', '--json'))['output'])
 
+    def test_output_to_a_full_disk_is_an_error(self):
+        for more in ([], ['--json']):
+            with open('/dev/full', 'w', encoding='utf-8') as full:
+                done = subprocess.run([volume.BINARY, 'status', '--help', *more], stdout=full, stderr=subprocess.PIPE, text=True, timeout=60)
+            self.assertEqual((done.returncode, done.stderr), (1, 'pactfs: standard output cannot be written\n'))
+
     def test_volume_with_such_names(self):
         for name in NAMES:
             with self.subTest(name=name):
