@@ -371,9 +371,9 @@ The sections above describe *primary*. The other schemes are experimental, and d
   *cache = write-back*, a write returns at once and is durable after *fsync*, still in total order. With that, or with
   another *order* or *sync*, *read* is *one*, *share* is *unix*, transactions run at the primary, and a machine cannot mount
   the volume until it reaches the others.
-- *gossip*, *bayou*: only *replicas*, *propagate*, *failover*, *size* and *mount* can be chosen. *failover* is how long a
-  client waits before it asks another replica. Of two concurrent versions of a file, the later keeps the name and the other
-  becomes a conflict copy. There are no transactions, snapshots, versions or quotas. With *bayou*, a majority commits one
+- *gossip*, *bayou*: only *replicas*, *propagate*, *failover*, *snapshots*, *size* and *mount* can be chosen. *failover* is
+  how long a client waits before it asks another replica. Of two concurrent versions of a file, the later keeps the name and the other
+  becomes a conflict copy. There are no transactions, versions or quotas. With *bayou*, a majority commits one
   order: the attribute *system.pactfs.state* says whether a file is committed or tentative, and *pactfs mount --committed*
   shows only committed data. In a directory with the attribute *user.pactfs.update* set to *forced*, a majority decides each
   change of a name; with *immediate*, all replicas do; *causal* is the default.

@@ -16,6 +16,7 @@
 
 #include "io/fuse/mounted.h"
 #include "io/json.h"
+#include "node/client/seen_file.h"
 #include "node/logging.h"
 #include "node/metrics/top.h"
 #include "node/metrics/volume.h"
@@ -178,6 +179,12 @@ static void unmount(struct mounting *mounting, struct control_peer *peer, bool f
         mounting_leave(mounting);
 }
 
+static void note_seen(struct mounting *mounting, struct control_peer *peer)
+{
+    seen_file_write(&mounting->connection, UINT64_MAX);
+    control_finish_json(peer, json_pack("{s:b}", "ok", 1));
+}
+
 void mounting_request(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
     struct mounting *mounting = ctx;
@@ -198,6 +205,8 @@ void mounting_request(void *ctx, struct control_peer *peer, char *line, size_t l
         copy_host_give_up(mounting, peer, json_get_true(json, "force"));
     else if (request && strcmp(request, "tentative") == 0 && !mounting->ended)
         control_finish_json(peer, copy_host_tentative(mounting));
+    else if (request && strcmp(request, "note-seen") == 0 && !mounting->ended)
+        note_seen(mounting, peer);
     else if (request && strcmp(request, "metrics") == 0 && !mounting->ended)
         metrics(mounting, peer);
     else if (request && strcmp(request, "top") == 0 && !mounting->ended)
