@@ -108,6 +108,7 @@ class Groups(cell.Case):
         self.assertEqual(out, b'view 1: a\na: short\n')
         self.assertIn('line 2', err)
         self.assertEqual(self.run_group(a, 'alone', '--', 'sh', '-c', 'wc -l; exit 7', data=b'x\n' * 300000, code=7)[0], b'300000\n')
+        self.assertIn('only the first', self.run_group(a, 'alone', '--', 'head', '-1', data=b'x\n' * 3000000, code=1)[1])
         self.assertIn('cannot be started', self.run_group(a, 'alone', '--', '/nonexistent', code=1)[1])
         for words in (['a/b'], ['g', '--order', 'total'], ['g', '--keep', '2G'], ['g', '--members', '17'], ['g', '--']):
             self.assertFalse(json.loads(self.run_group(a, '--json', *words, code=2)[0])['ok'])

@@ -139,6 +139,9 @@ static void describe_failure(const struct relay *relay, const char *name, struct
         text_add(sentence, "standard input cannot be read: %s", strerror(relay->input_error));
     else if (relay->output_error && relay->format != FORMAT_PROGRAM)
         text_add(sentence, "standard output cannot be written: %s", strerror(relay->output_error));
+    else if (relay->unsent)
+        text_add(sentence, "the program stopped reading; only the first %llu lines were sent",
+                 (unsigned long long)relay->lines);
 }
 
 static int run_relay(struct relay *relay, const char *name)
@@ -168,17 +171,20 @@ static int start_program(char *const *words, struct relay *relay, pid_t *pid)
     return number ? complain("%s cannot be started: %s", words[0], strerror(number)) : EXIT_DONE;
 }
 
-static int run_program(char *const *words, struct relay *relay, const char *name)
+static int run_program(char *const *words, struct relay *relay, const struct group_request *request)
 {
     enum cast_order order = relay->link.joined.order;
     pid_t pid = 0;
     if (order == CAST_FIFO || order == CAST_CAUSAL)
         complain("the order %s is not total: the copies of %s agree only if its inputs commute",
                  group_order_name(order), words[0]);
+    if (!request->history && relay->link.joined.first_view > 1)
+        complain("with --no-history this copy of %s lacks the messages from before its join",
+                 words[0]);
     if (start_program(words, relay, &pid) != EXIT_DONE)
         return EXIT_FAILED;
     (void)signal(SIGPIPE, SIG_IGN);
-    int code = run_relay(relay, name);
+    int code = run_relay(relay, request->name);
     if (relay->stuck) { /* it must not take the rest of a line for a message */
         kill(pid, SIGTERM);
         return code;
@@ -209,7 +215,7 @@ int command_group(const struct arguments *arguments)
     if (code == EXIT_DONE)
         code = join(arguments, &request, &relay.link);
     if (code == EXIT_DONE)
-        code = arguments->rest ? run_program(arguments->rest, &relay, request.name)
+        code = arguments->rest ? run_program(arguments->rest, &relay, &request)
                                : run_relay(&relay, request.name);
     else if (option_given(arguments, "--json"))
         output_json_begin(); /* no event has been printed, so the error is the one document */

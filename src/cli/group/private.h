@@ -30,6 +30,7 @@ struct relay {
     int input_error, output_error; /* errno; EMSGSIZE: a line is too long */
     uint64_t lines;                /* read */
     bool stuck;                    /* the membership ended while the output was blocked */
+    bool unsent;                   /* input was waiting when the program stopped reading */
     /* private */
     struct byte_queue input, frames;
     struct text output;

@@ -7,6 +7,7 @@
  */
 #include <poll.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -147,6 +148,14 @@ static void wait_and_read(struct relay *relay)
         group_link_read(&relay->link);
 }
 
+static bool input_waits(const struct relay *relay)
+{
+    int waiting = 0;
+    if (relay->input_ended)
+        return false;
+    return relay->input.len > 0 || (ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0);
+}
+
 static void on_alarm(int number)
 {
     (void)number;
@@ -163,6 +172,7 @@ void relay_run(struct relay *relay)
         wait_and_read(relay);
     }
     setitimer(ITIMER_REAL, &never, NULL);
+    relay->unsent = relay->output_error && input_waits(relay);
     byte_queue_free(&relay->input);
     byte_queue_free(&relay->frames);
     text_free(&relay->output);
