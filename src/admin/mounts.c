@@ -5,7 +5,9 @@
 #include "admin/mounts.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -346,6 +348,15 @@ static void mounts_forget(const char *home, const struct mount_entry *entry)
     unlink(path);
 }
 
+/* Its entry would advise to unmount the directory, where the new mount is now. Its log stays. */
+static void forget_replaced(void *ctx, const struct mount_entry *entry)
+{
+    const struct search *search = ctx;
+    bool gone = !entry->runs && kill((pid_t)entry->pid, 0) != 0 && errno == ESRCH;
+    if (gone && strcmp(entry->dir, search->dir) == 0)
+        mounts_forget(search->home, entry);
+}
+
 static json_t *start_agent(const struct mount_start *start, const char *const *words, pid_t *pid)
 {
     struct background process = {.words = words,
@@ -356,6 +367,9 @@ static json_t *start_agent(const struct mount_start *start, const char *const *w
     json_t *answer = start_process(&process);
     if (pid)
         *pid = process.pid;
+    if (answer && answer_ok(answer))
+        mounts_each(start->home, forget_replaced,
+                    &(struct search){.home = start->home, .dir = start->dir});
     return answer;
 }
 

@@ -100,13 +100,20 @@ class Hints(volume.Case):
         self.follow(self.said('sync', self.home, code=3), 'up')
         self.said('down', self.home)
 
-    def dead(self):
-        """What a mount leaves whose process was killed is cleared away."""
+    def kill_mount(self):
         mount, = json.loads(self.said('status', self.home, '--json'))['mounts']
         os.kill(mount['pid'], signal.SIGKILL)
         until = time.monotonic() + volume.TIMEOUT
         while 'DIED' not in (status := self.said('status', self.home)):
             self.assertLess(time.monotonic(), until)
+        return status
+
+    def dead(self):
+        """What a mount leaves whose process was killed is cleared away, by a new mount or as the hint says."""
+        self.kill_mount()
+        self.said('mount', 'work', self.mount, '--home', self.home)
+        self.assertNotIn('DIED', self.said('status', self.home))
+        status = self.kill_mount()
         self.follow('\n'.join(line for line in status.splitlines() if 'DIED' in line), 'umount')
         self.assertEqual(volume.mounts_below(self.top), [])
 
