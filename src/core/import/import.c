@@ -201,6 +201,23 @@ static bool names_key_and_value(const struct csv_row *row)
     return column_named(row, "key") < CSV_FIELDS_MAX && column_named(row, "value") < CSV_FIELDS_MAX;
 }
 
+/* The other columns become a JSON object, in which a repeated name would hide a value. */
+static bool check_names(struct import *im)
+{
+    for (uint32_t i = 0; i < im->width && im->width > 2; i++) {
+        struct bytes name = csv_field(&im->header, i);
+        for (uint32_t k = 0; k < i && i != im->key; k++) {
+            struct bytes other = csv_field(&im->header, k);
+            if (k != im->key && other.len == name.len &&
+                (!name.len || memcmp(name.data, other.data, name.len) == 0))
+                return fail(im, im->row_line,
+                            "columns %u and %u have the same name; rename one of them", k + 1,
+                            i + 1);
+        }
+    }
+    return true;
+}
+
 /* The first row is in im->header. It stays there, or is left to be read again. */
 static bool choose_header(struct import *im, const struct survey *survey, size_t first_at)
 {
@@ -217,7 +234,7 @@ static bool choose_header(struct import *im, const struct survey *survey, size_t
     if (options->header == IMPORT_HEADER_YES || options->key || (unknown && named)) {
         im->key = key < CSV_FIELDS_MAX ? key : 0;
         im->width = im->header.filled > 2 ? im->header.filled : 2;
-        return check_width(im, &im->header);
+        return check_width(im, &im->header) && check_names(im);
     }
     if (unknown && survey->header_likely && check_width(im, &im->header))
         return fail(im, im->row_line,

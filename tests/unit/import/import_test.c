@@ -175,6 +175,7 @@ static void tables_and_faults(void **state)
          "1: this row looks like a title",
          {.header = IMPORT_HEADER_YES}},
         {"Stock,2026\nkey,value\na,A\n", "2: this row looks like a header", {.skip = 0}},
+        {"id,n,n\na,1,2\n", "1: columns 2 and 3 have the same name", {.header = IMPORT_HEADER_YES}},
         {"a,\nb,1\n", "a=;b=1;", {.header = IMPORT_HEADER_NO}},
         {"a,1\n,2\n", "2: the key, in column 1, is empty", {.skip = 0}},
         {"a,1\nb,\"2\nc,3\n", "2: a quote is never closed", {.skip = 0}},
