@@ -46,9 +46,9 @@ static enum err check_tokens(struct reading *r)
     }
     enum err err = OK;
     if (c->read == READ_LATEST)
-        err = not_with_tokens(r, KEY_READ, "a machine reads what the replica nearby has");
+        err = not_with_tokens(r, KEY_READ, "a client reads from the nearest replica");
     if (err == OK)
-        err = not_with_tokens(r, KEY_ACCESS, "a machine keeps what it has written");
+        err = not_with_tokens(r, KEY_ACCESS, "a client buffers its writes");
     return err == OK ? not_with_tokens(r, KEY_SERVER, "the replicas know which machine may write")
                      : err;
 }
@@ -78,19 +78,17 @@ const struct scheme scheme_active = {
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {LEGAL_ALL, NULL},
             [KEY_READ] = {LEGAL(READ_ONE) | LEGAL(READ_LATEST),
-                          "each replica answers reads by itself: with what it has, or (latest) "
-                          "only while that is the newest"},
+                          "each replica answers reads from its own state, or (latest) only while "
+                          "that state is current"},
             [KEY_WRITE] = {LEGAL(WRITE_AVAILABLE),
-                           "a write is answered when all replicas that are there have it"},
-            [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
-                           "where each replica takes any request, nobody remembers how a file was "
-                           "when it was opened"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE),
-                            "a machine asks the replica nearby each time, and nobody has to wait "
-                            "until it has forgotten something"},
-            [KEY_CACHE] = {LEGAL(CACHE_WRITE_BACK),
-                           "a machine keeps nothing of what it has read, for the replica nearby "
-                           "has it; but it may answer its changes before others have them"},
+                           "a write returns when all available replicas have it"},
+            [KEY_SHARE] =
+                {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
+                 "any replica takes any request, so none keeps the version that a client opened"},
+            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), "the scheme grants no leases for a cache, so a "
+                                                  "client asks the nearest replica each time"},
+            [KEY_CACHE] = {LEGAL(CACHE_WRITE_BACK), "a client has no read cache, because a replica "
+                                                    "is near; it may only buffer its writes"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL & ~LEGAL(VERSIONS_CLOSE),
@@ -104,21 +102,18 @@ const struct scheme scheme_active = {
                             "use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
-            [KEY_ISOLATE] = {0,
-                             "a transaction takes effect if nothing that it has read was changed "
-                             "before it in the order of all changes; there is no other way"},
+            [KEY_ISOLATE] = {0, "the scheme has only optimistic concurrency control, which "
+                                "validates a transaction's reads in the total order"},
             [KEY_COMMIT] = {0, "a transaction goes over this volume alone"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
-                             "a change is on the disks of all replicas that are there when it is "
-                             "answered"},
+                             "a change is on the disks of all available replicas when it returns"},
             [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
                                  "here a write is seen at once"},
-            [KEY_VOTES] = {0, "all replicas that are there take each write; with replicate = "
-                              "quorum they vote"},
+            [KEY_VOTES] =
+                {0, "all available replicas take each write; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
-            [KEY_ORDER] = {LEGAL_ALL,
-                           "all see all changes in one order; or what follows from something "
-                           "behind it; or (fifo) those of each machine in its order"},
+            [KEY_ORDER] = {LEGAL_ALL, "changes are seen in total order, in causal order, or (fifo) "
+                                      "in each client's order"},
             [KEY_SYNC] = {LEGAL_ALL, "others see a change without a lock, or at the next one"},
             [KEY_APART] = {0, "a partitioned machine reads, and changes nothing"},
             [KEY_GUARANTEE] = {0, "every session guarantee is given already"},

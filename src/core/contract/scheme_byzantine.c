@@ -49,17 +49,15 @@ const struct scheme scheme_byzantine = {
             [KEY_WRITE] = {0, "a change needs all replicas but those that may be faulty; that "
                               "follows from 'replicas'"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
-                           "nobody is believed who says that a file is open elsewhere"},
+                           "no single replica is trusted to know which files are open"},
             [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), ALL_ASKED "so it asks them each time"},
-            [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote): "
-                              "nobody is believed who says that it is still so"},
+            [KEY_CACHE] = {0, "a client has no cache (access = remote), because no single replica "
+                              "is trusted to grant a lease"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {0, "only the volume's owner can replace a replica: pactfs volume set "
                                 "NAME --on NODE,NODE..."},
-            [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
-                              "what a volume was like before cannot be asked of all replicas yet"},
-            [KEY_SNAPSHOTS] = {0, "what a volume was like before cannot be asked of all replicas "
-                                  "yet"},
+            [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},
+            [KEY_SNAPSHOTS] = {0, "PBFT replicas cannot read earlier states yet"},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "the replicas remember nothing of the machines that use the volume"},

@@ -94,19 +94,19 @@ const struct scheme scheme_copies = {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
             [KEY_REPLICATE] = {LEGAL(REPLICATE_WRITE_ALL) | LEGAL(REPLICATE_AVAILABLE) |
                                    LEGAL(REPLICATE_PARTITION),
-                               "each replica answers reads, and a change needs all of them, all "
-                               "that are there, or those if they are more than half"},
+                               "each replica answers reads, and a change needs all replicas, all "
+                               "available ones, or an available majority"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {LEGAL_ALL, NULL},
             [KEY_READ] = {LEGAL(READ_ONE), "each replica answers reads by itself"},
             [KEY_WRITE] = {LEGAL(WRITE_ALL) | LEGAL(WRITE_AVAILABLE),
-                           "a write is answered when all replicas have it, or all that are there"},
-            [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
-                           "where each replica answers reads, nobody remembers how a file was when "
-                           "it was opened"},
+                           "a write returns when all replicas have it, or all available ones"},
+            [KEY_SHARE] =
+                {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
+                 "any replica answers reads, so none keeps the version that a client opened"},
             [KEY_ACCESS] = {LEGAL(ACCESS_CACHE) | LEGAL(ACCESS_REMOTE),
-                            "a machine answers names and attributes by itself under "
-                            "leases, or asks the replica nearby each time"},
+                            "a client caches names and attributes under leases, or asks the "
+                            "nearest replica each time"},
             [KEY_CACHE] = {LEGAL(CACHE_INVALIDATE) | LEGAL(CACHE_UPDATE),
                            "a replica answers reads by itself, so each change has to be there "
                            "before it is answered"},
@@ -119,8 +119,8 @@ const struct scheme scheme_copies = {
                             "the replicas keep the sessions of the machines that use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
-            [KEY_ISOLATE] = {LEGAL_ALL, "what a transaction (pactfs txn) has read is checked when "
-                                        "it commits, or kept from others until it ends"},
+            [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
+                                        "its commit, or locked until it ends"},
             [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
                                        "or more than half of them"},
             [KEY_DURABLE] = {LEGAL_ALL,
@@ -128,8 +128,8 @@ const struct scheme scheme_copies = {
                              "in their memories then, and on the disks when it is synced"},
             [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
                                  "here a write is seen at once"},
-            [KEY_VOTES] = {0, "all replicas that are there take each write; with replicate = "
-                              "quorum they vote"},
+            [KEY_VOTES] =
+                {0, "all available replicas take each write; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_APART] = {0, "each change needs the other replicas"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},

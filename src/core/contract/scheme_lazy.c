@@ -37,18 +37,17 @@ const struct scheme scheme_lazy = {
                                "each other later (those of strong have a primary)"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {0, ALONE "a change never needs others"},
-            [KEY_READ] = {LEGAL(READ_ONE), ALONE "a read returns what it has heard of"},
-            [KEY_WRITE] = {LEGAL(WRITE_GOSSIP), ALONE "a write is answered when it has that"},
-            [KEY_SHARE] = {LEGAL(SHARE_UNIX), ALONE "nobody knows which files are open elsewhere"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE),
-                            "a machine asks the replica nearby each time, and nobody has to wait "
-                            "until it has forgotten something"},
-            [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote): the "
-                              "replica nearby has it"},
+            [KEY_READ] = {LEGAL(READ_ONE), ALONE "a read returns that replica's state"},
+            [KEY_WRITE] = {LEGAL(WRITE_GOSSIP), ALONE "a write returns when that replica has it"},
+            [KEY_SHARE] = {LEGAL(SHARE_UNIX),
+                           ALONE "no replica knows which files are open elsewhere"},
+            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), "the scheme grants no leases for a cache, so a "
+                                                  "client asks the nearest replica each time"},
+            [KEY_CACHE] = {0, "a client has no cache (access = remote), because a replica is near"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
-            [KEY_REPLACE] =
-                {0, "a replica that is away goes on, and may have changes that nobody else has; "
-                    "pactfs volume set VOLUME --on NODES moves its replica to another node"},
+            [KEY_REPLACE] = {0,
+                             "an unreachable replica continues, and may have changes that no other "
+                             "has; pactfs volume set VOLUME --on NODES moves it to another node"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
                               "a change may get its place before others that were there, so there "
                               "is no moment to go back to"},
@@ -58,9 +57,8 @@ const struct scheme scheme_lazy = {
                             "any replica takes any request, and none remembers the machines that "
                             "use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
-                            "guests do not say what they have seen, and could go back in time when "
-                            "they change their replica"},
+            [KEY_GUESTS] = {LEGAL(GUESTS_NONE), "guests send no vector clock, so they could read "
+                                                "an older state at another replica"},
             [KEY_ISOLATE] = {0, ALONE "there are no transactions over several operations"},
             [KEY_COMMIT] = {0, ALONE "there are no transactions over several operations"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
@@ -69,11 +67,11 @@ const struct scheme scheme_lazy = {
             [KEY_CONFLICT] =
                 {0, "of two machines that changed a file at once, the later version keeps the name "
                     "and the other becomes a conflict copy; pactfs conflicts merges them"},
-            [KEY_VOTES] = {0, "nobody is asked; with replicate = quorum the replicas vote"},
+            [KEY_VOTES] = {0, "the replicas do not vote; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
-            [KEY_ORDER] = {0, "what follows from something is seen behind it, and the rest in an "
-                              "order that is the same everywhere in the end"},
+            [KEY_ORDER] =
+                {0, "changes are seen in causal order, and all replicas converge on one order"},
             [KEY_APART] = {0, "each replica goes on alone already: give the machine one"},
             [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
             [KEY_PROPAGATE] =

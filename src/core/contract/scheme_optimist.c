@@ -25,25 +25,26 @@ const struct scheme scheme_optimist = {
     .column =
         {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
-            [KEY_REPLICATE] = {LEGAL(REPLICATE_OPTIMIST),
-                               "replicas that reach each other are as one copy, and both sides of "
-                               "a network partition go on"},
+            [KEY_REPLICATE] =
+                {LEGAL(REPLICATE_OPTIMIST),
+                 "connected replicas act as one, and both sides of a network partition continue"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {0, "a replica that is alone goes on, too"},
             [KEY_READ] = {LEGAL(READ_PRIMARY),
                           "of the replicas that reach each other one orders all changes, and "
                           "answers reads"},
             [KEY_WRITE] = {LEGAL(WRITE_AVAILABLE),
-                           "a write is answered when all replicas that are there have it"},
-            [KEY_SHARE] = {LEGAL(SHARE_UNIX), MEET "nobody knows which files are open elsewhere"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE),
-                            "a machine asks each time, and nobody has to wait until it has "
-                            "forgotten something"},
-            [KEY_CACHE] = {0, "a machine keeps nothing of what it has read (access = remote)"},
+                           "a write returns when all available replicas have it"},
+            [KEY_SHARE] = {LEGAL(SHARE_UNIX),
+                           MEET "no replica knows which files are open elsewhere"},
+            [KEY_ACCESS] =
+                {LEGAL(ACCESS_REMOTE),
+                 "the scheme grants no leases for a cache, so a client asks a replica each time"},
+            [KEY_CACHE] = {0, "a client has no cache (access = remote)"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
-            [KEY_REPLACE] =
-                {0, "a replica that is away goes on, and may have changes that nobody else has; "
-                    "pactfs volume set VOLUME --on NODES moves its replica to another node"},
+            [KEY_REPLACE] = {0,
+                             "an unreachable replica continues, and may have changes that no other "
+                             "has; pactfs volume set VOLUME --on NODES moves it to another node"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), MEET "there is no moment to go back to"},
             [KEY_SNAPSHOTS] = {0, MEET "there is no moment to keep"},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
@@ -51,19 +52,16 @@ const struct scheme scheme_optimist = {
                             "any replica may have to go on alone, and none remembers the machines "
                             "that use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
-                            "guests do not say what they have seen, and could go back in time when "
-                            "they change their replica"},
-            [KEY_ISOLATE] = {0, "a transaction takes effect if nothing that it has read was "
-                                "changed before it in the order of all changes; there is no other "
-                                "way"},
+            [KEY_GUESTS] = {LEGAL(GUESTS_NONE), "guests send no vector clock, so they could read "
+                                                "an older state at another replica"},
+            [KEY_ISOLATE] = {0, "the scheme has only optimistic concurrency control, which "
+                                "validates a transaction's reads in the total order"},
             [KEY_COMMIT] = {0, "a transaction goes over this volume alone"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
-                             "a change is on the disks of all replicas that are there when it is "
-                             "answered"},
+                             "a change is on the disks of all available replicas when it returns"},
             [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session); "
                                  "pactfs conflicts lists the conflicts after a network partition"},
-            [KEY_VOTES] = {0, "nobody is asked; with replicate = quorum the replicas vote"},
+            [KEY_VOTES] = {0, "the replicas do not vote; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, "one replica of each side orders all changes there"},

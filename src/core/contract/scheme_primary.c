@@ -15,9 +15,9 @@ static enum err check_access(struct reading *r)
         r->number = r->where[KEY_ACCESS];
         if (reading_meant(r, KEY_ACCESS, KEY_READ))
             return contract_refuse(
-                r, "'access = cache' is not legal with 'read = one': what any one replica "
-                   "answers may be late, and nobody would call it back; the nearest "
-                   "legal line is 'access = remote'");
+                r,
+                "'access = cache' is not legal with 'read = one': a single replica's answer may be "
+                "stale, and no lease would recall it; the nearest legal line is 'access = remote'");
         c->access = ACCESS_REMOTE;
     }
     if (c->access == ACCESS_REMOTE && !reading_meant(r, KEY_CACHE, KEY_ACCESS)) {
@@ -79,10 +79,9 @@ static enum err check_share(struct reading *r)
         return not_with_share(r, KEY_READ, "a replica may lag behind what has been closed",
                               "primary");
     if (c->access == ACCESS_REMOTE)
-        return not_with_share(r, KEY_ACCESS,
-                              "nobody would tell a machine that a file it has open is about to "
-                              "change",
-                              "cache");
+        return not_with_share(
+            r, KEY_ACCESS, "no replica would tell a client that its open file is about to change",
+            "cache");
     if (c->isolate != ISOLATE_OPTIMISTIC)
         return not_with_share(r, KEY_ISOLATE, "others would wait for as long as a file is open",
                               "optimistic");
@@ -110,14 +109,13 @@ static enum err check_server(struct reading *r)
     if (c->server != SERVER_STATELESS)
         return OK;
     if (c->access == ACCESS_CACHE && reading_meant(r, KEY_ACCESS, KEY_SERVER))
-        return not_stateless(r, KEY_ACCESS, "nobody would call back what a machine keeps",
+        return not_stateless(r, KEY_ACCESS, "no replica would recall a client's cache",
                              "the nearest legal line is 'access = remote'");
     if (reading_meant(r, KEY_CACHE, KEY_SERVER))
-        return not_stateless(r, KEY_CACHE, "nobody would call back what a machine keeps",
+        return not_stateless(r, KEY_CACHE, "no replica would recall a client's cache",
                              "leave it out");
     if (c->share == SHARE_SESSION || c->share == SHARE_TRANSACTION)
-        return not_stateless(r, KEY_SHARE,
-                             "nobody would remember how a file was when it was opened",
+        return not_stateless(r, KEY_SHARE, "no replica would keep the version that a client opened",
                              "the nearest legal line is 'share = unix'");
     if (reading_meant(r, KEY_ISOLATE, KEY_SERVER) || reading_meant(r, KEY_COMMIT, KEY_SERVER))
         return not_stateless(
@@ -150,14 +148,14 @@ static enum err check_apart(struct reading *r)
         return not_apart(r, KEY_READ, "one", "a machine hoards from the primary");
     if (c->share != SHARE_UNIX)
         return not_apart(r, KEY_SHARE, contract_share_name(c->share),
-                         "nobody is there to say how others see a file that is open");
+                         "no replica knows which files are open");
     if (c->versions == VERSIONS_CLOSE)
         return not_apart(
             r, KEY_VERSIONS, "close",
             "machines that are partitioned from each other would give one number twice");
     if (c->server == SERVER_STATELESS)
         return not_apart(r, KEY_SERVER, "stateless",
-                         "nobody would remember what a machine did when it was disconnected");
+                         "no replica would record the progress of a reintegration");
     if (c->access == ACCESS_REMOTE)
         return not_apart(r, KEY_ACCESS, "remote", "a machine that hoards a volume also caches it");
     if (c->cache == CACHE_EXPIRE)
@@ -241,8 +239,8 @@ const struct scheme scheme_primary = {
             [KEY_ACCESS] = {LEGAL_ALL, "a machine answers names and attributes by itself under "
                                        "leases, or asks the replicas each time"},
             [KEY_CACHE] = {LEGAL_ALL,
-                           "a change is on the replicas before it is answered, or soon after; what "
-                           "others keep is called back first, or (expire(5s)) kept for so long"},
+                           "a change is written through or written back; other clients' caches are "
+                           "invalidated first, or (expire(5s)) expire after that time"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
@@ -252,8 +250,8 @@ const struct scheme scheme_primary = {
                                        "the volume, or remember nothing of them"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
-            [KEY_ISOLATE] = {LEGAL_ALL, "what a transaction (pactfs txn) has read is checked when "
-                                        "it commits, or kept from others until it ends"},
+            [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
+                                        "its commit, or locked until it ends"},
             [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
                                        "or more than half of them"},
             [KEY_DURABLE] = {LEGAL_ALL,

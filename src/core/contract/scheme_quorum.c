@@ -71,7 +71,7 @@ static enum err check_quorums(struct reading *r)
     bool read = is_chosen(r, KEY_READ), write = is_chosen(r, KEY_WRITE);
     r->number = r->where[KEY_VOTES];
     if (all == 0)
-        return contract_refuse(r, "'votes' is not legal: nobody has a vote; leave it out");
+        return contract_refuse(r, "'votes' is not legal: no replica has a vote; leave it out");
     enum err err = read ? check_range(r, KEY_READ, c->read_votes, all) : OK;
     if (err == OK && write)
         err = check_range(r, KEY_WRITE, c->write_votes, all);
@@ -165,13 +165,10 @@ const struct scheme scheme_quorum = {
                           "replicas with so many votes are asked for each read"},
             [KEY_WRITE] = {LEGAL(WRITE_QUORUM), "replicas with so many votes take each write"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX),
-                           "where replicas vote, nobody remembers how a file was when it was "
-                           "opened"},
+                           "with quorum voting no replica keeps the version that a client opened"},
             [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE),
-                            "where replicas vote, machines keep nothing of what they read, because "
-                            "nobody would call it back"},
-            [KEY_CACHE] = {0, "where replicas vote, machines keep nothing of what they read "
-                              "(access = remote)"},
+                            "quorum voting grants no leases, so clients have no cache"},
+            [KEY_CACHE] = {0, "with quorum voting clients have no cache (access = remote)"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},

@@ -39,7 +39,7 @@ static void replicas_that_may_lie(void **state)
         {"preset = bft\nreplicas = 5", "'replicas = 4'"},
         {"preset = bft\nreplicas = 3", "'replicas = 4'"},
         {"preset = bft\nreplicas = 9", "'replicas = 7'"},
-        {"preset = bft\nsnapshots = daily*7", "cannot be asked"},
+        {"preset = bft\nsnapshots = daily*7", "cannot read earlier states"},
         {"preset = bft\nguests = read", "'guests = none'"},
         {"preset = bft\naccess = cache", "'access = remote'"},
     };

@@ -79,7 +79,7 @@ static void refuses(void **state)
         {STRONG "server = stateful", 3, "'server = stateless'"},
         {STRONG "versions = write(7d)", 3, "'versions = none'"},
         {STRONG "snapshots = daily*7", 3, "there is no moment to keep"},
-        {STRONG "isolate = 2pl", 3, "there is no other way"},
+        {STRONG "isolate = 2pl", 3, "only optimistic concurrency control"},
         {STRONG "guests = read", 3, "'guests = none'"},
         {STRONG "apart = yes", 3, "give the machine one"},
         {"preset = bft\nreplicate = available-optimistic", 2, "'replicate = byzantine'"},

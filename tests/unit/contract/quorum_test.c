@@ -115,7 +115,7 @@ static void refuses(void **state)
         {MIRROR "votes = 7:2", 2, "votes = alpha:2"},
         {MIRROR "votes = alpha:16", 2, "'alpha:15'"},
         {MIRROR "votes = alpha:1 alpha:2", 2, "twice"},
-        {MIRROR "votes = a:0 b:0 c:0", 2, "nobody has a vote"},
+        {MIRROR "votes = a:0 b:0 c:0", 2, "no replica has a vote"},
         {MIRROR "votes = a:1 b:1 c:1 d:1 e:1 f:1 g:1 h:1 i:1 j:1 k:1 l:1 m:1 n:1 o:1 p:1 q:1", 2,
          "more than 16"},
         {MIRROR "votes = a:1 b:1 c:1 d:1 e:1 f:1 g:1 h:1 i:1 j:1 k:1 l:1 m:1 n:1 o:1 p:1\n"
