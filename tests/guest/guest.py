@@ -250,9 +250,15 @@ class Guest:
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
+def has_kvm() -> bool:
+    """In a virtual machine /dev/kvm may open although the processor cannot run a guest."""
+    with open('/proc/cpuinfo', encoding='utf-8') as file:
+        return os.access('/dev/kvm', os.R_OK | os.W_OK) and bool({'vmx', 'svm'} & set(file.read().split()))
+
+
 def emulator(folder: str, base: str) -> list[str]:
     """The command."""
-    accelerator = 'kvm' if os.access('/dev/kvm', os.R_OK | os.W_OK) else 'tcg,thread=multi'
+    accelerator = 'kvm' if has_kvm() else 'tcg,thread=multi'
     return ['qemu-system-x86_64', '-machine', 'q35,sata=off', '-accel', accelerator, '-cpu', 'max', '-smp', '1', '-m', '1024',
             '-nodefaults', '-no-user-config', '-display', 'none', '-daemonize', '-pidfile', f'{folder}/pid',
             '-kernel', f'{base}/vmlinuz', '-initrd', f'{base}/initrd',
