@@ -606,6 +606,28 @@ static enum err note_send(struct net *net, uint32_t to, const struct env_iov *pi
     return OK;
 }
 
+static uint64_t no_time(struct env *env)
+{
+    (void)env;
+    return 0;
+}
+
+/* The parts of a replica manager that anti-entropy consults, all empty. */
+static void parts_begin(struct lazy *l)
+{
+    static const struct env_ops ops = {.mono_ns = no_time};
+    static struct env env = {.ops = &ops};
+    l->env = &env;
+    l->journal = journal_new(&(struct journal_options){0});
+    l->comparison = comparison_new(l);
+}
+
+static void parts_end(struct lazy *l)
+{
+    comparison_free(l->comparison, false);
+    journal_free(l->journal);
+}
+
 /* Who shall have no replica any more waits until the others have what was done there. */
 static void who_leaves_is_answered(void **state)
 {
@@ -620,6 +642,7 @@ static void who_leaves_is_answered(void **state)
     arena_init(&l.told);
     arena_init(&l.group.arena);
     l.group.net = &net;
+    parts_begin(&l);
     l.serves = true;
     l.durable_past.last = l.durable_room;
     m.body = have_encode(&have, &arena);
@@ -630,6 +653,7 @@ static void who_leaves_is_answered(void **state)
     m.body = have_encode(&have, &arena);
     gossip_have(&l, 3, &m);
     assert_int_equal(said_to, 0);
+    parts_end(&l);
     arena_free(&l.group.arena);
     arena_free(&l.told);
     arena_free(&arena);
@@ -669,6 +693,7 @@ static void the_log_is_cut_behind_all(void **state)
     (void)state;
     l.group.net = &net;
     l.durable_past.last = l.durable_room;
+    parts_begin(&l);
     l.durable_time = second.time;
     past_add(&l.durable_past, second);
     l.neighbour_count = 2;
@@ -682,6 +707,7 @@ static void the_log_is_cut_behind_all(void **state)
     l.neighbours[1].count = 1; /* it knows of one more replica */
     l.neighbours[1].nodes[0] = 4;
     assert_int_equal(gossip_floor(&l), 0);
+    parts_end(&l);
 }
 
 int main(int argc, char **argv)

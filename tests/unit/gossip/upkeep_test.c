@@ -583,7 +583,7 @@ static uint32_t fill(struct site *site, const char *name, uint32_t most)
 static void removing_files_makes_room(void **state)
 {
     (void)state;
-    begin(PRESET_EDGE, 24 * MIB);
+    begin(PRESET_EDGE, UINT64_C(24) * MIB);
     assert_in_range(fill(a, "all", 30), 20, 24);
     assert_int_equal(cell.request.err, ERR_NOSPC);
     must(a, FS_UNLINK, FS_ROOT_INO, "all");

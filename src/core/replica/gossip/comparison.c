@@ -249,6 +249,7 @@ static enum err judge(const struct comparison *c, uint32_t *donor)
 static void end_scrub(struct comparison *c, enum err err, uint32_t donor)
 {
     struct rm_scrub *scrub = c->scrub;
+    INVARIANT(scrub != NULL);
     c->scrub = NULL;
     c->verified = false;
     scrub->done = c->scrub_done;

@@ -490,8 +490,10 @@ static void take_effects(struct salvage *v, const struct item *item)
     const struct effects *effects = &v->effects;
     for (uint32_t i = 0; i < effects->edit_count; i++)
         outcome_add(v, effects->edited[i])->edited = true;
-    if (effects->copy)
+    if (effects->copy) {
+        INVARIANT(item != NULL); /* a removal copies nothing */
         outcome_add(v, item->mine.ino)->copy = effects->copy;
+    }
     if (effects->moved)
         effects->moved->done = true;
     if (effects->parked)
