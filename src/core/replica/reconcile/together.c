@@ -134,7 +134,8 @@ static enum err beside_database(struct replay *r, struct bytes name, struct link
     memcpy(end, name.data + name.len - len, len);
     enum err err =
         version_locate(r, &(struct link){change->set_dir, change->set_name, r->set}, &at);
-    *out = (struct link){at.link.dir, name_with_end(&r->ws->arena, at.link.name, end), 0};
+    if (err == OK)
+        *out = (struct link){at.link.dir, name_with_end(&r->ws->arena, at.link.name, end), 0};
     return err;
 }
 
@@ -276,9 +277,11 @@ enum err together_enter(struct replay *r, struct apart_change *change)
     if (change->op.code != FS_MKNOD)
         return OK;
     err = beside_database(r, change->op.name, &link);
+    if (err != OK)
+        return err;
     change->op.ino = link.dir;
     change->op.name = link.name;
-    return err;
+    return OK;
 }
 
 enum err together_leave(struct replay *r)
