@@ -4,7 +4,7 @@
 # under test; the objects must be those of a build elsewhere, and a second build must find nothing to do.
 . "$(dirname "$0")/common.sh"
 SOURCE=$(realpath "${2:?the source tree}")
-need make gcc protoc-c
+need make gcc protoc-c pkg-config
 
 copy() {
     mkdir "$1"
@@ -13,12 +13,13 @@ copy() {
     (cd "$1" && protoc-c --proto_path=proto --c_out=gen proto/*.proto)
     cat >"$1/Makefile" <<'MAKEFILE'
 sources := $(shell find src/core -name '*.c') $(wildcard gen/*.c)
+lua := $(shell pkg-config --cflags lua5.4)
 objects := $(sources:.c=.o)
 libcore.a: $(objects)
 	rm -f $@
 	ar rcsD $@ $(sort $(objects))
 %.o: %.c
-	gcc -std=gnu17 -D_GNU_SOURCE -O1 -MMD -Isrc -Igen -w -c -o $@ $<
+	gcc -std=gnu17 -D_GNU_SOURCE -O1 -MMD -Isrc -Igen $(lua) -w -c -o $@ $<
 -include $(objects:.o=.d)
 MAKEFILE
 }
