@@ -126,6 +126,32 @@ static void touch(struct replay *r, const struct link *name)
         r->contests[r->contest_count++] = *name;
 }
 
+static enum err family_of(struct replay *r, uint64_t ino, uint64_t *family)
+{
+    struct trace kin;
+    enum err err = version_root(r, ino, family);
+    if (err == OK)
+        err = trace_get(r->ws, *family, TRACE_KIN, &kin);
+    if (err == OK && trace_is(&kin))
+        *family = kin.ino;
+    return err;
+}
+
+/* AV2: if both are versions of one file, *when becomes the last change of `ino`'s contents. */
+static enum err stamp_against(struct replay *r, uint64_t ino, uint64_t rival, struct stamp *when)
+{
+    struct trace head = {0};
+    uint64_t mine = 0, theirs = 0;
+    enum err err = family_of(r, ino, &mine);
+    if (err == OK)
+        err = family_of(r, rival, &theirs);
+    if (err == OK && mine == theirs)
+        err = version_head(r->ws, ino, &head);
+    if (err == OK && trace_is(&head))
+        *when = head.when;
+    return err;
+}
+
 static enum err list_copy(struct replay *r, const struct link *copy, struct stamp other)
 {
     struct trace contest;
@@ -145,15 +171,18 @@ static enum err list_copy(struct replay *r, const struct link *copy, struct stam
 enum err contest_claim(struct replay *r, const struct claim *claim)
 {
     struct link name = *claim->link, holder = name;
-    struct stamp other;
+    struct stamp other, when = claim->when.time ? claim->when : r->change->when;
     bool unseen;
     enum err err = look_up(r, name.dir, name.name, &holder.ino);
     if (err != OK || !holder.ino)
         return err;
     err = version_last(r, holder.ino, &other, &unseen);
     if (err == OK)
-        err = name_of_copy(r, claim->link, claim->when.time ? claim->when : r->change->when,
-                           claim->is_dir);
+        err = stamp_against(r, holder.ino, name.ino, &other);
+    if (err == OK && r->change->op.code != FS_WRITE) /* else its contents are yet to come */
+        err = stamp_against(r, name.ino, holder.ino, &when);
+    if (err == OK)
+        err = name_of_copy(r, claim->link, when, claim->is_dir);
     if (err == OK)
         err = join(r, &name, &holder);
     if (err == OK)
@@ -201,17 +230,6 @@ enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost)
     quit(r, &name, ino);
     touch(r, &name);
     return OK;
-}
-
-static enum err family_of(struct replay *r, uint64_t ino, uint64_t *family)
-{
-    struct trace kin;
-    enum err err = version_root(r, ino, family);
-    if (err == OK)
-        err = trace_get(r->ws, *family, TRACE_KIN, &kin);
-    if (err == OK && trace_is(&kin))
-        *family = kin.ino;
-    return err;
 }
 
 enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino)
@@ -385,7 +403,11 @@ static enum err settle_pair(struct replay *r, const struct link *name, struct me
     bool index = r->set == name->dir && together_is_index(name->name) && inode_is_file(&m->inode) &&
                  inode_is_file(&holder->inode);
     bool same = index, wins = index && m->link.ino == name->ino && !r->set_touched;
-    enum err err = index ? OK : is_redundant(r, m, holder, &same);
+    enum err err = stamp_against(r, m->link.ino, holder->link.ino, &m->last);
+    if (err == OK)
+        err = stamp_against(r, holder->link.ino, m->link.ino, &holder->last);
+    if (err == OK && !index)
+        err = is_redundant(r, m, holder, &same);
     if (err == OK && !index)
         err = same ? is_newcomer(r, holder, m, &wins) : beats(r, m, holder, &wins);
     if (err != OK)

@@ -424,7 +424,7 @@ static enum err keep(struct replay *r, const struct victim *v, const struct trac
     struct link at = v->at.from.link;
     struct past mover;
     enum err err = OK;
-    if (!seen(r, overridden)) {
+    if (!seen(r, overridden) && !v->at.from.moved.time) { /* the author's own move had won */
         at = (struct link){overridden->dir, overridden->name, at.ino};
         list_drop(r, at.ino, APART_OVERRULED);
         err = version_put(r, &at);

@@ -168,6 +168,18 @@ enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir)
 
 /* --- places --- */
 
+/* It had lost its last name, and a change has brought it back. */
+static enum err is_revived(struct replay *r, uint64_t ino, bool *yes)
+{
+    struct trace gone;
+    struct inode inode = {0};
+    enum err err = trace_get(r->ws, ino, TRACE_GONE, &gone);
+    if (err == OK && !seen(r, &gone))
+        err = get_inode(r, ino, &inode);
+    *yes = err == OK && inode.nlink == 1;
+    return err == ERR_STALE ? OK : err;
+}
+
 enum err version_locate(struct replay *r, const struct link *link, struct whereabouts *out)
 {
     struct trace left, place;
@@ -180,12 +192,16 @@ enum err version_locate(struct replay *r, const struct link *link, struct wherea
     err = trace_get(r->ws, out->link.dir, trace_name(&out->link.name, link->ino), &left);
     if (err == OK)
         err = trace_get(r->ws, link->ino, TRACE_PLACE, &place);
-    bool gone = out->where == WHERE_GONE;
-    if (err != OK || (gone && trace_is(&left)) || !trace_is(&place))
+    bool gone = out->where == WHERE_GONE, revived = false;
+    if (err == OK && gone && trace_is(&left))
+        err = is_revived(r, link->ino, &revived);
+    if (err != OK || (gone && trace_is(&left) && !revived) || !trace_is(&place))
         return err;
     if (gone)
         err = locate(r, &(struct link){place.dir, place.name, link->ino}, out);
-    if (place.left == LEFT_MOVED && !seen(r, &place) && later(place.when, out->moved))
+    /* A save has moved its new file to the very name that the author knows. */
+    bool away = !same_place(&asked, &(struct link){place.dir, place.name, 0});
+    if (away && place.left == LEFT_MOVED && !seen(r, &place) && later(place.when, out->moved))
         out->moved = place.when;
     return err;
 }

@@ -23,6 +23,7 @@
  *        that its author had. If that has unseen changes, a branch is made first; only appends to
  *        appends go to the same version.
  *   AV2  The member of a contest that was changed last holds the name; a directory before a file.
+ *        Among versions of one file only changes of contents count, because a move takes them all.
  *        A file with several names is not displaced by its own branch.
  *   AV3  A member is hidden only while it equals the holder, or is git's index. Each other member
  *        is a conflict copy, with one entry in the list.

@@ -137,22 +137,47 @@ static enum err recall_ancestor(struct replay *r, uint64_t ino)
     return err;
 }
 
+/* An offline client's move has brought the file back, with contents that were removed by somebody
+ * who had seen them. They need no conflict copy. */
+static enum err was_revived_in_vain(struct replay *r, const struct inode *inode,
+                                    const struct trace *theirs, bool *yes)
+{
+    struct trace gone, place, contest, origin;
+    *yes = false;
+    if (r->change->past || !r->change->contents->whole || inode->nlink != 1)
+        return OK;
+    enum err err = trace_get(r->ws, inode->ino, TRACE_GONE, &gone);
+    if (err == OK)
+        err = trace_get(r->ws, inode->ino, TRACE_PLACE, &place);
+    if (err == OK)
+        err = trace_get(r->ws, inode->ino, TRACE_CONTEST, &contest);
+    if (err == OK)
+        err = trace_get(r->ws, inode->ino, TRACE_ORIGIN, &origin);
+    *yes = err == OK && !seen(r, &gone) && gone.when.node == theirs->when.node &&
+           gone.order >= theirs->order && seen(r, &place) && !trace_is(&contest) &&
+           !trace_is(&origin);
+    return err;
+}
+
 enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
 {
     struct apart_task task = {.kind = TASK_BRANCH, .source = *ino};
     struct trace theirs;
     struct inode inode = {0};
+    bool unwanted = false;
     enum err err = get_inode(r, *ino, &inode);
     if (err == OK)
         err = is_barred(r, &inode, &task);
     if (err == OK)
         err = appends ? trace_get(r->ws, *ino, TRACE_CONTENTS, &theirs)
                       : get_contents(r, *ino, &theirs);
+    if (err == OK && !appends && !seen(r, &theirs))
+        err = was_revived_in_vain(r, &inode, &theirs, &unwanted);
     if (err != OK)
         return err;
     if (!seen(r, &theirs))
         task.rival = theirs.other;
-    if (task.barred || (!seen(r, &theirs) && !MUTANT(apart_loses_version))) {
+    if (task.barred || (!seen(r, &theirs) && !unwanted && !MUTANT(apart_loses_version))) {
         if (!r->change->past)
             err = branch_from_contents(r, &task, &inode, ino);
         else if ((err = version_keep_ancestor(r, *ino)) == OK)
