@@ -291,6 +291,19 @@ static enum err drop_twin(struct replay *r, const struct move *m, bool *dropped)
         r, &(struct fs_op){.code = FS_UNLINK, .ino = m->from.link.dir, .name = m->from.link.name});
 }
 
+/* It counts as moved by this change, so that an earlier move does not take all versions away. */
+static enum err move_along(struct replay *r, struct link *to)
+{
+    struct trace place = trace_here(r);
+    enum err err = version_put(r, to);
+    place.left = LEFT_MOVED;
+    place.dir = to->dir;
+    place.name = to->name;
+    if (err == OK)
+        trace_put(r->ws, to->ino, TRACE_PLACE, &place);
+    return err;
+}
+
 static enum err move_with_kin(struct replay *r, struct move *m)
 {
     const struct link to = m->to;
@@ -304,7 +317,7 @@ static enum err move_with_kin(struct replay *r, struct move *m)
     if (err == OK && !seen(r, &gone))
         list_put(r, &m->to, APART_KEPT, gone.when);
     for (uint32_t i = 0; err == OK && i < kin.count; i++)
-        err = version_put(r, &(struct link){to.dir, to.name, kin.traces[i].ino});
+        err = move_along(r, &(struct link){to.dir, to.name, kin.traces[i].ino});
     return err;
 }
 
