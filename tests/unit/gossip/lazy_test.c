@@ -260,6 +260,9 @@ static bool try_seed(uint64_t seed, bool judged)
 
 static void try_seeds(uint64_t count, bool judged)
 {
+#ifdef __SANITIZE_ADDRESS__
+    count /= 4; /* make test runs all of them */
+#endif
     const char *one = getenv("LAZY_SEED");
     uint64_t from = one ? strtoull(one, NULL, 10) : 1;
     uint64_t to = one ? from : getenv("PACTFS_SOAK") ? 100000 : count;

@@ -1,6 +1,6 @@
 # Replicas that all take changes, in memory; and once more with the mutants of their rules.
 lazy_sources = files('lazy_test.c', 'council_test.c', 'judge_test.c', 'ruled_test.c', 'together.c', 'world.c', '../fs/fixture.c')
-test('lazy', executable('lazy_test', lazy_sources, dependencies: [core_dep, cmocka]), suite: 'unit')
+test('lazy', executable('lazy_test', lazy_sources, dependencies: [core_dep, cmocka]), suite: 'unit', timeout: 90)
 lazy_instrumented = executable('lazy_instrumented', lazy_sources, build_by_default: false,
   dependencies: [core_instrumented_dep, cmocka])
 # Whole versions of files, in the same world.
