@@ -51,9 +51,25 @@ static enum err note_contents(struct replay *r, uint64_t ino, bool appends)
     return OK;
 }
 
+/* The parts of a large file all come with one time, but clients' caches take the change time for
+ * the version of the contents. */
+static enum err renew_version(struct replay *r, const struct inode *before)
+{
+    struct inode inode = {0};
+    enum err err = get_inode(r, before->ino, &inode);
+    if (err != OK || inode.ctime > before->ctime)
+        return err;
+    inode.ctime = before->ctime + 1;
+    inode_put(&r->call, &inode);
+    return OK;
+}
+
 enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents)
 {
-    enum err err = contents->whole ? set_size(r, ino, 0) : OK;
+    struct inode before = {0};
+    enum err err = r->change->past ? OK : get_inode(r, ino, &before);
+    if (err == OK && contents->whole)
+        err = set_size(r, ino, 0);
     if (err == OK && !contents->appends)
         err = set_size(r, ino, contents->size);
     for (uint32_t i = 0; err == OK && i < contents->count; i++) {
@@ -65,6 +81,8 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
                            .flags = contents->appends ? FS_WRITE_APPEND : 0};
         err = act_quietly(r, &op);
     }
+    if (err == OK && !r->change->past)
+        err = renew_version(r, &before);
     r->wrote = ino;
     if (err != OK || is_legacy(r->apart))
         return err ? err : note_contents(r, ino, contents->appends);
