@@ -136,6 +136,8 @@ complete -c pactfs -n "__fish_seen_subcommand_from sim" -a "(__pactfs_names scen
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -r -l contract -a "(__pactfs_names presets)" -d "a preset or a file"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l on -a "(__pactfs_names nodes)" -d "nodes for the copies"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l node -a "(__pactfs_names nodes)" -d "whose copy goes on"
+complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l from -a "(__pactfs_names nodes)" -d "whose replica moves"
+complete -c pactfs -n "__fish_seen_subcommand_from volume" -l cancel -d "stop the move"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -l yes -d "do not ask"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -l watch -d "until all copies are there"
 complete -c pactfs -n "__fish_seen_subcommand_from demo; and not __fish_seen_subcommand_from $trials" -f -a "$trials"

@@ -33,7 +33,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...|_SELECTOR_] [_KEY=VALUE_]...++
 *pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
 *pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
-*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_|*move* _NAME_ _NODE_++
+*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_++
+*pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--cancel*++
 *pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_] [*--yes*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
@@ -182,7 +183,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	Delete a volume after a confirmation, or restore it within a day.
 
 *volume move*
-	Make _NODE_ the primary. Programs get no error.
+	Make _NODE_ the primary. If _NODE_ has no replica, move the primary's replica there, or that of *--from*. Programs get no error.
+	The move continues if the command ends; *--cancel* stops it. See _docs/guides/moving.md_.
 
 *volume rescue*
 	Promote a stale replica after all current ones are lost: the newest, or that of _NODE_. It shows what will be lost, and asks.

@@ -63,6 +63,9 @@ All presets but *local* and *strong* are experimental.
 *calendar*
 	edge, with one commit order (Bayou). Its values: replicate=bayou, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, propagate=push-pull
 
+*vm*
+	strong for disk images: write-through, and on disk at each flush. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=synced
+
 ; end generated presets
 # KEYS
 ; begin generated keys (scripts/contract_keys.py)

@@ -90,7 +90,7 @@ bool volume_whole(const json_t *volume)
     struct contract contract;
     return volume_contract(volume, &contract) && volume_members(volume) >= contract.replicas &&
            json_get_true(volume, "serves") && json_get_true(volume, "writes") &&
-           !json_object_get(volume, "no_space");
+           !json_object_get(volume, "no_space") && !json_object_get(volume, "move");
 }
 
 /* False: no replica is out for lack of space. */
@@ -108,6 +108,23 @@ static bool disks_are_full(const json_t *volume, char *buf, size_t size)
     return count > 0;
 }
 
+const char *volume_move_phase(const json_t *move, char *buf, size_t size)
+{
+    char done[32], total[32], left[40] = "";
+    const char *phase = answer_text(move, "phase");
+    if (answer_number(move, "left_ms"))
+        snprintf(left, sizeof left, ", %llu s left", (answer_number(move, "left_ms") + 999) / 1000);
+    if (answer_text(move, "waits_for")[0])
+        snprintf(buf, size, "waiting for %s", answer_text(move, "waits_for"));
+    else if (answer_number(move, "total_bytes"))
+        snprintf(buf, size, "%s: %s of %s%s", phase,
+                 print_bytes(answer_number(move, "bytes"), done, sizeof done),
+                 print_bytes(answer_number(move, "total_bytes"), total, sizeof total), left);
+    else
+        snprintf(buf, size, "%s", phase);
+    return buf;
+}
+
 /* Of a volume whose calls do not wait. */
 static void how_it_works(const json_t *volume, const struct contract *c, char *buf, size_t size)
 {
@@ -123,6 +140,8 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
                  answer_text(volume, "name"));
     else if (json_get_true(volume, "size_reached"))
         snprintf(buf, size, "FULL: remove files or snapshots, or raise its size");
+    else if (json_object_get(volume, "move"))
+        snprintf(buf, size, "moving to %s", answer_text(json_object_get(volume, "move"), "to"));
     else
         snprintf(buf, size, "healthy");
 }

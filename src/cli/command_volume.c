@@ -16,6 +16,7 @@
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "cli/volume_move.h"
 #include "cli/volume_replace.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
@@ -503,7 +504,7 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     return code;
 }
 
-/* --- delete, restore, move --- */
+/* --- delete, restore --- */
 
 bool volume_confirmed(const struct arguments *arguments, const char *doing, const char *question)
 {
@@ -567,29 +568,6 @@ static int do_restore(const struct arguments *arguments, const struct cell_home 
     return EXIT_DONE;
 }
 
-static int do_move(const struct arguments *arguments, const struct cell_home *home)
-{
-    const char *name = arguments->words[1], *to = arguments->words[2];
-    json_t *nodes = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    uint32_t number = 0;
-    if (answer_ok(nodes))
-        number = cell_node_number(nodes, to);
-    else
-        complain_answer(nodes);
-    json_decref(nodes);
-    if (!number)
-        return EXIT_FAILED;
-    json_t *answer = cell_ask(home,
-                              json_pack("{s:s, s:s, s:I}", "request", "volume-move", "volume", name,
-                                        "to", (json_int_t)number),
-                              CREATE_MS);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    printf("the primary of '%s' is on %s now\n", name, to);
-    json_decref(answer);
-    return EXIT_DONE;
-}
-
 /* --- pactfs volume WORD --- */
 
 static const struct verb {
@@ -620,7 +598,12 @@ static const struct verb {
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
     {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes"}, do_delete},
     {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
-    {"move", "volume move NAME NODE", 3, 3, {NULL}, do_move},
+    {"move",
+     "volume move NAME NODE [--from NODE] [--yes], or NAME --cancel",
+     2,
+     3,
+     {"--from", "--cancel", "--yes"},
+     volume_move},
     {"rescue",
      "volume rescue NAME [--node NODE] [--yes]",
      2,

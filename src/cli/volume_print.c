@@ -273,6 +273,14 @@ static void print_labels(const json_t *volume)
     text_free(&labels);
 }
 
+static void print_move(const json_t *move)
+{
+    char words[256];
+    if (move)
+        printf("move      from %s to %s, %s\n", answer_text(move, "from"), answer_text(move, "to"),
+               volume_move_phase(move, words, sizeof words));
+}
+
 void volume_print(const json_t *volume)
 {
     char health[128], words[1024], a[32], b[32];
@@ -290,6 +298,7 @@ void volume_print(const json_t *volume)
                                  : "its primary does NOT answer: calls wait");
     if (answer_text(volume, "cause")[0])
         printf("cause     %s\n", answer_text(volume, "cause"));
+    print_move(json_object_get(volume, "move"));
     if (!json_object_get(volume, "away"))
         printf("view      %llu\n", answer_number(json_object_get(volume, "view"), "number"));
     print_alone(volume);

@@ -474,6 +474,25 @@ static void judge_troubles(struct judge *judge)
     }
 }
 
+static void judge_moves(struct judge *judge)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
+    char words[256];
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *move = json_object_get(volume, "move");
+        if (!move)
+            continue;
+        const char *name = answer_text(volume, "name");
+        json_t *json = matter(judge, LEVEL_LESS, "%s is moving from %s to %s", name,
+                              answer_text(move, "from"), answer_text(move, "to"));
+        say(json, 0, "The move is %s. Programs go on meanwhile.",
+            volume_move_phase(move, words, sizeof words));
+        step_on(json, "To stop it:", "volume move --cancel", name);
+    }
+}
+
 json_t *matters_of(const json_t *overview)
 {
     struct judge judge = {.overview = overview,
@@ -496,6 +515,7 @@ json_t *matters_of(const json_t *overview)
     judge_waiting(&judge, is_half_stuck);
     judge_space(&judge);
     judge_troubles(&judge);
+    judge_moves(&judge);
     judge_missing(&judge);
     judge_damage(&judge);
     json_array_extend(judge.worst, judge.others);

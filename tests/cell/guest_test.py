@@ -118,7 +118,7 @@ class Reading(Guests):
         self.assertNotIn('home', self.call(home, 'status'))
         self.assertFalse(self.call(home, 'locate', cell='other')['ok'])
         for request in ('invite', 'certificates', 'guests', 'revoke', 'leave', 'volume-create', 'volume-set', 'volume-delete', 'volume-restore',
-                        'volume-move', 'volume-rescue', 'scrub', 'clean', 'volume-state', 'hand-over', 'find', 'found', 'isolate', 'stop',
+                        'volume-move', 'volume-relocate', 'volume-rescue', 'scrub', 'clean', 'volume-state', 'hand-over', 'find', 'found', 'isolate', 'stop',
                         'overview', 'history', 'figures'):
             self.assertEqual(self.call(home, request, volume='open', name='x', cell='x', node=2).get('code'), 'PERM', request)
         uuids = {one['name']: one['uuid'] for one in self.good(self.nodes[0], 'volume-list')['volumes']}

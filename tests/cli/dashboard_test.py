@@ -75,6 +75,14 @@ class Dashboard(unittest.TestCase):
         for words in ('replicas of work, mail', '5.0 MiB are left', f'"at_ms": {NOW + MINUTE}'):
             self.assertIn(words, text)
 
+    def test_move(self):
+        move = {'from': 'a', 'to': 'd', 'phase': 'copying', 'bytes': 1 << 20, 'total_bytes': 4 << 20, 'left_ms': 2500}
+        state = self.state(volumes=[volume(move=move)])
+        text = self.check(state, 1, 'work is moving from a to d')
+        self.assertEqual(state['volumes'][0]['state'], 'Moving to d')
+        for words in ('1.0 MiB of 4.0 MiB, 3 s left', 'pactfs volume move --cancel work'):
+            self.assertIn(words, text)
+
     def test_nodes(self):
         text = self.check(self.state(node(1, 'a', disk_available=1 << 30), node(2, 'b', certificate={'not_after': NOW // 1000 + 86400}),
                                      node(3, 'c', leaving=True), node(4, 'd', load={'calls': 9, 'took_us': 900_000, 'waits_for': 'a disk'})), 1,

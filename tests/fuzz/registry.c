@@ -32,6 +32,7 @@ static void volume(struct bytes value, struct arena *arena)
     INVARIANT(record_decode_volume(record_encode_volume(&out, arena), arena, &again) == OK);
     INVARIANT(strcmp(out.name, again.name) == 0 && out.contract.len == again.contract.len);
     INVARIANT(memcmp(out.replicas, again.replicas, sizeof out.replicas) == 0);
+    INVARIANT(out.move.to == again.move.to && (!out.move.to || out.move.to != out.move.from));
     INVARIANT(out.contract.len == 0 ||
               memcmp(out.contract.data, again.contract.data, out.contract.len) == 0);
 }

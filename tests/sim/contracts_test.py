@@ -16,7 +16,7 @@ import unittest
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PACTFS = os.path.abspath(sys.argv[1])
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
-PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar')
+PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm')
 SETTINGS = (
     'share=session conflict=keep-both',
     'share=transaction versions=close(1d)',

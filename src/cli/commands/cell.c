@@ -57,6 +57,8 @@ static const struct option for_volume[] = {{"--contract", "strong"},
                                            {"--ldif", NULL},
                                            {"--map", "ou=auto.pactfs,dc=example,dc=org"},
                                            {"--node", "beta"},
+                                           {"--from", "alpha"},
+                                           {"--cancel", NULL},
                                            {"--yes", NULL},
                                            {"--watch", NULL},
                                            HOME_OPTION,
@@ -179,16 +181,19 @@ const struct command cell_commands[] = {
      "       volume label NAME [KEY=VALUE|KEY-]...\n"
      "       volume delete NAME [--yes]\n"
      "       volume restore NAME\n"
-     "       volume move NAME NODE\n"
+     "       volume move NAME NODE [--from NODE] [--yes]\n"
+     "       volume move NAME --cancel\n"
      "       volume rescue NAME [--node NODE] [--yes]",
      "create, list, show, change and delete volumes of the cell",
      "create: the contract is a preset (strong by default) or a file of KEY = VALUE lines\n"
      "(pactfs(5)); KEY=VALUE words override single keys. --on: places the replicas on these\n"
      "nodes only. show --watch: waits until all replicas are complete. delete asks first;\n"
-     "restore undoes it within a day. move: makes NODE's replica the primary. rescue: when the\n"
-     "up-to-date replicas are permanently lost, continues with the newest other one, or with\n"
-     "NODE's; it says what is lost, and asks first. With preset bft, set --on replaces one\n"
-     "replica at a time, and needs the owner's key. --json works with all of them.\n"
+     "restore undoes it within a day. rescue: when the up-to-date replicas are permanently lost,\n"
+     "continues with the newest other one, or with NODE's; it says what is lost, and asks first.\n"
+     "With preset bft, set --on replaces one replica at a time, and needs the owner's key. --json\n"
+     "works with all of them.\n"
+     "move: makes NODE the primary. If NODE has no replica, the primary's replica moves there, or\n"
+     "that of --from. The move continues if the command ends; --cancel stops it.\n"
      "label: sets labels, removes them (KEY-), and prints them. A SELECTOR matches labels: the\n"
      "conditions KEY=VALUE, KEY!=VALUE, KEY and !KEY, separated by commas, must all hold. --where\n"
      "selects volumes, and --on nodes; there a selector needs = or !. --ldif: prints an automount\n"
@@ -198,6 +203,7 @@ const struct command cell_commands[] = {
      "  pactfs volume create scratch replicas=2 failover=1s\n"
      "  pactfs volume create archive --contract ./archive.contract --on alpha,beta\n"
      "  pactfs volume set work replicas=5\n"
+     "  pactfs volume move work delta --from alpha\n"
      "  pactfs volume label work project=apollo\n"
      "  pactfs volume list --where project=apollo,tier!=cold\n"
      "  pactfs volume show work --watch\n"

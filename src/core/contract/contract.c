@@ -98,6 +98,15 @@ static const struct contract presets[PRESETS] = {
                      .replicas = 3,
                      .least = 1,
                      .failover_ns = 2 * DURATION_S},
+    /* Write-through: a failover ends the session of a silent write-back client, and its locks. */
+    [PRESET_VM] = {.preset = PRESET_VM,
+                   .replicate = REPLICATE_PRIMARY,
+                   .cache = CACHE_INVALIDATE,
+                   .durable = DURABLE_SYNCED,
+                   .replicas = 3,
+                   .least = 2,
+                   .failover_ns = 2 * DURATION_S,
+                   .replace_ns = 10 * DURATION_M},
 };
 
 struct timing contract_timing(const struct contract *contract)
@@ -113,7 +122,7 @@ uint32_t contract_since(const struct contract *contract)
                contract->guests != GUESTS_NONE || kept_any(contract->snapshots) ||
                contract->apart || contract->versions == VERSIONS_CLOSE ||
                contract->conflict == CONFLICT_SERIAL;
-    if (contract->access == ACCESS_WHOLE_FILE)
+    if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
     return new ? 2 : 1;
 }

@@ -49,6 +49,7 @@ enum contract_preset {
     PRESET_EDGE,
     PRESET_BFT,
     PRESET_CALENDAR,
+    PRESET_VM,
     PRESETS
 };
 /* How the copies agree; one copy agrees with itself. */
@@ -242,8 +243,7 @@ enum err contract_compose_for(enum contract_preset preset, struct bytes text,
  * CONTRACT_PRINT_MAX bytes always suffice. */
 size_t contract_print(const struct contract *contract, char *buf, size_t size);
 
-/* May a volume that lives go from one contract to the other? CONTRACT: *fault says which key may
- * not change, and why. */
+/* May a living volume go from one to the other? CONTRACT: *fault names the key, and why not. */
 enum err contract_change_legal(const struct contract *before, const struct contract *after,
                                struct contract_fault *fault);
 

@@ -13,8 +13,8 @@ const struct rule rules[RULES] = {
                     "the values that all other keys start from",
                     RULE_WORD,
                     {"local", "strong", "mirror", "fast-read", "config", "offline", "edge", "bft",
-                     "calendar"},
-                    {"vm"}},
+                     "calendar", "vm"},
+                    {NULL}},
     [KEY_REPLICATE] = {"replicate",
                        "the replication scheme",
                        RULE_WORD,
@@ -150,6 +150,7 @@ const char *const preset_meanings[PRESETS] = {
     [PRESET_EDGE] = "lazy replication by gossip: every replica accepts writes",
     [PRESET_BFT] = "Byzantine fault tolerance (PBFT): one of four replicas may be faulty",
     [PRESET_CALENDAR] = "edge, with one commit order (Bayou)",
+    [PRESET_VM] = "strong for disk images: write-through, and on disk at each flush",
 };
 
 static const struct scheme *const schemes[] = {[REPLICATE_ONE] = &scheme_one,

@@ -66,7 +66,7 @@ struct scheme {
 /* Reasons that several schemes give. */
 #define PRESETS_BUILT                                           \
     "local, strong, mirror, fast-read, config, offline, edge, " \
-    "bft and calendar are what is built"
+    "bft, calendar and vm are what is built"
 #define VERSIONS_KEPT                                            \
     "only the newest version of a file is kept, or (write(7d)) " \
     "each for so long after another took its place, or "         \

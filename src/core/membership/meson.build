@@ -1,5 +1,6 @@
 core_sources += files(
   'delays.c',
+  'move.c',
   'placement.c',
   'view.c',
 )

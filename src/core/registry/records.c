@@ -243,6 +243,13 @@ enum err record_decode_node(struct bytes value, struct record_node *out)
 
 /* --- volumes --- */
 
+static bool move_sound(const struct replica_move *move)
+{
+    const uint32_t nodes[] = {move->from, move->to};
+    return replicas_sound(nodes, 2) ||
+           !(move->from || move->to || move->primary || move->cancelled);
+}
+
 struct bytes record_encode_volume(const struct record_volume *volume, struct arena *arena)
 {
     Pactfs__VolumeRecord m = PACTFS__VOLUME_RECORD__INIT;
@@ -261,6 +268,11 @@ struct bytes record_encode_volume(const struct record_volume *volume, struct are
     m.made_by = volume->made_by;
     INVARIANT(volume->charter.len <= RECORD_CHARTER_MAX);
     m.charter = data_of(volume->charter.data, volume->charter.len);
+    INVARIANT(move_sound(&volume->move));
+    m.move_from = volume->move.from;
+    m.move_to = volume->move.to;
+    m.move_primary = volume->move.primary;
+    m.move_cancelled = volume->move.cancelled;
     return packed(&m.base, arena);
 }
 
@@ -278,7 +290,9 @@ static bool volume_of(const Pactfs__VolumeRecord *m, struct record_volume *out)
     out->deleted = m->deleted;
     out->made_by = m->made_by;
     out->charter = (struct bytes){m->charter.data, m->charter.len};
-    return take_name(&m->name, out->name) && take_uuid(&m->uuid, out->identity.uuid);
+    out->move = (struct replica_move){m->move_from, m->move_to, m->move_primary, m->move_cancelled};
+    return move_sound(&out->move) && take_name(&m->name, out->name) &&
+           take_uuid(&m->uuid, out->identity.uuid);
 }
 
 enum err record_decode_volume(struct bytes value, struct arena *arena, struct record_volume *out)

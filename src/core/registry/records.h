@@ -23,6 +23,7 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
+#include "core/membership/move.h"
 #include "core/membership/view.h"
 #include "core/store/store.h"
 
@@ -61,6 +62,9 @@ struct record_volume {
     int64_t deleted; /* when; 0: it is not. Can be had back for a time. */
     uint32_t made_by;
     struct bytes charter; /* where replicas may lie: core/replica/pbft/charter.h; or empty */
+    /* A node of release 0.2 that rewrites the record leaves this out; placement then drops the
+     * surplus replica. */
+    struct replica_move move;
 };
 
 struct record_invite {

@@ -87,6 +87,19 @@ void shared_opened(struct mount *mount, struct fuse_file_info *fi)
     fi->fh = opened_number(mount, fi->flags);
 }
 
+/* Linux serialises the writes to a file unless it is told otherwise, for which libfuse 3.14 has no
+ * field. Only O_DIRECT asks for that, as on ext4: other writes stay atomic on their machine. The
+ * kernel still serialises appends and writes that extend the file. */
+static int reply_opened(fuse_req_t req, const struct fuse_file_info *fi)
+{
+    if (!fi->direct_io || !(fi->flags & O_DIRECT))
+        return fuse_reply_open(req, fi);
+    const struct fuse_open_out out = {.fh = fi->fh,
+                                      .open_flags = FOPEN_DIRECT_IO | FOPEN_PARALLEL_DIRECT_WRITES |
+                                                    (fi->noflush ? FOPEN_NOFLUSH : 0)};
+    return fuse_reply_buf(req, (const char *)&out, sizeof out);
+}
+
 /* In a mount that is not shared, opening tells us nothing: the kernel then does without, and keeps
  * what it holds. (libfuse itself would answer that it is done, which makes the kernel drop it.) */
 void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
@@ -104,7 +117,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         const struct fs_op opener = {.ino = ino,
                                      .cred = {.uid = ctx->uid, .gid = ctx->gid, .checked = true}};
         closing_begun(mount, fi, ino, (uint32_t)ctx->pid);
-        if (fuse_reply_open(req, fi) == 0)
+        if (reply_opened(req, fi) == 0)
             fetching_begun(mount, fi->fh, fi->flags, &opener);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);

@@ -21,6 +21,7 @@ uint32_t nodes_for_placement(const struct cell *cell, const struct contract *con
                              struct placement_node nodes[CELL_NODES_MAX]);
 
 /* assignment.c */
+#define ASSIGNMENT_ROOM_EXTRA (UINT64_C(64) << 20) /* bytes, beside what a volume needs now */
 void assignment_tick(struct cell *cell);
 /* leader.c */
 void leader_tick(struct cell *cell);

@@ -23,6 +23,7 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/service.h"
@@ -200,6 +201,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
     if (volume->on.count)
         json_object_set_new(line, "on", places(cell, &volume->on));
     place_report(cell, volume, line);
+    relocate_report(cell, view, line);
     if (votes)
         json_object_set_new(line, "votes", votes);
     if (is_lazy(volume))
@@ -305,6 +307,8 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     struct contract plain = volume->contract;
     if (!volume->sound)
         return;
+    if (plain.preset == PRESET_VM) /* release 0.2 knows its keys, but not its name */
+        plain.preset = PRESET_STRONG;
     plain.size_bytes = 0;
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;

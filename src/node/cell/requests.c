@@ -30,6 +30,7 @@
  *     volume-create {name, contract, replicas?}, volume-set {volume, contract, was?, on?},
  *                                                       nodes by number, or one label selector
  *     volume-delete {volume}, volume-restore {volume, name?}, volume-move {volume, to},
+ *     volume-relocate {volume, to, from? | cancel}      a replica moves: see volumes/relocate.h
  *     label {volume | node, changes}                    "KEY=VALUE" sets, "KEY-" removes
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
@@ -63,6 +64,7 @@
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/ring/ring.h"
+#include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
@@ -163,6 +165,7 @@ static const struct row rows[] = {
     {"volume-delete", GATE_ADMINISTRATOR, true, request_volume_delete},
     {"volume-restore", GATE_ADMINISTRATOR, true, request_volume_restore},
     {"volume-move", GATE_ADMINISTRATOR, true, request_volume_move},
+    {"volume-relocate", GATE_ADMINISTRATOR, true, request_volume_relocate},
     {"volume-rescue", GATE_ADMINISTRATOR, true, request_volume_rescue},
     {"volume-replace", GATE_ADMINISTRATOR, true, request_volume_replace},
     {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},

@@ -113,8 +113,8 @@ static void refuses(void **state)
     } illegal[] = {
         {"preset = stron", 1, "'preset = strong'"},
         {"preset = elephant", 1, "'preset = local'"},
-        {"\n\npreset = vm", 3, "known and not built yet"},
-        {"preset = vm", 1, "'preset = strong'"},
+        {"\n\npreset = elephant", 3, "are what is built"},
+        {"preset = stronk", 1, "'preset = strong'"},
         {"replicate = quorum", 1, "'replicate = primary'"},
         {"replicas = 3", 1, "preset strong keeps several"},
         {"preset = strong\nreplicas = 1", 2, "preset = local"},
@@ -406,7 +406,7 @@ static void presets(void **state)
     for (unsigned i = 1; i <= GROUP_MAX; i++)
         assert_int_equal(contract_default_least(i), i - i / 2);
     assert_true(contract_preset_find("strong", &preset) && preset == PRESET_STRONG);
-    assert_false(contract_preset_find("vm", &preset));
+    assert_false(contract_preset_find("elephant", &preset));
 }
 
 static enum err compose(const char *text, const char *const *words, struct contract *c,

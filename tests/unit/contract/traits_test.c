@@ -111,11 +111,20 @@ static void all_keys_and_presets_are_listed(void **state)
     }
 }
 
+static void preset_vm(void **state)
+{
+    struct contract c;
+    (void)state;
+    assert_true(compose("preset = vm", NULL, &c));
+    assert_true(c.cache == CACHE_INVALIDATE && c.durable == DURABLE_SYNCED);
+    assert_int_equal(contract_since(&c), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(features_match_the_parser),
                                        cmocka_unit_test(other_keys_are_named_as_the_cause),
-                                       cmocka_unit_test(summaries),
+                                       cmocka_unit_test(summaries), cmocka_unit_test(preset_vm),
                                        cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

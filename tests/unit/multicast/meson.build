@@ -1,3 +1,4 @@
+test('group_move', executable('move_test', 'move_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('group_placement', executable('placement_test', 'placement_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 test('group_oral', executable('oral_test', 'oral_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 oral_instrumented = executable('oral_instrumented', 'oral_test.c', build_by_default: false,

@@ -158,6 +158,7 @@ static struct record_volume a_volume(void)
 static void volumes_come_back(void **state)
 {
     struct record_volume volume = a_volume(), back;
+    volume.move = (struct replica_move){.from = 2, .to = 7, .cancelled = true};
     memset(&back, 0xee, sizeof back);
     struct bytes value = record_encode_volume(&volume, *state);
     assert_int_equal(record_decode_volume(value, *state, &back), OK);
@@ -170,6 +171,8 @@ static void volumes_come_back(void **state)
     assert_int_equal(back.created, 100);
     assert_int_equal(back.deleted, 101);
     assert_int_equal(back.made_by, 2);
+    assert_true(back.move.from == 2 && back.move.to == 7);
+    assert_true(back.move.cancelled && !back.move.primary);
     assert_int_equal(back.replica_count, GROUP_MAX);
     assert_memory_equal(back.replicas, volume.replicas, sizeof back.replicas);
 }
@@ -256,7 +259,7 @@ static void bad_cells_are_refused(void **state)
 static void bad_volumes_are_refused(void **state)
 {
     static uint8_t contract[CONTRACT_TEXT_MAX + 1];
-    for (int i = 0; i <= 9; i++) {
+    for (int i = 0; i <= 13; i++) {
         uint32_t replicas[GROUP_MAX + 1];
         struct record_volume back;
         Pactfs__VolumeRecord m = PACTFS__VOLUME_RECORD__INIT;
@@ -269,6 +272,9 @@ static void bad_volumes_are_refused(void **state)
         replicas[5] = i == 5 ? 0 : i == 6 ? 1 : i == 7 ? RECORD_NODE_LAST + 1 : 6;
         m.contract = (ProtobufCBinaryData){sizeof contract - (i != 8), contract};
         m.deleted = i == 9 ? -1 : 0;
+        m.move_from = i == 10 || i == 11 ? 3 : 0;
+        m.move_to = i == 11 || i == 12 ? 3 : 0;
+        m.move_cancelled = i == 13;
         enum err want = i == 0 ? OK : ERR_DECODE;
         assert_int_equal(record_decode_volume(pack(*state, &m.base), *state, &back), want);
     }

@@ -7,11 +7,10 @@
 #include <string.h>
 
 #include "core/contract/traits.h"
+#include "core/membership/move.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/volumes/places.h"
-
-#define ROOM_EXTRA (UINT64_C(64) << 20) /* bytes, beside what the volume needs now */
 
 /* --- who is away, since when --- */
 
@@ -30,17 +29,24 @@ static bool known_away(const struct cell_volume *volume, uint32_t node, uint64_t
     return false;
 }
 
+/* The target of a move may take longer than `replace` to copy the volume. */
+static bool is_present(const struct cell *cell, const struct places_view *there, uint32_t node)
+{
+    return places_there(there, node) ||
+           (node == there->volume->record.move.to && node_alive(cell, node));
+}
+
 static void note_away(struct cell *cell, struct cell_volume *volume,
                       const struct places_view *there)
 {
     uint64_t since;
     for (uint32_t i = volume->away_count; i-- > 0;)
-        if (places_there(there, volume->away[i].node) ||
+        if (is_present(cell, there, volume->away[i].node) ||
             !volume_names(volume, volume->away[i].node))
             forget_away(volume, i);
     for (uint32_t i = 0; volume->view.number && i < volume->record.replica_count; i++) {
         uint32_t node = volume->record.replicas[i];
-        if (!places_there(there, node) && !known_away(volume, node, &since) &&
+        if (!is_present(cell, there, node) && !known_away(volume, node, &since) &&
             volume->away_count < GROUP_MAX)
             volume->away[volume->away_count++] = (struct cell_away){node, cell_now(cell)};
     }
@@ -53,6 +59,7 @@ struct assignment {
     uint8_t uuid[16];
     uint64_t revision; /* of the record that the step was taken from */
     uint32_t count, replicas[GROUP_MAX];
+    struct replica_move move;
 };
 
 static enum err assignment_make(struct edit *edit)
@@ -65,6 +72,7 @@ static enum err assignment_make(struct edit *edit)
     struct record_volume record = volume->record;
     record.replica_count = assignment->count;
     memcpy(record.replicas, assignment->replicas, sizeof *record.replicas * assignment->count);
+    record.move = assignment->move;
     record_key_uuid(key, "volume", assignment->uuid);
     edit_expect(edit, key, volume->revision);
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
@@ -83,12 +91,14 @@ static void assigned(struct edit *edit, enum err err)
     free(assignment);
 }
 
-static void change(struct cell *cell, struct cell_volume *volume, const struct placement *p)
+static void change(struct cell *cell, struct cell_volume *volume, const struct placement *p,
+                   const struct replica_move *move)
 {
     struct assignment *assignment = edit_new(sizeof *assignment, cell, assignment_make, assigned);
     memcpy(assignment->uuid, volume->record.identity.uuid, sizeof assignment->uuid);
     assignment->revision = volume->revision;
     assignment->count = p->count;
+    assignment->move = *move;
     memcpy(assignment->replicas, p->replicas, sizeof *p->replicas * p->count);
     for (uint32_t i = 0; i < p->count; i++)
         if (!volume_names(volume, p->replicas[i]))
@@ -101,6 +111,9 @@ static void change(struct cell *cell, struct cell_volume *volume, const struct p
             journal("volume %s: the replica of node %u is given up", volume->record.name,
                     volume->record.replicas[i]);
     }
+    if (volume->record.move.to && !move->to)
+        journal("volume %s: the move from node %u to node %u ends", volume->record.name,
+                volume->record.move.from, volume->record.move.to);
     volume->moving = true;
     edit_begin(&assignment->edit);
 }
@@ -175,14 +188,15 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
     struct placement p = {.nodes = nodes,
                           .node_count = count,
                           .wanted = wanted,
-                          .room = store.live_bytes + ROOM_EXTRA,
+                          .room = store.live_bytes + ASSIGNMENT_ROOM_EXTRA,
                           .view = view_of_those_there(there),
                           .lost = lost_ones(cell, volume),
                           .count = volume->record.replica_count};
     memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
-    enum placement_step next = placement_next(&p);
+    struct replica_move move = volume->record.move;
+    enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
     if (next == PLACEMENT_CHANGE)
-        change(cell, volume, &p);
+        change(cell, volume, &p, &move);
     else if (next == PLACEMENT_HAND_OVER)
         hand_over(cell, volume, p.to);
 }

@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume_move.c: see volume_move.h. The cell carries out a move by itself; the command only
+ * records it, and watches.
+ */
+#include "cli/volume_move.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "admin/hint.h"
+#include "backup/backup.h"
+#include "cli/volume.h"
+#include "core/contract/traits.h"
+#include "io/json.h"
+
+#define REQUEST_MS 60000
+#define POLL_MS    200
+#define SILENT_S   60u /* without news of the move, the command gives up watching */
+#define BAR        "####################"
+
+/* --- progress --- */
+
+static void draw_bar(const json_t *move)
+{
+    char line[400], words[256];
+    uint64_t done = answer_number(move, "bytes"), total = answer_number(move, "total_bytes");
+    int width = (int)strlen(BAR), full = 0;
+    if (strcmp(answer_text(move, "phase"), "switching") == 0 || (total && done >= total))
+        full = width;
+    else if (total)
+        full = (int)((double)width * (double)done / (double)total);
+    snprintf(line, sizeof line, "[%-*.*s] %s", width, full, BAR,
+             volume_move_phase(move, words, sizeof words));
+    backup_progress(line);
+}
+
+void volume_move_progress(const json_t *move)
+{
+    static char last[32];
+    char words[256];
+    const char *phase = answer_text(move, "phase");
+    if (!move)
+        backup_progress(NULL);
+    else if (isatty(STDERR_FILENO))
+        draw_bar(move);
+    else if (strcmp(phase, last) != 0)
+        fprintf(stderr, "%s\n", volume_move_phase(move, words, sizeof words));
+    snprintf(last, sizeof last, "%s", phase);
+}
+
+/* --- watching --- */
+
+struct watch {
+    const struct cell_home *home;
+    const char *name, *uuid;
+    const json_t *move; /* as it was recorded */
+    uint64_t revision;  /* reports of older records do not show it yet */
+    bool json;
+};
+
+static bool same_move(const json_t *a, const json_t *b)
+{
+    return strcmp(answer_text(a, "from"), answer_text(b, "from")) == 0 &&
+           strcmp(answer_text(a, "to"), answer_text(b, "to")) == 0;
+}
+
+/* The first report without the move, or a refusal; the caller's. */
+static json_t *await_end(const struct watch *watch)
+{
+    for (uint64_t heard = uv_hrtime();; poll(NULL, 0, POLL_MS)) {
+        json_t *volume =
+            cell_ask(watch->home, cell_request("volume-show", "volume", watch->uuid), CELL_ASK_MS);
+        const json_t *move = json_object_get(volume, "move");
+        bool current = answer_ok(volume) && answer_number(volume, "revision") >= watch->revision;
+        if (current && !same_move(move, watch->move))
+            return volume;
+        if (current)
+            heard = uv_hrtime();
+        if (current && !watch->json)
+            volume_move_progress(move);
+        json_decref(volume);
+        if (uv_hrtime() - heard > SILENT_S * UINT64_C(1000000000))
+            break;
+    }
+    struct store_error why;
+    err_say(&why, ERR_TIMEOUT,
+            "The cell has said nothing about the move for %u s. It continues without this command; "
+            "see: pactfs volume show %s",
+            SILENT_S, watch->name);
+    return json_refusal(ERR_TIMEOUT, why.text);
+}
+
+static bool has_replica(const json_t *volume, const json_t *node)
+{
+    const json_t *replicas = json_object_get(volume, "replicas");
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (json_equal(json_object_get(json_array_get(replicas, i), "name"), node))
+            return true;
+    return false;
+}
+
+/* "beta, gamma, delta (primary)"; adds "replicas" and "primary" to `result`. */
+static void describe_replicas(const json_t *volume, json_t *result, struct text *words)
+{
+    const json_t *replicas = json_object_get(volume, "replicas");
+    uint64_t primary = answer_number(json_object_get(volume, "view"), "primary");
+    json_t *names = json_array();
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        const json_t *replica = json_array_get(replicas, i);
+        text_add(words, "%s%s%s", i ? ", " : "", answer_text(replica, "name"),
+                 answer_number(replica, "node") == primary ? " (primary)" : "");
+        json_array_append_new(names, json_string(answer_text(replica, "name")));
+    }
+    json_object_set_new(result, "primary", json_number(primary));
+    json_object_set_new(result, "replicas", names);
+}
+
+static int print_outcome(const struct watch *watch, const json_t *volume, bool cancels)
+{
+    json_t *from = json_object_get(watch->move, "from"), *to = json_object_get(watch->move, "to");
+    bool moved = has_replica(volume, to) && !has_replica(volume, from);
+    json_t *result = json_pack("{s:b, s:O, s:O}", "moved", moved, "from", from, "to", to);
+    struct text where = {0};
+    describe_replicas(volume, result, &where);
+    struct store_error why;
+    enum err err = OK;
+    if (answer_number(volume, "deleted"))
+        err = err_say(&why, ERR_NO_VOLUME, "'%s' was deleted during the move.", watch->name);
+    else if (!moved && !cancels)
+        err = err_say(&why, ERR_CONFLICT,
+                      "The move was cancelled, or given up because %s was lost or the volume's "
+                      "placement changed. The "
+                      "replicas of '%s' are on %s.",
+                      json_string_value(to), watch->name, text_string(&where));
+    json_t *answer = err == OK ? json_pack("{s:b}", "ok", 1) : json_refusal(err, why.text);
+    json_object_update(answer, result);
+    int code = EXIT_DONE;
+    if (watch->json || !answer_ok(answer))
+        code = print_answer(json_incref(answer));
+    else if (cancels)
+        printf("the move is cancelled; the replicas of '%s' are on %s\n", watch->name,
+               text_string(&where));
+    else
+        printf("'%s' has moved from %s to %s; its replicas are on %s\n", watch->name,
+               json_string_value(from), json_string_value(to), text_string(&where));
+    json_decref(answer);
+    json_decref(result);
+    text_free(&where);
+    return code;
+}
+
+/* Sends `request`, which it consumes, and waits for the end of the move. */
+static int relocate(const struct arguments *arguments, const struct cell_home *home,
+                    const json_t *volume, json_t *request)
+{
+    bool cancels = json_get_true(request, "cancel");
+    json_object_set_new(request, "request", json_string("volume-relocate"));
+    json_object_set(request, "volume", json_object_get(volume, "uuid"));
+    json_t *answer = cell_ask(home, request, REQUEST_MS);
+    if (cell_request_unknown(answer)) {
+        json_decref(answer);
+        answer = json_refusal(ERR_NOTSUP, "The node that answered runs an older version of PactFS, "
+                                          "which cannot move a replica. Upgrade it first.");
+    }
+    if (!answer_ok(answer))
+        return print_answer(answer);
+    const struct watch watch = {.home = home,
+                                .name = answer_text(volume, "name"),
+                                .uuid = answer_text(volume, "uuid"),
+                                .move = json_object_get(answer, "move"),
+                                .revision = answer_number(answer, "revision"),
+                                .json = option_given(arguments, "--json")};
+    if (!watch.json && !cancels)
+        say_hint("moving '%s' from %s to %s. The move continues if you end this command.\n"
+                 "To stop it: pactfs volume move %s --cancel\n",
+                 watch.name, answer_text(watch.move, "from"), answer_text(watch.move, "to"),
+                 watch.name);
+    fflush(stdout);
+    json_t *end = await_end(&watch);
+    volume_move_progress(NULL);
+    int code =
+        answer_ok(end) ? print_outcome(&watch, end, cancels) : print_answer(json_incref(end));
+    json_decref(end);
+    json_decref(answer);
+    return code;
+}
+
+/* --- the command --- */
+
+static int hand_over(const struct arguments *arguments, const struct cell_home *home, json_t *to)
+{
+    const char *name = arguments->words[1];
+    json_t *answer = cell_ask(
+        home, json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to),
+        REQUEST_MS);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+/* State transfer copies the present and the snapshots, but no old versions. */
+static bool may_lose_versions(const struct arguments *arguments, const json_t *volume)
+{
+    struct contract contract;
+    struct store_error why;
+    if (!volume_contract(volume, &contract) || contract.versions == VERSIONS_NONE ||
+        contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
+        return true;
+    return volume_confirmed(
+        arguments, "the new replica may lack old versions of files, so moving",
+        "The new replica gets files and snapshots, but may lack old versions of files. Move?");
+}
+
+/* {"to", "from"?} by number; NULL after saying which node is unknown. */
+static json_t *named_nodes(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *source = option_value(arguments, "--from");
+    json_t *nodes = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    uint32_t to = answer_ok(nodes) ? cell_node_number(nodes, arguments->words[2]) : 0;
+    uint32_t from = to && source ? cell_node_number(nodes, source) : 0;
+    if (!answer_ok(nodes))
+        complain_answer(nodes);
+    json_decref(nodes);
+    if (!to || (source && !from))
+        return NULL;
+    return json_pack("{s:o, s:o*}", "to", json_number(to), "from", from ? json_number(from) : NULL);
+}
+
+/* Is only the primary's role asked for? The target of a move has a replica before it ends. */
+static bool is_hand_over(const json_t *volume, const json_t *nodes)
+{
+    const json_t *replicas = json_object_get(volume, "replicas");
+    const json_t *target = json_object_get(json_object_get(volume, "move"), "to");
+    for (size_t i = 0; !json_object_get(nodes, "from") && i < json_array_size(replicas); i++) {
+        const json_t *replica = json_array_get(replicas, i);
+        if (answer_number(replica, "node") == answer_number(nodes, "to"))
+            return !json_equal(json_object_get(replica, "name"), target);
+    }
+    return false;
+}
+
+static int move_to_node(const struct arguments *arguments, const struct cell_home *home,
+                        const json_t *volume)
+{
+    json_t *nodes = named_nodes(arguments, home);
+    int code = EXIT_FAILED;
+    if (nodes && is_hand_over(volume, nodes))
+        code = hand_over(arguments, home, json_object_get(nodes, "to"));
+    else if (nodes && may_lose_versions(arguments, volume))
+        code = relocate(arguments, home, volume, json_incref(nodes));
+    json_decref(nodes);
+    return code;
+}
+
+int volume_move(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *name = arguments->words[1];
+    bool cancels = option_given(arguments, "--cancel");
+    if (cancels && (arguments->words[2] || option_given(arguments, "--from"))) {
+        complain("--cancel takes no node: pactfs volume move NAME --cancel");
+        return EXIT_USAGE;
+    }
+    if (!cancels && !arguments->words[2]) {
+        complain("something is missing: pactfs volume move NAME NODE");
+        return EXIT_USAGE;
+    }
+    json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    if (!answer_ok(volume))
+        return print_answer(volume);
+    int code = cancels ? relocate(arguments, home, volume, json_pack("{s:b}", "cancel", 1))
+                       : move_to_node(arguments, home, volume);
+    json_decref(volume);
+    return code;
+}
