@@ -7,7 +7,7 @@ endif
 # Power cuts under the file service on the simulated disk: 2,000 points; PACTFS_TEST_ROUNDS for more.
 cut_sources = files('cut.c', 'cut_load.c', 'cut_model.c', 'cut_reads.c', 'cut_rot.c', 'cut_verify.c', 'cut_world.c')
 test('cut', executable('cut', cut_sources, link_args: '-Wl,--wrap=store_commit', dependencies: sim_dep),
-  suite: 'crash', timeout: 600)
+  suite: ['crash', 'computing'], timeout: 600)
 # The same with marks and mutants: see ../sim.
 cut_instrumented = executable('cut_instrumented', cut_sources, build_by_default: false,
   link_args: '-Wl,--wrap=store_commit', dependencies: sim_instrumented_dep)
@@ -16,6 +16,6 @@ replica_cut_sources = files('cut.c', 'replica_cut.c', '../unit/store/pair.c', '.
   '../unit/store/world.c')
 test('replica_cut',
   executable('replica_cut', replica_cut_sources, include_directories: '../unit/store', dependencies: [sim_dep, cmocka]),
-  suite: 'crash', timeout: 600)
+  suite: ['crash', 'computing'], timeout: 600)
 replica_cut_instrumented = executable('replica_cut_instrumented', replica_cut_sources, build_by_default: false,
   include_directories: '../unit/store', dependencies: [sim_instrumented_dep, cmocka])

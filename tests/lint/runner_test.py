@@ -6,6 +6,9 @@ import importlib.machinery
 import importlib.util
 import io
 import os
+import signal
+import subprocess
+import sys
 import unittest
 
 SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'scripts', 'test')
@@ -26,15 +29,16 @@ class Pretended:
         self.outcomes = {name.replace('__', '/'): list(words) for name, words in outcomes.items()}
         self.alone = []
 
-    def make(self):
+    def make(self, idle):
+        self.made_idle = idle
         return bool(self.outcomes)
 
     def result(self, name):
         suite, _, test = name.partition('/')
         return {'name': f'pactfs:{suite} / {test}', 'result': self.outcomes[name].pop(0), 'duration': 1.0, 'stdout': f'log of {test}'}
 
-    def run(self, _):
-        return [self.result(name) for name in self.outcomes]
+    def run(self, _, computing):
+        return [self.result(name) for name in self.outcomes if computing in (None, name.startswith('fuzz/'))]
 
     def run_names(self, names, jobs):
         self.alone += [(name, jobs) for name in names]
@@ -78,7 +82,7 @@ class Runner(unittest.TestCase):
                            ('[==========] 1 test(s) run.\n[  SKIPPED ] 1 test(s), listed below:', '1 passed'),
                            ('Ran 3 tests in 1s\n\nOK (skipped=2)', '2 passed')):
             build = Pretended(unit__a=['OK'])
-            build.run = lambda _: [build.result('unit/a'), {'name': 'pactfs:cli+quick / b', 'result': 'OK', 'duration': 1, 'stderr': said}]
+            build.run = lambda *_: [build.result('unit/a'), {'name': 'pactfs:cli+quick / b', 'result': 'OK', 'duration': 1, 'stderr': said}]
             lines = self.run_all(build)[1]
             self.assertEqual(lines[-1], last + ', 0 failed')
             self.assertTrue(lines[-2].startswith('skipped: '), lines)
@@ -88,7 +92,7 @@ class Runner(unittest.TestCase):
         runner.why_no_mounts = lambda: 'they need root'
         build = runner.Build('pretended', [], bool, 1)
         build.tests = lambda: [('a', {'unit'}, []), ('b', {'posix', 'quick'}, [])]
-        build.run_names = lambda names, _: [{'name': f'pactfs:unit / {name}', 'result': 'OK'} for name in names]
+        build.run_names = lambda names, *_: [{'name': f'pactfs:unit / {name}', 'result': 'OK'} for name in names]
         self.assertEqual([runner.verdict(result) for result in build.run([])], ['ok', 'SKIP'])
 
     def test_needed(self):
@@ -100,6 +104,34 @@ class Runner(unittest.TestCase):
                                  {'name': 'two', 'suite': ['pactfs:cell'], 'depends': ['b']}],
                      '--targets': [{'id': name, 'filename': where} for name, where in files.items()]}.get
         self.assertEqual(build.needed(), ['tests/a', 'tests/c'])
+
+    def test_two_builds(self):
+        """Each test of both counts once, in whichever thread it ran; so does a build that fails."""
+        first, second = Pretended(cell__a=['FAIL', 'OK'], fuzz__b=['OK']), Pretended(unit__c=['OK'], fuzz__d=['FAIL'])
+        code, lines = self.run_all(first, second)
+        self.assertEqual((code, lines[-1], first.made_idle, second.made_idle), (1, '3 passed, 1 failed', False, True))
+        for builds in ([Pretended(), Pretended(unit__a=['OK'], fuzz__b=['OK'])], [Pretended(unit__a=['OK'], fuzz__b=['OK']), Pretended()]):
+            self.assertEqual(self.run_all(*builds)[1][-1], '2 passed, 1 failed')
+
+    def test_only_computing_tests_are_idle(self):
+        build, calls = load().Build('pretended', [], bool, 1), []
+        build.tests = lambda: [('a', {'unit'}, []), ('b', {'sim', 'computing'}, []), ('c', {'fuzz'}, [])]
+        build.run_names = lambda names, _, idle: calls.append((names, idle)) or []
+        for computing in (True, False, None):
+            build.run([], computing)
+        self.assertEqual(calls, [(['b', 'c'], True), (['a'], False), (['a', 'b', 'c'], False)])
+
+    def test_idle(self):
+        probe = 'import os, sys; print(os.sched_getscheduler(0) == os.SCHED_IDLE, os.getsid(0) == os.getpid()); sys.exit(3)'
+        for leader in (False, True):
+            done = subprocess.run([load().IDLE, sys.executable, '-c', probe], stdout=subprocess.PIPE, start_new_session=leader, check=False)
+            self.assertEqual((done.returncode, done.stdout), (3, b'True True\n'))
+
+    def test_idle_passes_on_an_interrupt(self):
+        with subprocess.Popen([load().IDLE, 'sh', '-c', 'echo; read -r line'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as idle:
+            idle.stdout.readline()
+            idle.terminate()
+            self.assertEqual(idle.wait(), 128 + signal.SIGTERM)
 
     def test_no_build(self):
         self.assertEqual(self.run_all(Pretended())[1][-1], '0 passed, 1 failed')

@@ -54,8 +54,8 @@ if is_variable('lazy_instrumented')
 endif
 
 # Every scenario. Its first seed; then those behind it, with the marks of replicated volumes and a check of determinism.
-test('scenarios_quick', python, suite: ['sim', 'quick'], timeout: 300, depends: pactfs, args: [files('scenarios_test.py'), pactfs])
-test('scenarios', python, suite: 'sim', timeout: 2400, depends: pactfs, priority: 1,
+test('scenarios_quick', python, suite: ['sim', 'quick', 'computing'], timeout: 300, depends: pactfs, args: [files('scenarios_test.py'), pactfs])
+test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
 test('sim_contracts', python, suite: 'sim', timeout: 300, args: [files('contracts_test.py'), pactfs])
 # What is broken is reported, made smaller, replayed; processes that die, hang, are interrupted.
