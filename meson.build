@@ -38,7 +38,7 @@ cmocka = dependency('cmocka', required: false)
 
 subdir('proto')
 subdir('src')
-pactfs = executable('pactfs', cli_sources, c_args: cli_args, dependencies: cli_deps, install: true)
+pactfs = executable('pactfs', cli_sources, cli_variant_sources, c_args: cli_args, dependencies: cli_deps, install: true)
 install_subdir('scenarios', install_dir: get_option('datadir') / 'pactfs')
 subdir('man')
 install_subdir('docs', install_dir: get_option('datadir') / 'doc' / 'pactfs')

@@ -15,6 +15,7 @@ subdir('lib')
 subdir('record')
 # The one binary, at the top of the build folder.
 cli_sources = []
+cli_variant_sources = [] # those that test PACTFS_INSTRUMENTED: the others are compiled once for both programs
 subdir('admin')
 subdir('backup')
 subdir('dashboard')

@@ -2,9 +2,9 @@ cli_sources += files(
   'drive.c',
   'find.c',
   'json.c',
-  'marks.c',
   'minimise.c',
   'report.c',
   'worker.c',
   'workers.c',
 )
+cli_variant_sources += files('marks.c')

@@ -5,6 +5,8 @@
 . "$(dirname "$0")/common.sh"
 SOURCE=$(realpath "${2:?the source tree}")
 need make gcc protoc-c pkg-config
+# The optimiser takes most of the time, and makes no call of the file system.
+export OPTIMISE="${LONG:+-O1}"
 
 copy() {
     mkdir "$1"
@@ -19,7 +21,7 @@ libcore.a: $(objects)
 	rm -f $@
 	ar rcsD $@ $(sort $(objects))
 %.o: %.c
-	gcc -std=gnu17 -D_GNU_SOURCE -O1 -MMD -Isrc -Igen $(lua) -w -c -o $@ $<
+	gcc -std=gnu17 -D_GNU_SOURCE $(OPTIMISE) -MMD -Isrc -Igen $(lua) -w -c -o $@ $<
 -include $(objects:.o=.d)
 MAKEFILE
 }

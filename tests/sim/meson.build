@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The whole program with marks and mutants: `pactfs-instrumented sim --mutant NAME --marks`.
-pactfs_instrumented = executable('pactfs-instrumented', cli_sources, build_by_default: false, c_args: cli_args,
-  dependencies: [sim_instrumented_dep] + cli_io_deps)
+pactfs_instrumented = executable('pactfs-instrumented', cli_variant_sources, objects: pactfs.extract_objects(cli_sources),
+  build_by_default: false, c_args: cli_args, dependencies: [sim_instrumented_dep] + cli_io_deps)
 
 # Deliberate bugs have to be noticed, rare branches reached. PACTFS_SOAK=1: 10,000 seeds.
 catchers = ['--cut', cut_instrumented, '--replica', replica_cut_instrumented, '--sim', pactfs_instrumented, '--scenarios']
