@@ -7,6 +7,7 @@ PACTFS_SOAK=1 writes more, and tries more presets. PACTFS_PRESETS=a,b names the 
 import glob
 import os
 import shutil
+import subprocess
 import sys
 import time
 import unittest
@@ -172,6 +173,31 @@ class SlowLinks(unittest.TestCase):
             with self.subTest(preset):
                 self.write_while_read(preset, self.nodes, 4 if SOAK else 2)
                 self.end()
+
+    def test_large_group_messages_exclude_nobody(self):
+        """Each takes over three seconds to leave its sender, and silence excludes a member after two."""
+        lines = [os.urandom(499000).hex().encode() + b'\n' for _ in range(2 if SOAK else 1)]
+        for order in ('fifo', 'causal', 'sequencer', 'agreed') if SOAK else ('agreed',):
+            for machine in self.nodes:
+                shape(machine, '5mbit')
+            words = [mm.BINARY, 'group', order, '--order', order, '--members', '3', '--home']
+            pipes = {'stdin': subprocess.PIPE, 'stdout': subprocess.PIPE, 'stderr': subprocess.STDOUT}
+            *readers, sender = members = [node.popen(*words, node.home, **pipes) for node in self.nodes[:3]]
+            for member in members:
+                self.addCleanup(member.kill)
+            began = time.monotonic()
+            with ThreadPoolExecutor(2) as pool:
+                outputs = [pool.submit(reader.stdout.read) for reader in readers]
+                try:
+                    said, _ = sender.communicate(b''.join(lines), mm.TIMEOUT)
+                finally:
+                    for reader in readers:
+                        reader.stdin.close()
+            print(f'\n{order}: {len(lines)} MB to two members at 5 Mbit/s: {time.monotonic() - began:.1f} s')
+            self.assertEqual([member.wait(mm.TIMEOUT) for member in members], [0] * 3, said[-200:])
+            for reader, output in zip(readers, outputs):
+                reader.stdout.close()
+                self.assertTrue(all(line in output.result() for line in lines))
 
     def test_new_replica_copies_a_snapshot(self):
         """Nothing is sent twice, and the view changes once."""

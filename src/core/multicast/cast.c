@@ -42,6 +42,7 @@ void cast_read(struct cast *c)
 
 struct packet {
     struct shared shared; /* comes first */
+    bool payload, repeated;
     size_t len;
     uint8_t bytes[];
 };
@@ -58,6 +59,8 @@ static struct packet *packet_new(const struct speech *m)
     size_t len = speech_encode(m, head);
     struct packet *packet = allocated(malloc(sizeof *packet + len + m->bytes.len));
     packet->shared = (struct shared){1, release};
+    packet->payload = m->bytes.len > 0;
+    packet->repeated = m->repeated;
     packet->len = len + m->bytes.len;
     memcpy(packet->bytes, head, len);
     if (m->bytes.len)
@@ -68,8 +71,11 @@ static struct packet *packet_new(const struct speech *m)
 static void send_packet(struct cast *c, uint32_t node, struct packet *packet)
 {
     add_todo(c,
-             &(struct cast_action){
-                 .kind = CAST_SEND, .node = node, .bytes = {packet->bytes, packet->len}},
+             &(struct cast_action){.kind = CAST_SEND,
+                                   .node = node,
+                                   .bytes = {packet->bytes, packet->len},
+                                   .payload = packet->payload,
+                                   .repeated = packet->repeated},
              &packet->shared);
 }
 
@@ -95,7 +101,7 @@ void cast_post(struct cast *c, uint32_t members, const struct speech *m)
         shared_unref(&packet->shared);
 }
 
-void cast_post_entry(struct cast *c, uint32_t members, const struct entry *entry)
+static void post_entry(struct cast *c, uint32_t members, const struct entry *entry, bool repeated)
 {
     struct speech m = cast_speech(c, SPEECH_SAY);
     m.count = c->options.order == CAST_CAUSAL ? c->view.count : 0;
@@ -104,7 +110,13 @@ void cast_post_entry(struct cast *c, uint32_t members, const struct entry *entry
     m.sure = c->streams[entry->stream].sure;
     m.said = entry->said;
     m.bytes = (struct bytes){entry->bytes, entry->len};
+    m.repeated = repeated;
     cast_post(c, members, &m);
+}
+
+void cast_repeat_entry(struct cast *c, uint32_t members, const struct entry *entry)
+{
+    post_entry(c, members, entry, true);
 }
 
 /* --- entries --- */
@@ -138,7 +150,7 @@ bool cast_speak(struct cast *c, const struct said *said, struct bytes bytes)
         return false;
     INVARIANT(!c->shut); /* CA3 */
     entry_add(c, c->self, at, &(struct speech){.said = *said, .bytes = bytes});
-    cast_post_entry(c, cast_others(c), entry_find(c, c->self, at));
+    post_entry(c, cast_others(c), entry_find(c, c->self, at), false);
     cast_heed(c);
     return true;
 }
@@ -371,7 +383,7 @@ static void say_again(struct cast *c, uint32_t to, uint64_t from)
         const struct entry *entry = entry_find(c, c->self, at);
         if (!entry)
             continue; /* it was asked for long ago */
-        cast_post_entry(c, BIT(to), entry);
+        cast_repeat_entry(c, BIT(to), entry);
         bytes += entry->len;
     }
 }
@@ -613,6 +625,13 @@ void cast_lost(struct cast *c, uint64_t now, const struct cast_member *member)
         return;
     c->peers[i].gone = c->peers[i].lost = c->peers[i].leaves = true;
     change_tick(c);
+}
+
+void cast_delayed(struct cast *c, uint64_t now, const struct cast_member *member)
+{
+    uint32_t i = peer_find(c, member);
+    if (i != NOBODY)
+        c->peers[i].heard = c->peers[i].delayed = now;
 }
 
 void cast_report_to(struct cast *c, const struct cast_member *member)

@@ -45,6 +45,8 @@
 #define CAST_OWN_MAX   64u        /* that one member has said, and that are not sure yet */
 #define CAST_VIEW_MAX  1024u      /* bytes that cast_view_encode writes, at most */
 
+#define CAST_DELAY_FACTOR 30u
+
 struct cast;
 
 enum cast_order {
@@ -97,6 +99,9 @@ void cast_done(struct cast *cast, uint64_t now, uint64_t place);
 void cast_leave(struct cast *cast, uint64_t now);
 /* The owner knows that this member has ended, or is about to. Nobody waits for it any longer. */
 void cast_lost(struct cast *cast, uint64_t now, const struct cast_member *member);
+/* The member's messages are delayed by a slow link that makes progress. It counts as heard, and gets
+ * up to CAST_DELAY_FACTOR times timing.suspect to catch up or to answer. */
+void cast_delayed(struct cast *cast, uint64_t now, const struct cast_member *member);
 /* For the rest of this view, the member gets an acknowledgement of every delivery, and not only of
  * its own messages. So it learns without delay what is sure. */
 void cast_report_to(struct cast *cast, const struct cast_member *member);
@@ -118,6 +123,7 @@ struct cast_action {
     enum cast_action_kind kind;
     uint32_t node;
     struct bytes bytes;
+    bool payload, repeated; /* SEND: it holds a member's message; which has been sent before */
     struct cast_member member;
     uint64_t number, place; /* place: of a delivery, from 1 */
     const struct cast_view *view;

@@ -52,12 +52,20 @@ static void shut(struct cast *c)
 
 /* --- who is there --- */
 
+/* Does a slow link explain why it has kept this member waiting since then? */
+static bool is_excused(const struct cast *c, const struct peer *peer, uint64_t since)
+{
+    return peer->delayed && c->now - peer->delayed <= timing_in(c)->suspect &&
+           c->now - since <= CAST_DELAY_FACTOR * timing_in(c)->suspect;
+}
+
 /* It has to go, whatever it says. */
 static bool must_leave(const struct cast *c, uint32_t i)
 {
     const struct peer *peer = &c->peers[i];
-    return i != c->self &&
-           (peer->gone || (peer->behind && c->now - peer->behind > timing_in(c)->suspect));
+    bool stuck = peer->behind && c->now - peer->behind > timing_in(c)->suspect &&
+                 !is_excused(c, peer, peer->behind);
+    return i != c->self && (peer->gone || stuck);
 }
 
 static bool is_suspected(const struct cast *c, uint32_t i)
@@ -240,6 +248,9 @@ static bool goes_on(const struct cast *c, bool (*told)(const struct peer *peer))
         lost += c->peers[i].lost;
         if (i == c->self || c->peers[i].leaves)
             continue;
+        if (!told(&c->peers[i]) && !c->peers[i].gone &&
+            is_excused(c, &c->peers[i], c->change.since))
+            return false;
         there += told(&c->peers[i]);
         silent += !told(&c->peers[i]) && !is_suspected(c, i);
     }
@@ -419,7 +430,7 @@ void change_want(struct cast *c, uint32_t from, const struct speech *m)
         const struct entry *entry = entry_find(c, m->stream, at);
         if (!entry)
             return;
-        cast_post_entry(c, BIT(from), entry);
+        cast_repeat_entry(c, BIT(from), entry);
         bytes += entry->len;
     }
 }

@@ -101,11 +101,12 @@ static void causal_close(const struct cast *c, uint64_t cut[GROUP_MAX])
 
 /* --- SEQUENCER --- */
 
-static void give(struct cast *c, struct own *own)
+static void give(struct cast *c, struct own *own, bool repeated)
 {
     struct speech m = cast_speech(c, SPEECH_GIVE);
     m.at = own->number;
     m.bytes = (struct bytes){own->bytes, own->len};
+    m.repeated = repeated;
     own->given_at = c->now;
     cast_post(c, BIT(c->view.speaker), &m);
 }
@@ -124,7 +125,7 @@ static bool sequencer_say(struct cast *c, struct own *own)
 {
     if (c->self == c->view.speaker)
         return say_for(c, c->self, own->number, (struct bytes){own->bytes, own->len});
-    give(c, own);
+    give(c, own, false);
     return true;
 }
 
@@ -147,7 +148,7 @@ static void give_again(struct cast *c, uint64_t than)
         return;
     for (struct own *own = c->own; own != c->unsaid; own = own->next)
         if (!own->place && c->now - own->given_at >= than)
-            give(c, own);
+            give(c, own, true);
 }
 
 static void sequencer_tick(struct cast *c)
@@ -303,7 +304,7 @@ static void agreed_tick(struct cast *c)
         const struct entry *entry = entry_find(c, c->self, at);
         uint32_t silent = cast_others(c) & ~entry->proposed;
         if (!entry->said.verdict && silent)
-            cast_post_entry(c, silent, entry);
+            cast_repeat_entry(c, silent, entry);
     }
 }
 

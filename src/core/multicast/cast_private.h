@@ -59,7 +59,8 @@ struct stream {
 struct peer {
     uint64_t heard;
     uint64_t done[GROUP_MAX];
-    uint64_t behind; /* since when it has not done what is done here; 0: it has */
+    uint64_t behind;  /* since when it has not done what is done here; 0: it has */
+    uint64_t delayed; /* when cast_delayed last named it; 0: never */
     uint64_t again, again_at;
     bool met; /* it is in this view, too */
     bool settled;
@@ -182,7 +183,7 @@ static inline struct entry *entry_find(const struct cast *c, uint32_t stream, ui
 struct speech cast_speech(const struct cast *c, enum speech_kind kind);
 void cast_post(struct cast *c, uint32_t members, const struct speech *speech);
 void cast_post_node(struct cast *c, uint32_t node, const struct speech *speech);
-void cast_post_entry(struct cast *c, uint32_t members, const struct entry *entry);
+void cast_repeat_entry(struct cast *c, uint32_t members, const struct entry *entry);
 void cast_act(struct cast *c, const struct cast_action *action);
 void cast_read(struct cast *c); /* the registry is asked, not too often */
 /* Says an entry in this member's stream, to all. False: there are too many that are not sure. */

@@ -51,6 +51,7 @@ struct speech {
     uint64_t attempt;         /* SHUT, STATE, CUT, FULL */
     struct said said;         /* SAY */
     struct bytes bytes;       /* SAY, GIVE */
+    bool repeated;            /* SAY, GIVE: for the owner (cast_action); it is not encoded */
 };
 
 /* At most so many bytes, and those of the message. */

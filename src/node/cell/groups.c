@@ -153,6 +153,7 @@ static struct cell_groups *groups_of(struct cell *cell)
     all->cell = cell;
     all->groups = groups_new(&(struct groups_options){.env = cell->env,
                                                       .registry = cell->registry,
+                                                      .net = &cell->versions.net,
                                                       .node = cell->file.node,
                                                       .send = send_packet,
                                                       .node_name = node_name,

@@ -77,6 +77,7 @@ static void start(uint32_t number)
     node->groups = groups_new(
         &(struct groups_options){.env = node->env,
                                  .registry = sim_registry_open(world.registry, node->env, number),
+                                 .net = node->net,
                                  .node = number,
                                  .send = send_packet,
                                  .node_name = node_name,
@@ -403,6 +404,63 @@ static void a_slow_replica_slows_the_senders(void **state)
     end();
 }
 
+/* Node 1 has the sequencer. Each message takes 8 s on a link of node 3; a member joins meanwhile. */
+static void run_on_a_slow_link(enum cast_order order, uint32_t sender, size_t size)
+{
+    const uint32_t count = (uint32_t)(3 * (size_t)GROUP_MESSAGE_MAX / size);
+    struct program *p[NODES + 1];
+    struct sim_net_figures figures;
+    begin(sender);
+    for (uint32_t node = 1; node <= NODES; node++) {
+        p[node] = join(node, order);
+        pass(500);
+    }
+    sim_net_bandwidth(world.sim, 3, 125000);
+    say(p[sender], count, size);
+    p[sender]->leaves = true;
+    pass(1000);
+    p[0] = join(sender == 3 ? 2 : 3, CAST_ORDERS);
+    pass(120000);
+    assert_ended(p[sender], GROUP_LEFT);
+    for (uint32_t i = 0; i <= NODES; i++) {
+        assert_int_equal(p[i]->ended, i == sender);
+        assert_int_equal(p[i]->messages, count);
+    }
+    sim_net_figures(world.sim, &figures);
+    assert_true(figures.bytes < 21 * (uint64_t)GROUP_MESSAGE_MAX); /* 9 to 15 without repeats */
+    end();
+}
+
+static void a_slow_link_excludes_nobody(void **state)
+{
+    (void)state;
+    for (unsigned order = 0; order < CAST_ORDERS; order++)
+        for (uint32_t sender = 1; sender <= NODES; sender++) {
+            run_on_a_slow_link((enum cast_order)order, sender, GROUP_MESSAGE_MAX);
+            run_on_a_slow_link((enum cast_order)order, sender, 1000);
+        }
+}
+
+static void a_slow_link_does_not_hide_a_crash(void **state)
+{
+    (void)state;
+    for (uint32_t victim = 2; victim <= NODES; victim++) {
+        begin(victim);
+        struct program *a = join(1, CAST_SEQUENCER);
+        pass(500);
+        join(2, CAST_SEQUENCER);
+        join(3, CAST_SEQUENCER);
+        pass(2000);
+        sim_net_bandwidth(world.sim, 3, 125000);
+        say(a, 1, GROUP_MESSAGE_MAX);
+        pass(1000);
+        kill_node(victim);
+        pass(victim == 3 ? 3500 : 9000); /* a survivor must first get the message */
+        assert_true(!a->ended && a->view.count == 2);
+        end();
+    }
+}
+
 static void a_partitioned_replica_acts_on_nothing(void **state)
 {
     (void)state;
@@ -462,6 +520,8 @@ int main(void)
         cmocka_unit_test(history_is_whole_or_refused),
         cmocka_unit_test(a_slow_reader_is_disconnected),
         cmocka_unit_test(a_slow_replica_slows_the_senders),
+        cmocka_unit_test(a_slow_link_excludes_nobody),
+        cmocka_unit_test(a_slow_link_does_not_hide_a_crash),
         cmocka_unit_test(a_partitioned_replica_acts_on_nothing),
         cmocka_unit_test(bad_frames_end_only_their_member),
     };

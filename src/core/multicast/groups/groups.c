@@ -50,6 +50,7 @@ static bool is_in_use(const struct groups *groups, const char *name, uint32_t ad
 void groups_send(struct groups *groups, const struct group_packet *packet)
 {
     uint8_t head[GROUP_PACKET_HEAD_MAX];
+    INVARIANT(!groups->stopped && group_address_node(packet->from.node) == groups->options.node);
     const struct env_iov pieces[2] = {
         {head, group_packet_encode(packet, head)},
         {packet->bytes.len ? (void *)packet->bytes.data : head, packet->bytes.len}};
@@ -122,6 +123,7 @@ static void collect(struct groups *groups, uint64_t linger_ns)
             link = &m->next;
             continue;
         }
+        INVARIANT(m->ended && !m->cast && groups->count > 0);
         *link = m->next;
         groups->count--;
         program_free(m);
@@ -133,6 +135,7 @@ static void tick(struct env_timer *timer)
 {
     struct groups *groups = OWNER(timer, struct groups, timer);
     for (struct group_member *m = groups->members; m; m = m->next) {
+        links_tick(m);
         membership_tick(m);
         catch_up_tick(m);
     }
@@ -152,6 +155,7 @@ struct group_member *group_member_join(struct groups *groups, const struct group
         return NULL;
     while (is_in_use(groups, request->name, address))
         address++;
+    INVARIANT(group_address_node(address) == options->node);
     if (!groups->members)
         options->env->ops->timer_start(options->env, &groups->timer, TICK_NS);
     if (!groups->watching)

@@ -15,10 +15,13 @@
  *        program acts on a message that the survivors lack (uniform delivery).
  *   PG6  Memory is bounded: the history by `keep_bytes`, the unread events by `buffer_bytes`, and
  *        the unacknowledged messages by a window, which applies back-pressure to the sender.
+ *   PG7  A slow link excludes nobody while its data moves, for up to a minute without a delivery.
+ *        A node that is dead, stopped or partitioned moves no data, and so gains no time.
  */
 #ifndef PACTFS_GROUPS_GROUPS_H
 #define PACTFS_GROUPS_GROUPS_H
 
+#include "core/env/net.h"
 #include "core/multicast/groups/frame.h"
 #include "core/registry/records.h"
 #include "core/registry/registry.h"
@@ -35,6 +38,7 @@ struct group_member;
 struct groups_options {
     struct env *env;
     struct registry *registry;
+    struct net *net; /* only for the progress of what `send` has sent */
     uint32_t node;
     /* Sends two pieces as one packet, as net_ops.send does; also to this node itself. */
     void (*send)(void *ctx, uint32_t node, const struct env_iov pieces[2]);

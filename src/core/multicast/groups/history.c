@@ -31,6 +31,7 @@ static uint64_t length_before(const struct event_log *log, uint64_t number)
 
 static struct group_packet chunk_of(const struct event_log *log, const struct group_packet *fetch)
 {
+    INVARIANT(log->complete && log->dropped == 0); /* PG2 */
     uint64_t total = fetch->total ? fetch->total : length_before(log, fetch->view);
     if (fetch->offset >= total || total > log->history.len + log->live.len)
         return (struct group_packet){.kind = PACKET_NO_HISTORY};
@@ -64,6 +65,8 @@ void catch_up_serve(struct groups *groups, struct group_member *donor,
 static void ask(struct group_member *m)
 {
     struct history_fetch *fetch = &m->fetch;
+    INVARIANT(fetch->active && !m->announced); /* PG2 */
+    INVARIANT(fetch->donors.members[fetch->donor].life != m->self.life);
     fetch->tries++;
     fetch->due_ns = member_now(m) + ANSWER_NS;
     groups_send(m->groups, &(struct group_packet){.kind = PACKET_FETCH,
@@ -92,6 +95,7 @@ static bool next_donor(struct group_member *m)
 
 void catch_up_begin(struct group_member *m)
 {
+    INVARIANT(m->state == MEMBER_ACTIVE && m->log.history.len == 0);
     m->log.complete = m->view.number == 1;
     if (m->log.complete || !m->request.history || m->ended) {
         program_announce(m);
@@ -107,10 +111,12 @@ void catch_up_begin(struct group_member *m)
 
 void catch_up_tick(struct group_member *m)
 {
-    const struct history_fetch *fetch = &m->fetch;
+    struct history_fetch *fetch = &m->fetch;
     if (!fetch->active || member_now(m) < fetch->due_ns)
         return;
-    if (member_now(m) - fetch->progress_ns > GROUP_TIMEOUT_NS)
+    if (links_is_busy_with(m, &fetch->donors.members[fetch->donor]))
+        fetch->tries = 0; /* PG7 */
+    if (links_timed_out(m, fetch->progress_ns))
         program_end(m, GROUP_NO_HISTORY, "no member has sent the group's history in time");
     else if (fetch->tries < TRIES || next_donor(m))
         ask(m);
@@ -149,6 +155,7 @@ static bool take_chunk(struct group_member *m, const struct group_packet *packet
     }
     if (!is_whole(byte_queue_from(history, 0), fetch->donors.number))
         return false;
+    INVARIANT(m->log.dropped == 0); /* PG2: the live events follow without a gap */
     fetch->active = false;
     m->log.complete = true;
     program_announce(m);

@@ -15,7 +15,7 @@
 /* Exclusion ends a program, so members wait longer for each other than the replicas of a volume. */
 static const struct timing timing = {.failover = 4000 * GROUP_MS,
                                      .heartbeat = 200 * GROUP_MS,
-                                     .suspect = 2000 * GROUP_MS,
+                                     .suspect = GROUP_SUSPECT_NS,
                                      .flush = 1000 * GROUP_MS,
                                      .retry = RETRY_NS};
 
@@ -24,17 +24,9 @@ static struct registry *registry_of(const struct group_member *m)
     return m->groups->options.registry;
 }
 
-/* The member's position in the view, or view->count. */
-static uint32_t position(const struct cast_view *view, const struct cast_member *member)
-{
-    uint32_t i = 0;
-    while (i < view->count && view->members[i].life != member->life)
-        i++;
-    return i;
-}
-
 static uint32_t everybody(const struct cast_view *view)
 {
+    INVARIANT(view->count <= GROUP_MAX);
     return (UINT32_C(1) << view->count) - 1;
 }
 
@@ -49,6 +41,9 @@ static void send_to_others(struct group_member *m, enum group_packet_kind kind)
 
 static void enter(struct group_member *m, enum member_state state)
 {
+    INVARIANT(state > m->state || (state == MEMBER_JOINING && m->state == MEMBER_JOINING));
+    INVARIANT(state != MEMBER_LEAVING || (m->input.len == 0 && m->in_flight == 0)); /* PG4 */
+    INVARIANT(state != MEMBER_OUT || (m->ended && !m->cast));                       /* PG3 */
     m->state = state;
     m->progress_ns = member_now(m);
     m->due_ns = 0;
@@ -94,6 +89,7 @@ static void swap_record(struct group_member *m, const struct group_record *recor
     struct known_record *known = &m->known;
     const struct registry_condition condition = {known->key, known->revision};
     struct registry_write write = {.key = known->key};
+    INVARIANT(known->current && m->state != MEMBER_OUT); /* PG1 */
     if (known->changing)
         return;
     if (record)
@@ -119,6 +115,8 @@ static void propose(struct group_member *m, const struct cast_view *view)
         membership_read(m);
         return;
     }
+    INVARIANT(record.founder == m->founder && view->cut_count == record.view.count); /* PG1 */
+    INVARIANT(group_position(view, &m->self) < view->count);
     record.view = *view;
     swap_record(m, &record);
 }
@@ -129,17 +127,16 @@ static void send_cast(struct group_member *m, const struct cast_action *action)
     const struct cast_view *view = &m->known.record.view;
     for (uint32_t i = 0; i < view->count; i++)
         if (view->members[i].node == action->node)
-            groups_send(m->groups, &(struct group_packet){.kind = PACKET_CAST,
-                                                          .from = m->self,
-                                                          .to = view->members[i],
-                                                          .safe = m->request.safe,
-                                                          .bytes = action->bytes});
+            links_send(m, &view->members[i], action);
 }
 
 static void install(struct group_member *m, const struct cast_action *action)
 {
+    INVARIANT(action->view->number == m->known.record.view.number); /* PG1 */
+    INVARIANT(group_position(action->view, &m->self) < action->view->count);
     m->due_ns = 0;
     program_view(m, action);
+    links_begin(m);
     if (m->state != MEMBER_JOINING)
         return;
     enter(m, MEMBER_ACTIVE);
@@ -189,6 +186,7 @@ static void run_cast(struct group_member *m)
 static void start_cast(struct group_member *m)
 {
     const struct group_record *record = &m->known.record;
+    INVARIANT(!m->cast && m->state == MEMBER_JOINING && record->founder != 0);
     m->founder = record->founder;
     m->cast =
         cast_new(&(struct cast_options){.order = record->order, .self = m->self, .timing = timing});
@@ -203,6 +201,7 @@ static void found(struct group_member *m)
         .founder = m->self.life,
         .order = order == CAST_ORDERS ? CAST_SEQUENCER : order,
         .view = {.number = 1, .count = 1, .members = {m->self}, .lapse = m->known.revision != 0}};
+    INVARIANT(m->state == MEMBER_JOINING && m->gone == everybody(&m->known.record.view)); /* PG1 */
     drop_cast(m);
     swap_record(m, &record);
 }
@@ -239,6 +238,7 @@ static void give_up_on_silent(struct group_member *m)
 {
     const struct cast_view *view = &m->known.record.view;
     struct text text = {0};
+    INVARIANT(!m->request.force && m->gone != everybody(view)); /* PG1 */
     text_add(&text, "none of its members answers:");
     for (uint32_t i = 0; i < view->count; i++) {
         char name[GROUP_MEMBER_NAME_MAX];
@@ -270,7 +270,10 @@ static void join_timed_out(struct group_member *m)
 
 static void try_leaving(struct group_member *m)
 {
-    if (m->known.record.view.count == 1)
+    const struct cast_view *view = &m->known.record.view;
+    INVARIANT(m->state == MEMBER_LEAVING);
+    INVARIANT(group_position(view, &m->self) < view->count); /* PG1: it deletes only its own */
+    if (view->count == 1)
         swap_record(m, NULL);
     else
         send_to_others(m, PACKET_GONE);
@@ -312,7 +315,7 @@ void membership_turn(struct group_member *m)
 
 void membership_tick(struct group_member *m)
 {
-    bool late = member_now(m) - m->progress_ns > GROUP_TIMEOUT_NS;
+    bool late = links_timed_out(m, m->progress_ns);
     if (m->cast)
         cast_tick(m->cast, member_now(m));
     if (late && m->state == MEMBER_JOINING)
@@ -324,15 +327,18 @@ void membership_tick(struct group_member *m)
 void membership_receive(struct group_member *m, const struct group_packet *packet)
 {
     const struct cast_view *view = &m->known.record.view;
-    uint32_t sender = position(view, &packet->from);
+    uint32_t sender = group_position(view, &packet->from);
     bool joining = m->state == MEMBER_JOINING && m->known.current && sender < view->count;
+    INVARIANT(m->state != MEMBER_OUT && packet->to.life == m->self.life);
+    links_heard(m, packet);
     if (packet->kind == PACKET_CAST && m->cast) {
         m->awaited |= packet->safe;
         if (packet->safe)
             cast_report_to(m->cast, &packet->from);
         cast_hear(m->cast, member_now(m), packet->from.node, packet->bytes);
     } else if (packet->kind == PACKET_PROBE && m->state != MEMBER_LEAVING) {
-        groups_answer(m->groups, packet, (struct group_packet){.kind = PACKET_HERE});
+        groups_answer(m->groups, packet,
+                      (struct group_packet){.kind = PACKET_HERE, .busy = links_are_busy(m)});
     } else if (packet->kind == PACKET_HERE && joining && !m->cast) {
         found_alive(m);
     } else if (packet->kind == PACKET_GONE && joining) {
@@ -354,10 +360,11 @@ static void follow_record(struct group_member *m)
         return;
     }
     if (m->cast && record->founder != m->founder) {
+        INVARIANT(m->view.number == 0 && m->sent == 0); /* PG3: the program has seen nothing */
         drop_cast(m);
         m->self.life = groups_new_id(m->groups); /* packets of the old group must not reach it */
     }
-    if (!m->cast && position(&record->view, &m->self) < record->view.count)
+    if (!m->cast && group_position(&record->view, &m->self) < record->view.count)
         start_cast(m);
     if (m->cast)
         cast_learn(m->cast, member_now(m), &record->view);

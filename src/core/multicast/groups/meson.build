@@ -3,6 +3,7 @@ core_sources += files(
   'frame.c',
   'groups.c',
   'history.c',
+  'links.c',
   'membership.c',
   'packet.c',
   'stream.c',

@@ -6,6 +6,8 @@
 
 #include "core/base/assert.h"
 
+#define FLAG_SAFE     1u
+#define FLAG_BUSY     2u
 #define RECORD_FORMAT 1u
 #define RECORD_HEAD   10u /* bytes before the view */
 
@@ -25,7 +27,7 @@ size_t group_packet_encode(const struct group_packet *packet, uint8_t out[GROUP_
 {
     struct cursor cursor = cursor_over(out, GROUP_PACKET_HEAD_MAX);
     put_u8(&cursor, (uint8_t)packet->kind);
-    put_u8(&cursor, packet->safe);
+    put_u8(&cursor, (packet->safe ? FLAG_SAFE : 0) | (packet->busy ? FLAG_BUSY : 0));
     put_member(&cursor, &packet->from);
     put_member(&cursor, &packet->to);
     if (packet->kind >= PACKET_FETCH) {
@@ -40,10 +42,11 @@ size_t group_packet_encode(const struct group_packet *packet, uint8_t out[GROUP_
 bool group_packet_decode(struct bytes bytes, struct group_packet *out)
 {
     struct cursor cursor = cursor_over(bytes.data, bytes.len);
-    uint32_t kind = get_u8(&cursor), safe = get_u8(&cursor);
-    if (kind == 0 || kind >= PACKET_KINDS || safe > 1)
+    uint32_t kind = get_u8(&cursor), flags = get_u8(&cursor);
+    if (kind == 0 || kind >= PACKET_KINDS || (flags & ~(FLAG_SAFE | FLAG_BUSY)))
         return false;
-    *out = (struct group_packet){.kind = (enum group_packet_kind)kind, .safe = safe == 1};
+    *out = (struct group_packet){
+        .kind = (enum group_packet_kind)kind, .safe = flags & FLAG_SAFE, .busy = flags & FLAG_BUSY};
     get_member(&cursor, &out->from);
     get_member(&cursor, &out->to);
     if (kind >= PACKET_FETCH) {

@@ -44,6 +44,7 @@ struct group_packet {
     enum group_packet_kind kind;
     struct cast_member from, to;
     bool safe;                    /* the sender wants every acknowledgement */
+    bool busy;                    /* data is moving between the sender and some member: PG7 */
     uint64_t view, offset, total; /* FETCH and its answers; `total` is 0 while it is unknown */
     struct bytes bytes;
 };

@@ -5,17 +5,20 @@
  *   groups.c      a node's members: routing of packets, the registry's watch, the timer
  *   membership.c  founding, joining and leaving; the actions of cast.h
  *   stream.c      a program's messages in, its events out, and flow control
+ *   links.c       slow links: longer timeouts, and no retransmission of what is in transit
  *   history.c     state transfer to a member that joins late
  */
 #ifndef PACTFS_GROUPS_PRIVATE_H
 #define PACTFS_GROUPS_PRIVATE_H
 
 #include "core/base/assert.h"
+#include "core/env/transfer.h"
 #include "core/multicast/groups/groups.h"
 #include "core/multicast/groups/packet.h"
 
 #define GROUP_KEY_PREFIX "group/"
 #define GROUP_MS         UINT64_C(1000000)
+#define GROUP_SUSPECT_NS (2000 * GROUP_MS)  /* of silence, before a member is excluded */
 #define GROUP_TIMEOUT_NS (10000 * GROUP_MS) /* of a join, a transfer or a leave without progress */
 
 struct groups {
@@ -66,6 +69,15 @@ struct history_fetch {
     uint64_t total, due_ns, progress_ns;
 };
 
+/* The transport between this node and that of another member. */
+struct member_link {
+    struct net_flow flow;    /* at the last tick */
+    struct transfer payload; /* the last message that was sent there */
+    uint64_t heard_ns;
+    uint64_t busy_until; /* data has just moved */
+    uint64_t held_until; /* nothing is retransmitted */
+};
+
 struct group_member {
     struct groups *groups;
     struct group_member *next;
@@ -82,6 +94,9 @@ struct group_member {
     struct cast_view view;
     struct group_joined joined;
     struct history_fetch fetch;
+    struct member_link links[GROUP_MAX]; /* by position in `view` */
+    uint64_t busy_until;                 /* of any of them */
+    uint64_t delayed_until;              /* likewise, or of any other member's */
 
     struct byte_queue input, batch;
     uint64_t sent;    /* messages */
@@ -106,6 +121,16 @@ static inline uint64_t member_now(const struct group_member *member)
 {
     struct env *env = member->groups->options.env;
     return env->ops->mono_ns(env);
+}
+
+/* The member's position in the view, or view->count. */
+static inline uint32_t group_position(const struct cast_view *view,
+                                      const struct cast_member *member)
+{
+    uint32_t i = 0;
+    while (i < view->count && view->members[i].life != member->life)
+        i++;
+    return i;
 }
 
 /* --- groups.c --- */
@@ -142,6 +167,19 @@ void program_announce(struct group_member *member);         /* the program may b
 void program_end(struct group_member *member, enum group_end end, const char *sentence);
 void program_enforce_bounds(struct group_member *member); /* PG6 */
 void program_free(struct group_member *member);
+
+/* --- links.c --- */
+
+void links_begin(struct group_member *member); /* in each view */
+void links_tick(struct group_member *member);
+void links_send(struct group_member *member, const struct cast_member *to,
+                const struct cast_action *action);
+void links_heard(struct group_member *member, const struct group_packet *packet);
+/* Data has just moved between this node and that of any member / of this other one. */
+bool links_are_busy(const struct group_member *member);
+bool links_is_busy_with(struct group_member *member, const struct cast_member *other);
+/* Has a join, a transfer or a leave been without progress for too long? */
+bool links_timed_out(const struct group_member *member, uint64_t progress_ns);
 
 /* --- history.c --- */
 

@@ -32,7 +32,9 @@ static uint64_t log_end(const struct event_log *log)
 
 static uint64_t backlog(const struct group_member *m)
 {
-    return m->log.readable - m->log.read;
+    const struct event_log *log = &m->log;
+    INVARIANT(log->dropped <= log->read && log->read <= log->readable); /* PG3 */
+    return log->readable - log->read;
 }
 
 /* --- from the program --- */
@@ -86,6 +88,7 @@ bool program_send(struct group_member *m)
         return false;
     m->sent += count;
     m->in_flight += BATCH_HEAD + frames.len;
+    INVARIANT(m->in_flight < WINDOW_BYTES + CAST_BYTES_MAX); /* PG6 */
     byte_queue_drop(&m->input, frames.len);
     return true;
 }
@@ -110,6 +113,7 @@ static void note_delivery(struct group_member *m, uint64_t place, size_t own_byt
 void program_view(struct group_member *m, const struct cast_action *action)
 {
     struct group_view view = {.number = action->view->number, .count = action->view->count};
+    INVARIANT(m->view.number == 0 || view.number == m->view.number + 1); /* PG3 */
     m->view = *action->view;
     m->view_place = action->place;
     m->awaited = m->request.safe;
@@ -124,11 +128,10 @@ void program_view(struct group_member *m, const struct cast_action *action)
 void program_deliver(struct group_member *m, const struct cast_action *action)
 {
     struct cursor cursor = cursor_over(action->bytes.data, action->bytes.len);
-    struct group_event event = {.kind = GROUP_MESSAGE, .number = get_u64(&cursor)};
+    struct group_event event = {.kind = GROUP_MESSAGE,
+                                .sender = group_position(&m->view, &action->member),
+                                .number = get_u64(&cursor)};
     struct bytes frames = {cursor.at, cursor_left(&cursor)};
-    while (event.sender < m->view.count &&
-           m->view.members[event.sender].life != action->member.life)
-        event.sender++;
     INVARIANT(event.sender < m->view.count);
     while (group_frame_next(&frames, GROUP_MESSAGE_MAX, &event.bytes) == GROUP_FRAME_WHOLE) {
         group_event_put(&m->log.live, &event, NULL);
@@ -188,6 +191,7 @@ void program_announce(struct group_member *m)
 {
     if (m->ended)
         return;
+    INVARIANT(!m->announced && m->sent == 0 && (m->log.complete || !m->request.history)); /* PG2 */
     m->announced = true;
     group_event_put(&m->output, &(struct group_event){.kind = GROUP_JOINED, .joined = m->joined},
                     NULL);
