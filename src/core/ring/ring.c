@@ -146,6 +146,7 @@ static void drop_head(struct ring *ring)
 static void begin_step(struct ring *ring, enum ring_step step, const struct ring_record *to,
                        enum ring_kind kind)
 {
+    INVARIANT(step != RING_RESTING && ring->joined == (step > RING_JOIN_STATE));
     ring->step = step;
     ring_call_as_self(ring, RING_STABILISING, to, kind);
 }
@@ -154,6 +155,7 @@ static void begin_step(struct ring *ring, enum ring_step step, const struct ring
 
 static void joined(struct ring *ring)
 {
+    INVARIANT(!ring->joined && !ring->calls[RING_STABILISING].waiting); /* RG6 */
     ring->joined = true;
     ring->step = RING_RESTING;
     ring->stabilise_ms = ring->publish_ms = 0;
@@ -234,6 +236,7 @@ static void stabilised(struct ring *ring, const struct ring_record *from,
                        const struct ring_message *state)
 {
     const struct ring_record *before = &state->record;
+    INVARIANT(state->kind == RING_OK && is_other(ring, from));    /* RG2 */
     adopt(ring, from, state->successors, state->successor_count); /* RG2 */
     if (ring_improves(ring, before))
         begin_step(ring, RING_FROM_CANDIDATE, before, RING_STATE);
@@ -259,6 +262,8 @@ static void step_replied(struct ring *ring, const struct ring_record *from,
 {
     enum ring_step step = ring->step;
     bool ok = reply && reply->kind == RING_OK;
+    INVARIANT(step != RING_RESTING);
+    INVARIANT(step != RING_FROM_SUCCESSOR || from->member == ring->successors[0].member); /* RG3 */
     if (step == RING_JOIN_LOOKUP) {
         ring_lookup_reply(&ring->exploring, reply);
         continue_join(ring);
@@ -288,6 +293,7 @@ static void step_replied(struct ring *ring, const struct ring_record *from,
 
 static void set_predecessor(struct ring *ring, const struct ring_record *member)
 {
+    INVARIANT(is_other(ring, member)); /* RG4 */
     ring->predecessor = *member;
     neighbours_changed(ring);
 }

@@ -89,6 +89,7 @@ void ring_introduce(struct ring *ring, const struct ring_record *member)
 
 void routing_answer(const struct ring *ring, uint64_t key, struct ring_message *reply)
 {
+    INVARIANT(ring->successor_count <= RING_SUCCESSORS); /* RG1 */
     reply->successor_count = ring->successor_count;
     memcpy(reply->successors, ring->successors, ring->successor_count * sizeof *ring->successors);
     for (uint32_t i = 0; i < RING_FINGERS && reply->closer_count < RING_CLOSER; i++)
@@ -122,6 +123,7 @@ static bool finger_needed(const struct ring *ring, uint32_t i)
 
 static void finger_found(struct ring *ring, const struct ring_record *owner)
 {
+    INVARIANT(ring->finger < RING_FINGERS && ring->exploration == RING_FINGER);
     struct ring_record *finger = &ring->fingers[ring->finger];
     if (owner->member == ring->self.member)
         return;

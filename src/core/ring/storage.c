@@ -23,6 +23,8 @@ static struct ring_stored *find(const struct ring *ring, uint64_t key)
 
 static void drop(struct ring *ring, struct ring_stored *stored)
 {
+    INVARIANT(stored->record.expires <= ring->wall_s ||
+              (ring->publishing.replicas == RING_REPLICAS && !ring->stored_here)); /* RG5 */
     memmove(stored, &ring->stored[--ring->stored_count], sizeof *stored);
 }
 
@@ -91,6 +93,7 @@ static void continue_publishing(struct ring *ring)
 
 static void publish(struct ring *ring, const struct ring_record *record, uint64_t *due_ms)
 {
+    INVARIANT(ring->joined && !ring->calls[RING_PUBLISHING].waiting); /* RG6 */
     ring->publishing_self = record == &ring->self;
     *due_ms = ring_after(ring, ring->publishing_self ? OWN_MS : REPUBLISH_MS);
     ring->stored_here = false;
