@@ -4,6 +4,7 @@
  */
 #include "admin/caches.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
@@ -49,12 +50,16 @@ static void add_draft(void *ctx, const struct draft *draft)
     const char *saved = contents->overflowed          ? "nothing"
                         : draft_is_complete(contents) ? "file"
                                                       : "changes";
+    const char *error = contents->failure == ENOBUFS ? "too large for one close"
+                        : contents->failure          ? strerror(contents->failure)
+                                                     : NULL;
     insert(ctx,
-           json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:s}", "id", draft->id, "name",
+           json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:s, s:s?, s:b}", "id", draft->id, "name",
                      json_name(contents->base.name), "inode", json_number(contents->base.ino),
                      "time", json_number(draft_time(draft) / 1000000000), "size",
                      json_number(contents->size), "changed_bytes",
-                     json_number(contents->written.bytes), "saved", saved),
+                     json_number(contents->written.bytes), "saved", saved, "error", error,
+                     "cut_short", contents->cut_short),
            by_time);
 }
 

@@ -58,6 +58,7 @@ static void add_draft(struct table *table, const json_t *cache, const json_t *dr
 {
     char time[TIME_TEXT_MAX], changed[32];
     const char *saved = answer_text(draft, "saved"), *name = answer_text(draft, "name");
+    const char *error = json_get_string(draft, "error");
     table_cell(table, "%s", answer_text(draft, "id"));
     table_cell(table, "%s", answer_text(cache, "volume"));
     table_cell(table, "%s", name[0] ? name : "?");
@@ -66,15 +67,18 @@ static void add_draft(struct table *table, const json_t *cache, const json_t *dr
     print_bytes(answer_number(draft, "changed_bytes"), changed, sizeof changed);
     if (strcmp(saved, "nothing") == 0)
         table_cell(table, "nothing: the cache could not hold it");
+    else if (json_get_true(draft, "cut_short"))
+        table_cell(table, "up to the failed write, %s", changed);
     else if (strcmp(saved, "file") == 0)
         table_cell(table, "the whole file, %s", changed);
     else
         table_cell(table, "changes, %s", changed);
+    table_cell(table, "%s", error ? error : "not closed");
 }
 
 static int list(const struct command_state *state)
 {
-    struct table caches = {.columns = 4, .indent = ""}, drafts = {.columns = 6, .indent = ""};
+    struct table caches = {.columns = 4, .indent = ""}, drafts = {.columns = 7, .indent = ""};
     char used[32], limit[32];
     int code = EXIT_DONE;
     if (option_given(state->arguments, "--json")) {
@@ -102,8 +106,8 @@ static int list(const struct command_state *state)
         printf("no caches: they are for volumes with access = whole-file\n");
     if (drafts.count) {
         printf("\nUnpublished changes:\n");
-        table_print(&drafts,
-                    (const char *const[]){"ID", "VOLUME", "NAME", "INODE", "WRITTEN", "SAVED"});
+        table_print(&drafts, (const char *const[]){"ID", "VOLUME", "NAME", "INODE", "WRITTEN",
+                                                   "SAVED", "CAUSE"});
         say_hint("\nTo write them into a file: pactfs cache --recover ID FILE\n");
     }
     return code;

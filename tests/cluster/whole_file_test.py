@@ -236,6 +236,23 @@ class WholeFile(unittest.TestCase):
         self.assertTrue(read(f'{there}/old') == DATA[:MIB] + b'changed' + DATA[MIB + 7:2 * MIB])
         self.assertEqual(self.cache()['unpublished'], [])
 
+    @unittest.skipUnless(SOAK, 'writes 500 MiB')
+    def test_a_file_beyond_the_limit_is_refused_and_saved(self):
+        there = self.create('access=whole-file')
+        fd, written = os.open(f'{there}/huge', os.O_WRONLY | os.O_CREAT), 0
+        with self.assertRaises(OSError) as caught:
+            while written < 600 * MIB:
+                written += os.write(fd, DATA[:MIB])
+        self.assertEqual(caught.exception.errno, errno.ENOBUFS)
+        self.assertRaises(OSError, os.close, fd)
+        self.assertEqual(os.path.getsize(f'{there}/huge'), 0)
+        mm.until('the changes are listed', lambda: self.node.json('cache', self.volume)['caches'][0]['unpublished'])
+        draft, = self.node.json('cache', self.volume)['caches'][0]['unpublished']
+        self.assertEqual((draft['size'], draft['cut_short'], draft['error']), (written, True, 'too large for one close'))
+        self.node.run('cache', '--recover', draft['id'], f'{self.machines.top}/huge', '--home', self.node.home)
+        with open(f'{self.machines.top}/huge', 'rb') as file:
+            self.assertTrue(all(file.read(MIB) == DATA[:MIB] for _ in range(written // MIB)))
+
     def test_cache_keeps_its_size(self):
         there = self.create('access=whole-file')
         files = {f'{i}': DATA[i * MIB:(i + 5) * MIB] for i in range(5)}

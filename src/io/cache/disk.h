@@ -11,7 +11,7 @@
  *        read. Nothing is synced: the checksums, which also cover the name, detect a torn piece.
  *   CD2  Space is taken only under the lock, after the least recently used pieces have made room.
  *        The directory stays within its limit, and leaves 5 % of the disk free, at most 1 GiB.
- *   CD3  Drafts count toward the limit, and are never evicted.
+ *   CD3  Drafts count toward the limit, and are never evicted to make room.
  *   CD4  Only the owner can read the directory. A deleted one is created again.
  *
  * All functions but disk_usage block, and may be called from several threads.

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/grow.h"
 #include "core/fs/fs.h"
 
 #define MAGIC       "PFDRAFT1"
@@ -25,12 +26,13 @@
 #define RANGES_MOST 65536u
 #define SLACK       (16u << 10) /* partial blocks at both ends of a write, and its record */
 #define FILE_NAME   16u
+#define ERRNO_MOST  4095u
 
-enum record_type { RECORD_WRITE = 1, RECORD_RESIZE, RECORD_OVERFLOW };
+enum record_type { RECORD_WRITE = 1, RECORD_RESIZE, RECORD_OVERFLOW, RECORD_FAILED };
 
 struct record {
     uint8_t type;
-    struct range range; /* RESIZE: `to` is the size */
+    struct range range; /* RESIZE: `to` is the size. FAILED: `cut_short`, and the errno */
 };
 
 /* --- the log --- */
@@ -54,6 +56,12 @@ static bool replay(struct draft_contents *contents, struct record record)
     case RECORD_OVERFLOW:
         ranges_free(&contents->written);
         contents->overflowed = true;
+        return true;
+    case RECORD_FAILED:
+        if (end > ERRNO_MOST)
+            return false;
+        contents->failure = (int)end;
+        contents->cut_short = record.range.from != 0;
         return true;
     default:
         return false;
@@ -227,6 +235,7 @@ enum err draft_create(struct disk *disk, const struct draft_base *base, uint32_t
 enum err draft_write(struct draft *draft, uint64_t offset, struct bytes data)
 {
     struct range range = {offset, offset + data.len};
+    INVARIANT(!draft->contents.overflowed && !draft->contents.failure);
     if (draft->contents.written.count >= RANGES_MOST)
         return ERR_LIMIT;
     enum err err = disk_lock(draft->disk, data.len + SLACK);
@@ -388,7 +397,69 @@ uint64_t draft_time(const struct draft *draft)
     struct stat st;
     if (fstat(draft->data >= 0 ? draft->data : draft->log, &st) != 0)
         return 0;
-    return (uint64_t)st.st_mtim.tv_sec * 1000000000;
+    return (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec;
+}
+
+/* --- DR4 --- */
+
+struct failed_draft {
+    char id[DRAFT_ID_SIZE];
+    uint64_t time;
+};
+
+struct census {
+    struct failed_draft *failed;
+    uint32_t count, room;
+    uint64_t bytes; /* of all saved drafts */
+};
+
+static void count_saved(void *ctx, const struct draft *draft)
+{
+    struct census *census = ctx;
+    census->bytes += draft->charged;
+    if (!draft->contents.failure)
+        return;
+    census->failed = grow(census->failed, census->count, &census->room, sizeof *census->failed);
+    struct failed_draft *failed = &census->failed[census->count++];
+    memcpy(failed->id, draft->id, DRAFT_ID_SIZE);
+    failed->time = draft_time(draft);
+}
+
+static int by_time(const void *a, const void *b)
+{
+    uint64_t first = ((const struct failed_draft *)a)->time;
+    uint64_t second = ((const struct failed_draft *)b)->time;
+    return (first > second) - (first < second);
+}
+
+/* `newest` is in use, and so is not listed. */
+static uint32_t delete_oldest_failed(const struct draft *newest, uint64_t keep_bytes)
+{
+    struct census census = {.bytes = newest->charged};
+    uint32_t deleted = 0;
+    draft_each(newest->disk, count_saved, &census);
+    if (census.count)
+        qsort(census.failed, census.count, sizeof *census.failed, by_time);
+    for (uint32_t i = 0; i < census.count && census.bytes > keep_bytes; i++) {
+        struct draft *old;
+        if (draft_open(newest->disk, census.failed[i].id, &old) != OK)
+            continue; /* the user is recovering it */
+        census.bytes -= old->charged < census.bytes ? old->charged : census.bytes;
+        draft_discard(old);
+        deleted++;
+    }
+    free(census.failed);
+    return deleted;
+}
+
+uint32_t draft_fail(struct draft *draft, int number, bool cut_short)
+{
+    INVARIANT(number > 0 && !draft->contents.overflowed);
+    /* Without the record it is kept like the draft of a crash. */
+    append_record(draft, RECORD_FAILED, (struct range){cut_short, (uint64_t)number});
+    recharge(draft);
+    struct disk_usage usage = disk_usage(draft->disk);
+    return usage.drafts > usage.limit / 2 ? delete_oldest_failed(draft, usage.limit / 4) : 0;
 }
 
 bool draft_is_complete(const struct draft_contents *contents)

@@ -12,6 +12,8 @@
  *        completed write. Nothing is synced.
  *   DR3  The process that uses a draft holds a lock on its log. An unlocked draft is *saved*: its
  *        changes were not published. An unlocked one with an empty log is garbage.
+ *   DR4  A saved draft is deleted only by the user, unless it is *failed*: a program got an error
+ *        for its changes. Failed ones yield to newer ones, so that retries cannot fill the cache.
  *
  * All functions block. One thread at a time uses a draft. Errors are those of disk.h.
  */
@@ -35,6 +37,8 @@ struct draft_contents {
     uint64_t kept, size;
     struct ranges written;
     bool overflowed; /* the changes did not fit, and only the report is left */
+    int failure;     /* DR4: the program's errno; 0: none is known */
+    bool cut_short;  /* a write has failed, so the program had more to write */
 };
 
 struct draft {
@@ -57,6 +61,9 @@ enum err draft_reshape(struct draft *draft, uint64_t size, struct range zeros);
 enum err draft_overlay(const struct draft *draft, uint64_t offset, struct env_iov into);
 /* Frees the data. A crash is still reported. */
 void draft_overflow(struct draft *draft);
+/* DR4. Records the error. Then, if drafts take over half of the cache, deletes the oldest other
+ * failed ones until the saved ones take a quarter. Returns how many. */
+uint32_t draft_fail(struct draft *draft, int number, bool cut_short);
 /* A crash is no longer reported. The data can still be read. */
 void draft_published(struct draft *draft);
 /* Of a published draft: frees the data from `offset` on. */

@@ -13,7 +13,8 @@
  *   FC4  Writes of an edition (core/client/transaction/editions.h) go to a draft. They are uploaded
  *        before any other change in its transaction, and before the commit (writing.c).
  *   FC5  A draft is deleted when it is published or loses a conflict. After any other failure, or a
- *        crash, it is saved for the user, and never published by itself.
+ *        crash, it is saved for the user, and never published by itself. After an error the cache
+ *        keeps only the newest ones (DR4 of draft.h).
  */
 #ifndef PACTFS_IO_CACHE_FILE_CACHE_H
 #define PACTFS_IO_CACHE_FILE_CACHE_H

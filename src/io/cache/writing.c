@@ -42,8 +42,10 @@ struct writing {
     struct ranges dirty;
     struct fs_cred writer;
     bool direct;
-    bool changed; /* at the primary, which so no longer shows the base version */
-    bool refused; /* a program was told that the file is too large */
+    bool changed;     /* at the primary, which so no longer shows the base version */
+    bool cut_short;   /* a write has failed */
+    enum err failure; /* of a write or the commit */
+    uint32_t deleted; /* DR4 */
     bool ended, lost;
     /* the request under way, and those that wait */
     struct request *request, *first, *last;
@@ -76,8 +78,12 @@ static void submit(struct writing *w, void (*run)(struct env_job *job),
 static void answer(struct writing *w, enum err err)
 {
     struct request *request = w->request;
+    enum fs_code code = request->op.code;
     request->err = err;
-    w->refused |= err == ERR_LIMIT && request->op.code == FS_WRITE;
+    if (err != OK && err != ERR_ABORTED && (code == FS_WRITE || code == FS_COMMIT)) {
+        w->failure = err;
+        w->cut_short |= code == FS_WRITE;
+    }
     cache_answer(w->cache, request);
     w->request = NULL;
     go_on(w);
@@ -130,6 +136,7 @@ static void flush(struct writing *w, void (*next)(struct writing *w))
         next(w);
         return;
     }
+    INVARIANT(w->draft && !w->direct); /* CW1 */
     w->changed = true;
     w->uploaded = next;
     w->upload = (struct upload){.cache = w->cache,
@@ -237,6 +244,7 @@ static void set_time(struct writing *w)
 
 static void change(struct writing *w)
 {
+    INVARIANT(w->dirty.count == 0); /* FC4 */
     set_time(w);
     w->changed = true;
     pass(w, change_done);
@@ -491,6 +499,7 @@ static void committed(struct request *request)
 
 static void commit(struct writing *w)
 {
+    INVARIANT(w->dirty.count == 0); /* FC4 */
     pass(w, committed);
 }
 
@@ -523,10 +532,11 @@ static void dispatch(struct writing *w)
 static void end_drafts(struct env_job *job)
 {
     struct writing *w = OWNER(job, struct writing, job);
-    struct draft *drafts[] = {w->draft, w->superseded};
-    for (size_t i = 0; i < 2; i++)
-        if (drafts[i])
-            (w->lost ? draft_close : draft_discard)(drafts[i]);
+    struct draft *draft = w->draft ? w->draft : w->superseded;
+    INVARIANT(!w->draft != !w->superseded); /* CW4 */
+    if (w->lost && w->failure != OK)
+        w->deleted = draft_fail(draft, err_errno(w->failure), w->cut_short);
+    (w->lost ? draft_close : draft_discard)(draft);
 }
 
 static void free_writing(struct writing *w)
@@ -541,13 +551,23 @@ static void free_writing(struct writing *w)
 
 static void drafts_ended(struct env_job *job)
 {
-    free_writing(job_done(job));
+    struct writing *w = job_done(job);
+    if (w->deleted)
+        cache_log(w->cache, "the cache has deleted %u older changes whose close had failed",
+                  w->deleted);
+    free_writing(w);
 }
 
 static void end(struct writing *w)
 {
     const struct draft *draft = w->draft ? w->draft : w->superseded;
-    w->lost &= !w->refused;
+    if (draft && draft->contents.overflowed && w->failure != OK)
+        w->lost = false; /* the program has its error, and there is nothing to recover */
+    if (w->failure == ERR_LIMIT)
+        cache_log(w->cache,
+                  "the changes to '%s' exceed what one close can publish, about 500 MiB; write "
+                  "the file inside pactfs txn",
+                  w->about.name);
     if (draft && w->lost)
         cache_log(w->cache, "changes to '%s' were not published; pactfs cache lists them as %s",
                   w->about.name, draft->id);
@@ -599,7 +619,8 @@ static void renew(struct writing *w)
         w->superseded = w->draft;
     w->draft = NULL;
     w->base = w->attr = (struct fs_attr){0};
-    w->direct = w->changed = false;
+    w->direct = w->changed = w->cut_short = false;
+    w->failure = OK;
     ranges_free(&w->dirty);
 }
 

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
@@ -373,6 +374,54 @@ static void a_failed_close_saves_the_changes_and_a_conflict_does_not(void **stat
     expect_saved(w, 0);
 }
 
+static void count_by_cause(void *ctx, const struct draft *draft)
+{
+    uint32_t *counts = ctx;
+    counts[draft->contents.failure == EDQUOT]++;
+    counts[2] += draft->contents.size == 3 * MIB + 11;
+}
+
+static void failed_closes_do_not_fill_the_cache(void **state)
+{
+    struct world *w = *state;
+    uint32_t counts[3] = {0}; /* of a crash; of an error; the newest */
+    open_file(w);
+    write_at(w, 0, MIB);
+    drop_file(w);
+    w->volume->refuses_writes = ERR_DQUOT;
+    for (uint64_t attempt = 0; attempt <= 11; attempt++) {
+        open_file(w);
+        for (uint64_t i = 0; i < 3; i++)
+            write_at(w, i * MIB + attempt, MIB);
+        assert_int_equal(close_file(w), ERR_DQUOT);
+        remount(w, 0);
+        assert_true(disk_usage(w->disk).drafts <= 16 * MIB);
+    }
+    draft_each(w->disk, count_by_cause, counts);
+    assert_true(counts[0] == 1 && counts[1] >= 2 && counts[2] == 1);
+}
+
+static void expect_cut_short(void *ctx, const struct draft *draft)
+{
+    assert_true(draft->contents.cut_short && draft->contents.failure == ENOBUFS);
+    (void)ctx;
+}
+
+static void a_refused_write_saves_the_earlier_ones(void **state)
+{
+    struct world *w = *state;
+    open_file(w);
+    write_at(w, 0, MIB);
+    w->volume->refuses_writes = ERR_LIMIT;
+    struct fs_op op = write_op(w, MIB, 10);
+    op.flags = FS_WRITE_CACHED; /* so that it goes to the primary at once */
+    assert_int_equal(ask(w, &op), ERR_LIMIT);
+    assert_int_equal(close_file(w), ERR_LIMIT);
+    remount(w, 0);
+    draft_each(w->disk, expect_cut_short, NULL);
+    expect_saved(w, 1);
+}
+
 static void changes_are_saved_if_the_file_changed_during_a_failover(void **state)
 {
     struct world *w = *state;
@@ -479,6 +528,8 @@ int main(void)
         TEST(the_primary_may_choose_the_times),
         TEST(a_file_larger_than_the_cache_is_written_and_read),
         TEST(a_failed_close_saves_the_changes_and_a_conflict_does_not),
+        TEST(failed_closes_do_not_fill_the_cache),
+        TEST(a_refused_write_saves_the_earlier_ones),
         TEST(changes_are_saved_if_the_file_changed_during_a_failover),
         TEST(the_least_recently_used_piece_is_evicted),
         TEST(random_sessions_match_the_model),
