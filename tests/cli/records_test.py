@@ -31,7 +31,7 @@ class Records(volume.Case):
         self.assertEqual(self.records('get', 'db', 'bolt'), b'007\n')
         listed = self.records('scan', 'db')
         self.assertEqual(listed.decode(), 'Z\t" "\nbolt\t007\nbolt-m4\t1e3\nböse\t"a\tb"\nnut\t2\n')
-        self.assertEqual(self.records('load', 'copy', feed=listed), b'Loaded 5 records into copy\n')
+        self.assertEqual(self.records('load', 'copy', '--no-header', feed=listed), b'Loaded 5 records into copy\n')
         self.assertEqual(self.records('scan', 'copy'), listed)
         self.assertEqual(self.keys('--from', 'bolt-m4', '--to', 'nut'), ['bolt-m4', 'böse', 'nut'])
         self.assertEqual(self.keys('--prefix', 'b', '--from', 'bolt-', '--to', 'z'), ['bolt-m4', 'böse'])
@@ -45,6 +45,12 @@ class Records(volume.Case):
             self.records('put', 'db', 'k', '--stdin', feed=value)
             self.assertEqual(self.records('get', 'db', 'k', '--raw'), value)
         self.assertEqual(json.loads(self.records('get', 'db', 'k', '--json')), {'ok': True, 'key': 'k', 'value_hex': '00ff'})
+
+    def test_a_doubtful_first_row_is_named(self):
+        for table, options, noted in ((b'name,line1\na,b\n', [], True), (b'name,line1\na,b\n', ['--no-header'], False), (b'a,1\nb,c\n', [], False)):
+            done = subprocess.run([os.path.abspath(volume.BINARY), 'records', 'load', 'db', *options], input=table, capture_output=True,
+                                  cwd=self.top, timeout=volume.TIMEOUT, check=True)
+            self.assertEqual(b'line 1 was loaded as a record' in done.stderr, noted)
 
     def test_other_programs(self):
         self.records('load', 'db', '--key', 'part', feed=b'count;part;bin\n250;bolt;A\n')
@@ -65,6 +71,7 @@ class Records(volume.Case):
         for words, feed, code, says in (
                 ('load db', b'a,1\nb,2\na,3\n', 1, "line 3: the key 'a' has another value in line 1"),
                 ('load new', b'a,1\nb\n', 1, 'line 2: the row has no separator'),
+                ('load db', b'name,city\nanna,Oslo\n', 1, 'line 1: this row has only words'),
                 ('load new missing', b'', 1, 'missing cannot be read'),
                 ('load new .', b'', 1, 'Is a directory'),
                 ('load text db', b'', 1, 'is not UTF-8'),

@@ -20,6 +20,7 @@ struct loading {
     sqlite3 *staging;
     sqlite3_stmt *sorted;
     uint64_t count; /* of distinct keys */
+    uint64_t doubtful_line;
 };
 
 /* --- the command line --- */
@@ -113,6 +114,7 @@ static int stage(struct loading *l)
         stored = store(insert, record.key, record.value);
     }
     int code = stored ? say_fault(l, import_fault(import)) : staging_failed(l);
+    l->doubtful_line = import_doubtful_line(import);
     import_free(import);
     sqlite3_finalize(insert);
     if (code == EXIT_DONE &&
@@ -193,6 +195,10 @@ int records_load(const struct arguments *arguments)
     sqlite3_close(l.staging);
     if (l.input && l.input != stdin)
         fclose(l.input);
+    if (code == EXIT_DONE && l.doubtful_line && !option_given(arguments, "--json"))
+        complain("note: line %llu was loaded as a record. If it is a header, delete that record, "
+                 "and use --header; --no-header omits this note",
+                 (unsigned long long)l.doubtful_line);
     if (code == EXIT_DONE && option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:I}", "ok", 1, "loaded", (json_int_t)l.count));
     else if (code == EXIT_DONE)

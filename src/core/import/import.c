@@ -25,7 +25,7 @@ struct import {
     uint64_t line; /* at `at` */
     bool begun, ended, any;
     struct csv_row row, header; /* header.count 0: there is none */
-    uint64_t row_line;
+    uint64_t row_line, doubtful_line;
     uint32_t width, key;
     struct text value;
     uint8_t raw[PIECE], decoded[SAVED_ROOM(PIECE)];
@@ -72,6 +72,7 @@ static void fill(struct import *im)
                        saved_decode(&im->saved, im->raw, len, im->decoded));
         im->ended = len < PIECE;
     }
+    INVARIANT(im->plain.len <= (size_t)2 * IMPORT_ROW_MAX + sizeof im->decoded); /* IM4 */
     if (im->ended && !saved_whole(&im->saved))
         fail(im, 0, "the table ends in the middle of a UTF-16 character; save it again");
     if (im->ended && im->plain.len && im->plain.data[im->plain.len - 1] == '\x1a')
@@ -239,6 +240,12 @@ static bool choose_header(struct import *im, const struct survey *survey, size_t
     if (unknown && survey->header_likely && check_width(im, &im->header))
         return fail(im, im->row_line,
                     "this row looks like a header; add --header if it is one, or else --no-header");
+    if (unknown && survey->rows > 1 && !survey->first_digit && check_width(im, &im->header))
+        return fail(im, im->row_line,
+                    "this row has only words, so it could be a header; add --header if it is one, "
+                    "or else --no-header");
+    if (unknown && survey->rows > 1 && !survey->first_number)
+        im->doubtful_line = im->row_line;
     im->header.count = 0;
     im->at = first_at;
     im->line = im->row_line;
@@ -318,6 +325,7 @@ bool import_next(struct import *im, struct import_record *out)
     if (!out->key.len)
         return fail(im, im->row_line, "the key, in column %u, is empty", im->key + 1);
     out->value = im->width == 2 ? csv_field(&im->row, 1 - im->key) : join_columns(im);
+    INVARIANT(text_length(out->key) == out->key.len && !im->fault.text[0]); /* IM2, IM3 */
     im->any = true;
     return true;
 }
@@ -335,6 +343,11 @@ struct import *import_new(const struct import_options *options)
 const struct import_fault *import_fault(const struct import *im)
 {
     return &im->fault;
+}
+
+uint64_t import_doubtful_line(const struct import *im)
+{
+    return im->doubtful_line;
 }
 
 void import_free(struct import *im)

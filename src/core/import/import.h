@@ -24,7 +24,8 @@ enum import_header { IMPORT_HEADER_UNKNOWN, IMPORT_HEADER_YES, IMPORT_HEADER_NO 
 
 struct import_options {
     struct csv_dialect dialect; /* separator 0: it is detected */
-    enum import_header header;  /* UNKNOWN: there is one if it names "key" and "value" */
+    enum import_header header;  /* UNKNOWN: there is one if it names "key" and "value". Another
+                                   first row is a record only if it is alone or has a digit */
     const char *key;            /* the key's column in the header; NULL: "key", or the first */
     uint64_t skip;              /* lines before the table */
     /* Returns the next bytes; fewer than `room` only at the end. */
@@ -49,6 +50,8 @@ struct import *import_new(const struct import_options *options);
 /* False at the end, or at a fault. A table without records is a fault. */
 bool import_next(struct import *import, struct import_record *out);
 const struct import_fault *import_fault(const struct import *import);
+/* The line of a first row that was taken as a record, although it could be a header; or 0. */
+uint64_t import_doubtful_line(const struct import *import);
 void import_free(struct import *import);
 
 #endif

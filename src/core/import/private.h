@@ -25,6 +25,8 @@ struct survey {
     bool decimal_commas; /* every comma stands between digits */
     bool title_likely;   /* the first row has one field, and most others have more */
     bool header_likely;  /* a column has a word in the first row, and only numbers below it */
+    bool first_digit;    /* the first row has a digit */
+    bool first_number;   /* and a field that is a number */
 };
 
 struct survey survey_with(const struct sample *sample, struct csv_dialect dialect);

@@ -24,6 +24,14 @@ static bool is_numeric(struct bytes field)
     return digit;
 }
 
+static bool has_digit(const struct text *text)
+{
+    for (size_t i = 0; i < text->len; i++)
+        if (is_digit((uint8_t)text->data[i]))
+            return true;
+    return false;
+}
+
 static bool has_only_decimal_commas(struct bytes field)
 {
     for (size_t i = 0; i < field.len; i++)
@@ -71,11 +79,13 @@ struct survey survey_with(const struct sample *sample, struct csv_dialect dialec
             continue;
         struct kinds kinds = survey_row(&survey, sample->row);
         lone_first |= survey.rows == 1 && sample->row->filled == 1;
+        survey.first_digit |= survey.rows == 1 && has_digit(&sample->row->storage);
         if (survey.rows == 1)
             first = kinds;
         else
             below = (struct kinds){below.words | kinds.words, below.numbers | kinds.numbers};
     }
+    survey.first_number = first.numbers != 0;
     survey.title_likely = lone_first && 2 * survey.split >= survey.rows;
     survey.header_likely = survey.rows > 2 && (first.words & below.numbers & ~below.words);
     return survey;
