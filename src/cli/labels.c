@@ -37,6 +37,19 @@ static json_t *changes_of(const struct arguments *arguments)
     return NULL;
 }
 
+static void warn_of_displaced(const json_t *displaced, const char *node)
+{
+    fflush(stdout);
+    for (size_t i = 0; i < json_array_size(displaced); i++) {
+        const json_t *one = json_array_get(displaced, i);
+        complain("warning: the volume '%s' is placed on %s, which %s no longer matches. %s",
+                 answer_text(one, "volume"), answer_text(one, "on_labels"), node,
+                 json_get_true(one, "moves")
+                     ? "Its replica there moves to another node"
+                     : "Its replica stays there until you label another node, or change --on");
+    }
+}
+
 int labels_command(const struct arguments *arguments, const struct cell_home *home,
                    const char *kind)
 {
@@ -58,6 +71,7 @@ int labels_command(const struct arguments *arguments, const struct cell_home *ho
     {
         printf("%s=%s\n", key, json_is_string(value) ? json_string_value(value) : "");
     }
+    warn_of_displaced(json_object_get(answer, "displaced"), arguments->words[1]);
     json_decref(answer);
     return EXIT_DONE;
 }

@@ -121,7 +121,8 @@ class Labels(Case):
         self.assertIn('0 of the nodes', self.pactfs('volume', 'create', 'v', '--on', 'rack=y', 'replicas=2', code=1))
         self.pactfs('volume', 'create', 'v', '--on', 'rack=x', 'replicas=2')
         self.assertEqual(self.members('v'), {1, 3})
-        self.pactfs('nodes', 'label', 'c', 'rack-')
+        self.assertEqual(self.pactfs('nodes', 'label', 'c', 'gpu=yes'), 'gpu=yes\nrack=x\n')
+        self.assertRegex(self.pactfs('nodes', 'label', 'c', 'rack-'), "warning: the volume 'v' is placed on rack=x, which c no .* stays")
         self.assertIn('rack=x; 1 of its replicas still on others', self.pactfs('volume', 'show', 'v'))
         self.pactfs('nodes', 'label', 'b', 'rack=x')
         self.wait_for('the replica follows the label', lambda: self.members('v') == {1, 2})
@@ -129,6 +130,8 @@ class Labels(Case):
         self.wait_for('names replace the selector', lambda: 'a, b and nowhere else' in self.pactfs('volume', 'show', 'v'))
         self.pactfs('volume', 'set', 'v', '--on', 'rack!=y')
         self.wait_for('the selector is back', lambda: 'labels rack!=y\n' in self.pactfs('volume', 'show', 'v'))
+        self.assertEqual(json.loads(self.pactfs('nodes', 'label', 'b', 'rack=y', '--json'))['displaced'],
+                         [{'volume': 'v', 'on_labels': 'rack!=y', 'moves': True}])
 
 
 @cell.unittest.skipUnless(SLAPD and shutil.which('ldapmodify'), 'slapd and ldap-utils are not installed')

@@ -72,9 +72,11 @@ const char *labels_asked(struct ask *ask)
     return are_known(ask) ? selector : NULL;
 }
 
-/* The key of the labels that the request is about. False: the request has been failed. */
-static bool asked_key(struct ask *ask, char key[REGISTRY_KEY_MAX + 1])
+/* The key of the labels that the request is about, and the node's number or 0. False: the request
+ * has been failed. */
+static bool asked_key(struct ask *ask, char key[REGISTRY_KEY_MAX + 1], uint32_t *number)
 {
+    *number = 0;
     if (!are_known(ask))
         return false;
     if (json_object_get(ask->json, "volume") || ask->role == GATE_GUEST) { /* LC1 */
@@ -84,21 +86,24 @@ static bool asked_key(struct ask *ask, char key[REGISTRY_KEY_MAX + 1])
         return volume != NULL;
     }
     const struct cell_node *node = ask_node(ask, "node");
-    if (node)
-        record_key_number(key, "label/node", node->record.number);
-    return node != NULL;
+    if (!node)
+        return false;
+    *number = node->record.number;
+    record_key_number(key, "label/node", *number);
+    return true;
 }
 
-static void answer(struct ask *ask, const char *labels)
+static json_t *answer_with(const char *labels)
 {
-    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "labels", labels_json(labels)));
+    return json_pack("{s:b, s:o}", "ok", 1, "labels", labels_json(labels));
 }
 
 void request_labels(struct ask *ask)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    if (asked_key(ask, key))
-        answer(ask, labels_at(ask->cell, key));
+    uint32_t node;
+    if (asked_key(ask, key, &node))
+        ask_finish(ask, answer_with(labels_at(ask->cell, key)));
 }
 
 /* --- changing --- */
@@ -107,7 +112,8 @@ struct labelling {
     struct edit edit; /* first */
     struct ask *ask;
     char key[REGISTRY_KEY_MAX + 1];
-    struct text labels;
+    uint32_t node; /* 0: they are a volume's */
+    struct text before, labels;
     uint64_t revision; /* that the change replaces */
     struct store_error error;
     struct env_timer timer;
@@ -122,7 +128,9 @@ static enum err labelling_make(struct edit *edit)
     labelling->error.text[0] = '\0';
     edit_expect(edit, labelling->key, labelling->revision);
     text_clear(&labelling->labels);
-    text_add(&labelling->labels, "%s", labels_at(edit->cell, labelling->key));
+    text_clear(&labelling->before);
+    text_add(&labelling->before, "%s", labels_at(edit->cell, labelling->key));
+    text_add(&labelling->labels, "%s", text_string(&labelling->before));
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *word = json_string_value(json_array_get(changes, i));
         enum err err = labels_change(&labelling->labels, word ? word : "", &labelling->error);
@@ -138,6 +146,7 @@ static enum err labelling_make(struct edit *edit)
 
 static void labelling_free(struct labelling *labelling)
 {
+    text_free(&labelling->before);
     text_free(&labelling->labels);
     free(labelling);
 }
@@ -154,7 +163,13 @@ static void answer_when_visible(struct env_timer *timer)
         return;
     }
     cell->env->ops->timer_stop(cell->env, timer);
-    answer(labelling->ask, text_string(&labelling->labels));
+    const char *labels = text_string(&labelling->labels);
+    json_t *answer = answer_with(labels);
+    if (labelling->node)
+        json_object_set_new(
+            answer, "displaced",
+            place_displaced(cell, labelling->node, text_string(&labelling->before), labels));
+    ask_finish(labelling->ask, answer);
     labelling_free(labelling);
 }
 
@@ -179,7 +194,7 @@ void request_label(struct ask *ask)
     struct labelling *labelling =
         edit_new(sizeof *labelling, ask->cell, labelling_make, labelling_done);
     labelling->ask = ask;
-    if (asked_key(ask, labelling->key))
+    if (asked_key(ask, labelling->key, &labelling->node))
         edit_begin(&labelling->edit);
     else
         labelling_free(labelling);

@@ -61,6 +61,9 @@ void place_put(struct edit *edit, const uint8_t uuid[16], const struct placement
                const char *selector);
 /* Adds "on_labels" and "misplaced", the replicas on other nodes, if the volume has a selector. */
 void place_report(struct cell *cell, const struct cell_volume *volume, json_t *line);
+/* The volumes with a replica on this node whose selector matches the labels `before`, but not those
+ * `after`: [{"volume", "on_labels", "moves": another node can take the replica}]. */
+json_t *place_displaced(struct cell *cell, uint32_t node, const char *before, const char *after);
 /* At the leader, once a second: placement follows the labels, and orphaned keys are deleted. */
 void place_tick(struct cell *cell);
 

@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/maintenance.h"
@@ -96,19 +97,63 @@ enum err place_choose(struct cell *cell, const struct place_wish *wish, struct p
     return OK;
 }
 
-void place_report(struct cell *cell, const struct cell_volume *volume, json_t *line)
+static uint32_t count_misplaced(struct cell *cell, const struct cell_volume *volume,
+                                const char *selector)
 {
-    const char *selector = place_selector(cell, volume);
     uint32_t misplaced = 0;
-    if (!selector[0])
-        return;
     for (uint32_t i = 0; i < volume->record.replica_count; i++) {
         const struct cell_node *node = cell_node(cell, volume->record.replicas[i]);
         misplaced += node && !contract_mentions(&volume->contract, node->record.name) &&
                      !selector_matches(selector, labels_of_node(cell, node->record.number));
     }
+    return misplaced;
+}
+
+void place_report(struct cell *cell, const struct cell_volume *volume, json_t *line)
+{
+    const char *selector = place_selector(cell, volume);
+    if (!selector[0])
+        return;
     json_object_set_new(line, "on_labels", json_string(selector));
-    json_object_set_new(line, "misplaced", json_number(misplaced));
+    json_object_set_new(line, "misplaced", json_number(count_misplaced(cell, volume, selector)));
+}
+
+static bool has_replica(const struct cell_volume *volume, uint32_t node)
+{
+    for (uint32_t i = 0; i < volume->record.replica_count; i++)
+        if (volume->record.replicas[i] == node)
+            return true;
+    return false;
+}
+
+static bool can_move(struct cell *cell, const struct cell_volume *volume, const char *selector)
+{
+    uint32_t spares = 0;
+    for (uint32_t i = 0; i < cell->node_count; i++) {
+        const struct record_node *node = &cell->nodes[i].record;
+        spares += !node->leaving && node_alive(cell, node->number) &&
+                  !has_replica(volume, node->number) &&
+                  selector_matches(selector, labels_of_node(cell, node->number));
+    }
+    return spares > 0 && spares >= count_misplaced(cell, volume, selector);
+}
+
+json_t *place_displaced(struct cell *cell, uint32_t node, const char *before, const char *after)
+{
+    const struct cell_node *known = cell_node(cell, node);
+    json_t *displaced = json_array();
+    for (const struct cell_volume *v = cell->volumes; known && v; v = v->next) {
+        const char *selector = place_selector(cell, v);
+        if (!selector[0] || !v->sound || v->record.deleted || !has_replica(v, node) ||
+            contract_traits(&v->contract)->byzantine ||
+            contract_mentions(&v->contract, known->record.name) ||
+            !selector_matches(selector, before) || selector_matches(selector, after))
+            continue;
+        json_array_append_new(displaced,
+                              json_pack("{s:s, s:s, s:b}", "volume", v->record.name, "on_labels",
+                                        selector, "moves", can_move(cell, v, selector)));
+    }
+    return displaced;
 }
 
 /* --- the leader --- */
