@@ -15,9 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
-#include <time.h>
 
-#include "latency.h"
+#include "answers.h"
 
 struct head {
     uint32_t node, answers; /* answers: it is one, to this message */
@@ -26,38 +25,16 @@ struct head {
 
 static struct {
     cpg_handle_t cpg;
-    uint32_t self, size, outstanding, members;
-    uint64_t count, said, sure, began_ns;
-    uint64_t *at_ns;
-    uint8_t *answered;
+    struct answers run;
     struct head *owed; /* answers that could not be sent yet */
     uint64_t owed_first, owed_end;
     uint8_t data[SIZE];
 } me;
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
-
 static int send_one(const struct head *head, size_t size)
 {
     struct iovec pieces[] = {{(void *)(uintptr_t)head, sizeof *head}, {me.data, size}};
     return cpg_mcast_joined(me.cpg, CPG_TYPE_AGREED, pieces, size ? 2 : 1) == CS_OK;
-}
-
-static void answered(uint64_t number)
-{
-    if (++me.answered[number] < NODES)
-        return;
-    uint64_t now = now_ns();
-    me.at_ns[number] = now - me.at_ns[number];
-    if (me.sure++ == FIRST)
-        me.began_ns = now;
-    if (me.sure == me.count)
-        report(me.at_ns, me.count, now_ns() - me.began_ns);
 }
 
 static void delivered(cpg_handle_t cpg, const struct cpg_name *group, uint32_t node, uint32_t pid,
@@ -67,11 +44,10 @@ static void delivered(cpg_handle_t cpg, const struct cpg_name *group, uint32_t n
     (void)cpg, (void)group, (void)node, (void)pid, (void)len;
     memcpy(&head, message, sizeof head);
     if (head.answers) {
-        if (me.self == SAYS)
-            answered(head.number);
+        answers_count(&me.run, head.number);
         return;
     }
-    me.owed[me.owed_end++ % me.count] = (struct head){me.self, 1, head.number};
+    me.owed[me.owed_end++ % me.run.count] = (struct head){me.run.self, 1, head.number};
 }
 
 static void changed(cpg_handle_t cpg, const struct cpg_name *group,
@@ -81,20 +57,18 @@ static void changed(cpg_handle_t cpg, const struct cpg_name *group,
 {
     (void)cpg, (void)group, (void)members, (void)left, (void)left_count, (void)joined;
     (void)joined_count;
-    me.members = (uint32_t)count;
+    me.run.members = (uint32_t)count;
 }
 
 static void say_more(void)
 {
-    while (me.owed_first < me.owed_end && send_one(&me.owed[me.owed_first % me.count], 0))
+    while (me.owed_first < me.owed_end && send_one(&me.owed[me.owed_first % me.run.count], 0))
         me.owed_first++;
-    while (me.self == SAYS && me.members == NODES && me.said < me.count &&
-           me.said - me.sure < me.outstanding) {
-        struct head head = {me.self, 0, me.said};
-        me.at_ns[me.said] = now_ns();
-        if (!send_one(&head, me.size))
+    while (answers_next(&me.run)) {
+        struct head head = {me.run.self, 0, me.run.said};
+        if (!send_one(&head, me.run.size))
             break;
-        me.said++;
+        me.run.said++;
     }
 }
 
@@ -105,14 +79,10 @@ int main(int argc, char **argv)
     int fd;
     if (argc != 5)
         return 2;
-    me.self = (uint32_t)strtoul(argv[1], NULL, 10);
-    me.size = (uint32_t)strtoul(argv[2], NULL, 10);
-    me.outstanding = (uint32_t)strtoul(argv[3], NULL, 10);
-    me.count = FIRST + strtoull(argv[4], NULL, 10);
-    me.at_ns = calloc(me.count, sizeof *me.at_ns);
-    me.answered = calloc(me.count, 1);
-    me.owed = calloc(me.count, sizeof *me.owed);
-    if (!me.at_ns || !me.answered || !me.owed || cpg_initialize(&me.cpg, &callbacks) != CS_OK ||
+    if (!answers_begin(&me.run, argv + 1))
+        return 1;
+    me.owed = calloc(me.run.count, sizeof *me.owed);
+    if (!me.owed || cpg_initialize(&me.cpg, &callbacks) != CS_OK ||
         cpg_join(me.cpg, &group) != CS_OK || cpg_fd_get(me.cpg, &fd) != CS_OK) {
         fprintf(stderr, "corosync does not answer\n");
         return 1;

@@ -13,29 +13,18 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "latency.h"
+#include "answers.h"
 
 #define BUFFER (8u << 20)
 
 static struct {
-    uint32_t self, size, outstanding, members;
-    uint64_t count, said, sure, began_ns;
-    uint64_t *at_ns;
-    uint8_t *answered;
+    struct answers run;
     int to, from;
     size_t unsent, unread;
     char out[BUFFER], in[BUFFER];
 } me;
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
 
 static void add_line(char kind, uint64_t number, size_t padding)
 {
@@ -48,30 +37,18 @@ static void add_line(char kind, uint64_t number, size_t padding)
     me.out[me.unsent++] = '\n';
 }
 
-static void answered(uint64_t number)
-{
-    if (number >= me.count || ++me.answered[number] < NODES)
-        return;
-    uint64_t now = now_ns();
-    me.at_ns[number] = now - me.at_ns[number];
-    if (me.sure++ == FIRST)
-        me.began_ns = now;
-    if (me.sure == me.count)
-        report(me.at_ns, me.count, now_ns() - me.began_ns);
-}
-
 static void take_line(const char *line)
 {
     const char *text = strchr(line, ':');
     if (!text)
         exit(1);
     if (strncmp(line, "view ", 5) == 0) {
-        for (me.members = 0; *text; text++)
-            me.members += *text == ' ';
+        for (me.run.members = 0; *text; text++)
+            me.run.members += *text == ' ';
     } else if (text[2] == 'm') {
         add_line('a', strtoull(text + 3, NULL, 10), 0);
-    } else if (me.self == SAYS) {
-        answered(strtoull(text + 3, NULL, 10));
+    } else {
+        answers_count(&me.run, strtoull(text + 3, NULL, 10));
     }
 }
 
@@ -92,11 +69,8 @@ static void read_lines(void)
 
 static void say_more(void)
 {
-    while (me.self == SAYS && me.members == NODES && me.said < me.count &&
-           me.said - me.sure < me.outstanding) {
-        me.at_ns[me.said] = now_ns();
-        add_line('m', me.said++, me.size);
-    }
+    while (answers_next(&me.run))
+        add_line('m', me.run.said++, me.run.size);
     ssize_t written = me.unsent ? write(me.to, me.out, me.unsent) : 0;
     if (written <= 0)
         return;
@@ -127,13 +101,7 @@ int main(int argc, char **argv)
 {
     if (argc < 6)
         return 2;
-    me.self = (uint32_t)strtoul(argv[1], NULL, 10);
-    me.size = (uint32_t)strtoul(argv[2], NULL, 10);
-    me.outstanding = (uint32_t)strtoul(argv[3], NULL, 10);
-    me.count = FIRST + strtoull(argv[4], NULL, 10);
-    me.at_ns = calloc(me.count, sizeof *me.at_ns);
-    me.answered = calloc(me.count, 1);
-    if (!me.at_ns || !me.answered)
+    if (!answers_begin(&me.run, argv + 1))
         return 1;
     start(argv + 5);
     for (;;) {

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """How fast three machines order messages: `pactfs group` and its protocol alone, beside corosync's closed process groups (CPG).
 
-  bench/multicast.py [--build DIR] [--rounds N] [--count N] [--json FILE]
+  bench/multicast.py [--build DIR] [--rounds N] [--count N] [--orders LIST] [--no-cast] [--json FILE]
 
 One of three members says messages of 64 bytes and of 4 KiB, one and 64 at a time, and counts each when all three have it. With
 `pactfs group` and with corosync, all three programs answer each message through the group. The machines are network namespaces
@@ -90,11 +90,15 @@ class Cast:
 
 class Group:
     """A node on each machine, and a program at the other end of the pipes of `pactfs group`."""
-    name = 'pactfs group'
 
-    def __init__(self, made, top, build):
+    def __init__(self, made, top, order):
+        self.name, self.order = f'pactfs group, {order}', order
         self.program, self.started, self.size = os.path.join(top, 'group_lines'), 0, len(made)
-        subprocess.run(['cc', '-O2', '-D_GNU_SOURCE', '-o', self.program, os.path.join(TOP, 'bench', 'group_lines.c')], check=True)
+
+    @staticmethod
+    def prepare(made, top, build):
+        subprocess.run(['cc', '-O2', '-D_GNU_SOURCE', '-o', os.path.join(top, 'group_lines'), os.path.join(TOP, 'bench', 'group_lines.c')],
+                       check=True)
         machines.BINARY = os.path.join(build, 'pactfs')
         made[0].init()
         for machine in made[1:]:
@@ -102,9 +106,9 @@ class Group:
         machines.until('the registry has three members', lambda: len(made[0].json('status')['registry']['members']) == len(made))
 
     def start(self, machine, words, **options):
-        group = f'bench{self.started // self.size}'  # a new one for each measurement
+        group = f'{self.order}{self.started // self.size}'  # a new one for each measurement
         self.started += 1
-        return machine.popen(self.program, str(machine.number), *words, machines.BINARY, 'group', group, '--order', 'sequencer',
+        return machine.popen(self.program, str(machine.number), *words, machines.BINARY, 'group', group, '--order', self.order,
                              '--home', machine.home, **options)
 
     def close(self):
@@ -129,6 +133,8 @@ def main():
     parser.add_argument('--build', default=os.path.join(TOP, 'build'))
     parser.add_argument('--rounds', type=int, default=5)
     parser.add_argument('--count', type=int, default=40000)
+    parser.add_argument('--orders', default='sequencer', help='of pactfs group, separated by commas')
+    parser.add_argument('--no-cast', action='store_true', help='leave out the protocol alone, which needs cast_bench')
     parser.add_argument('--json')
     options = parser.parse_args()
     found = {}
@@ -136,7 +142,9 @@ def main():
         made = [all_machines.add(name) for name in 'abc']
         systems = []
         try:
-            for system in (Group, Cast, Cpg):
+            Group.prepare(made, all_machines.top, os.path.abspath(options.build))
+            systems += [Group(made, all_machines.top, order) for order in options.orders.split(',')]
+            for system in (Cpg,) if options.no_cast else (Cast, Cpg):
                 systems.append(system(made, all_machines.top, os.path.abspath(options.build)))
             for _ in range(options.rounds):
                 for shape in SHAPES:
@@ -149,7 +157,7 @@ def main():
     for (shape, name), some in sorted(found.items()):
         rows.append({'bytes': shape[0], 'outstanding': shape[1], 'system': name,
                      **{what: statistics.median(one[what] for one in some) for what in ('median_us', 'per_second')}})
-        print('{bytes:5} bytes, {outstanding:2} at a time  {system:14} {median_us:9.1f} us  {per_second:9.0f} a second'.format(**rows[-1]))
+        print('{bytes:5} bytes, {outstanding:2} at a time  {system:24} {median_us:9.1f} us  {per_second:9.0f} a second'.format(**rows[-1]))
     if options.json:
         with open(options.json, 'w', encoding='utf-8') as file:
             json.dump(rows, file, indent=1)
