@@ -99,8 +99,8 @@ void cast_done(struct cast *cast, uint64_t now, uint64_t place);
 void cast_leave(struct cast *cast, uint64_t now);
 /* The owner knows that this member has ended, or is about to. Nobody waits for it any longer. */
 void cast_lost(struct cast *cast, uint64_t now, const struct cast_member *member);
-/* The member's messages are delayed by a slow link that makes progress. It counts as heard, and gets
- * up to CAST_DELAY_FACTOR times timing.suspect to catch up or to answer. */
+/* The member's messages are delayed by a slow link that makes progress. It counts as heard, and
+ * gets up to CAST_DELAY_FACTOR times timing.suspect to catch up or to answer. */
 void cast_delayed(struct cast *cast, uint64_t now, const struct cast_member *member);
 /* For the rest of this view, the member gets an acknowledgement of every delivery, and not only of
  * its own messages. So it learns without delay what is sure. */

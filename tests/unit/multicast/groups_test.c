@@ -404,7 +404,7 @@ static void a_slow_replica_slows_the_senders(void **state)
     end();
 }
 
-/* Node 1 has the sequencer. Each message takes 8 s on a link of node 3; a member joins meanwhile. */
+/* Node 1 has the sequencer. A megabyte takes 8 s on a link of node 3. A member joins meanwhile. */
 static void run_on_a_slow_link(enum cast_order order, uint32_t sender, size_t size)
 {
     const uint32_t count = (uint32_t)(3 * (size_t)GROUP_MESSAGE_MAX / size);
