@@ -39,7 +39,7 @@ reconcile: all ## random commands on both sides of a partition, 2,000 histories 
 	@scripts/deps build test
 	@tests/chaos/reconcile.py --pactfs $(PACTFS) $(RECONCILE)
 
-guest: ## mounts at boot, with systemd and autofs, on a machine of their own under QEMU
+guest: ## what needs QEMU: mounts at boot, the NFS server, live migration
 	@scripts/deps build test all guest
 	@scripts/build $(BUILD) product
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
