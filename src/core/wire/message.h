@@ -150,6 +150,8 @@ struct message_visit {
                                other REQUEST: it rests on a lock of that era; RENEWED: that of the
                                locks that the session has here. 0: none */
     uint32_t asker;         /* between replicas: the client that this is of, or for */
+    uint64_t moves;         /* all that a client says: how often it has turned to a replica that
+                               keeps locks alone. 0: its locks do not move with it */
 };
 
 /* What a disk has left for the volume, in bytes; total 0: nothing is said. */

@@ -23,7 +23,7 @@ static bool unpack_seal(ProtobufCBinaryData binary, uint8_t seal[ENV_SEAL])
 
 Pactfs__Wire__Visit *wire_pack_visit(const struct message_visit *visit, struct arena *arena)
 {
-    if (!visit->noted && !visit->fence && !visit->asker &&
+    if (!visit->noted && !visit->fence && !visit->asker && !visit->moves &&
         memcmp(visit->seal, no_seal, ENV_SEAL) == 0)
         return NULL;
     Pactfs__Wire__Visit *out = arena_alloc(arena, sizeof *out);
@@ -32,6 +32,7 @@ Pactfs__Wire__Visit *wire_pack_visit(const struct message_visit *visit, struct a
     out->noted = visit->noted;
     out->fence = visit->fence;
     out->asker = visit->asker;
+    out->moves = visit->moves;
     return out;
 }
 
@@ -42,6 +43,7 @@ bool wire_unpack_visit(const Pactfs__Wire__Visit *visit, struct message_visit *o
     out->noted = visit->noted;
     out->fence = visit->fence;
     out->asker = visit->asker;
+    out->moves = visit->moves;
     return unpack_seal(visit->seal, out->seal);
 }
 

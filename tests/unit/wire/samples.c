@@ -77,7 +77,7 @@ static const struct message whole = {
     .lease =
         {.left_ns = 800000000, .epoch = UINT64_MAX, .salt = 1, .known = true, .exclusive = true},
     .behind = {.able = true, .sequence = 9, .after = 8, .first = 7, .from = 1, .to = UINT64_MAX},
-    .visit = {.seal = VOLUME, .noted = UINT64_MAX, .fence = 7, .asker = UINT32_MAX},
+    .visit = {.seal = VOLUME, .noted = UINT64_MAX, .fence = 7, .asker = UINT32_MAX, .moves = 3},
     .err = ERR_NO_VOLUME,
     .view = VIEW,
     .stamp = {1234567, 1},
@@ -297,7 +297,7 @@ static bool same_handle(const struct fs_handle *a, const struct fs_handle *b)
 static bool same_visit(const struct message_visit *a, const struct message_visit *b)
 {
     return a->noted == b->noted && a->fence == b->fence && a->asker == b->asker &&
-           memcmp(a->seal, b->seal, sizeof a->seal) == 0;
+           a->moves == b->moves && memcmp(a->seal, b->seal, sizeof a->seal) == 0;
 }
 
 static bool same_op(const struct fs_op *a, const struct fs_op *b)

@@ -19,6 +19,8 @@
  *        alone for a while that doubles: programs wait each time that it is tried.
  *   NR4  A replica that is behind is asked again, and others are, in turn. When none has had what
  *        was seen here for options.forgets_ns, that is forgotten, and the owner is told.
+ *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
+ *        reclaims them only at the replica that it asks (Z9 of replica/clients/stateless.c).
  */
 #include <string.h>
 
@@ -79,6 +81,8 @@ static void leave(struct remote *remote)
 
 static void go_to(struct remote *remote, uint32_t node)
 {
+    if (!remote->options.hosted) /* NR5 */
+        remote->route.moves++;
     remote->route.way = node;
     remote->route.heard_ns = remote_now(remote);
 }

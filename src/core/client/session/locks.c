@@ -419,6 +419,8 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
     if (!remote->session || message->session != remote->session ||
         message->number < remote->locks.claimed)
         return;
+    if (remote->route.moves && !remote->route.ops->speaks(remote, from)) /* route_near.c, NR5 */
+        return;
     remote->locks.claimed = message->number;
     weaken(remote);
     uint32_t count = lock_count(remote->locks.table, 0);

@@ -41,6 +41,7 @@ struct message remote_message(const struct remote *remote, enum message_kind kin
     struct message message = {.kind = kind, .number = remote->route.view.number};
     memcpy(message.volume, remote->options.volume, sizeof message.volume);
     memcpy(message.visit.seal, remote->seal, sizeof message.visit.seal);
+    message.visit.moves = remote->route.moves;
     return message;
 }
 

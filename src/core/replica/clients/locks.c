@@ -131,12 +131,42 @@ static void tell_session(struct clients *c, const struct session *session, enum 
 
 /* --- what the sessions hold, in a new reign --- */
 
+void locks_ask_claim(struct clients *c, const struct session *session)
+{
+    tell_session(c, session, MESSAGE_CLAIM, c->group->reign);
+}
+
+static uint32_t grant_place(uint64_t ino)
+{
+    return (uint32_t)checksum64(&ino, sizeof ino, 0) & (LOCKS_GRANTS - 1);
+}
+
+static void note_grant(struct clients *c, uint64_t session, uint64_t ino)
+{
+    struct last_grant *last = &c->locks.grants[grant_place(ino)];
+    uint64_t other_ns = last->session == session ? last->other_ns : last->ns;
+    *last = (struct last_grant){session, now_ns(c), other_ns};
+}
+
+bool locks_undisputed(const struct clients *c, const struct message *m)
+{
+    for (uint32_t i = 0; i < m->lock_count; i++) {
+        const struct last_grant *last = &c->locks.grants[grant_place(m->locks[i].ino)];
+        uint64_t granted_ns = last->session == m->session ? last->other_ns : last->ns, holder;
+        struct lock found;
+        if (lock_test(c->locks.table, m->session, &m->locks[i], &found, &holder) ||
+            (granted_ns && now_ns(c) - granted_ns <= c->server->silence(&c->timing)))
+            return false;
+    }
+    return true;
+}
+
 static void ask_claims(struct clients *c)
 {
     struct session *session;
     RB_FOREACH(session, sessions, &c->sessions)
     if (session->marked && !session->claimed)
-        tell_session(c, session, MESSAGE_CLAIM, c->group->reign);
+        locks_ask_claim(c, session);
 }
 
 void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
@@ -279,6 +309,8 @@ struct stamp locks_execute(struct call *call, struct stamp need)
         if (*err != OK)
             give_back(c, call);
     }
+    if (*err == OK && op->lock.type == LOCK_EXCLUSIVE)
+        note_grant(c, call->session, op->lock.ino);
     if (*err != ERR_AGAIN) { /* K5 */
         struct slot *slot = call_slot(call);
         slot->failed = call->serial;

@@ -8,12 +8,21 @@
 #include "core/lock/table.h"
 #include "core/replica/clients/serve.h"
 
+#define LOCKS_GRANTS 256u /* a power of two */
+
+/* When an exclusive lock was given last, on any of the files that share this place. */
+struct last_grant {
+    uint64_t session, ns; /* session 0: never */
+    uint64_t other_ns;    /* to another session than that; 0: never */
+};
+
 struct locks {
     struct lock_table *table;      /* NULL: not the primary */
     bool claiming;                 /* not all have said what they hold */
     bool wanted;                   /* somebody asked for a lock meanwhile */
     uint64_t serves_since, looked; /* the lease was held at each look since; the last look */
     uint64_t doomed;               /* a silent session that holds what somebody wants */
+    struct last_grant grants[LOCKS_GRANTS];
 };
 
 /* A reign begins: the sessions have been loaded, locks_loaded was called for each of their objects.
@@ -24,6 +33,10 @@ void locks_loaded(struct session *session, uint64_t slot);
 /* The file service has nothing against this FS_LOCK: sets the answer. Returns what it rests on;
  * `need` is that of what was read. */
 struct stamp locks_execute(struct call *call, struct stamp need);
+void locks_ask_claim(struct clients *c, const struct session *session);
+/* Of a CLAIMED with locks that another replica gave: no other session has one of them here, nor has
+ * had an exclusive lock on their files while they may have been held. In doubt false. */
+bool locks_undisputed(const struct clients *c, const struct message *message);
 void locks_claimed(struct clients *c, uint32_t from, const struct message *message);
 /* `record` says that the session has ended; STAMP_ZERO: nothing has to. */
 void locks_session_ended(struct clients *c, uint64_t id, struct stamp record);

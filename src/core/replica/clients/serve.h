@@ -54,6 +54,7 @@ struct session {
     uint64_t removes_in;  /* the directory in which it has removed a name last: lease_ahead.c */
     bool marked, claimed; /* it may hold locks; it has said which: see locks.c */
     uint64_t era;         /* stateless.c: of its locks */
+    uint64_t moves;       /* stateless.c: as it has counted them */
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
     struct stamp mark;    /* of the record that says so */
     struct write_back write_back;

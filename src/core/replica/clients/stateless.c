@@ -25,12 +25,16 @@
  *       and nobody here knows that it is open.
  *   Z8  A file without a name is reclaimed when all clients that are there could say that they have
  *       it open, and none has: see orphans.c.
+ *   Z9  Where each replica keeps locks alone, a client that has moved reclaims its locks before
+ *       anything rests on them, and what it had here before counts no more. It loses them if
+ *       another client has, or has just had, a lock here that they should have kept out.
  *
  * Sources: Sandberg et al., "Design and implementation of the Sun network filesystem" (1985),
  * sections on the server's statelessness; Gray and Cheriton, "Leases" (1989); RFC 1813, section 4.
  */
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
 
 /* --- seals: Z1 --- */
@@ -244,7 +248,7 @@ static void take_back(struct clients *c)
     struct session *visitor, *next;
     for (visitor = RB_MIN(sessions, &c->sessions); visitor; visitor = next) {
         next = RB_NEXT(sessions, &c->sessions, visitor);
-        bool late = !visitor->claimed && !c->locks.claiming;
+        bool late = !visitor->claimed && !c->locks.claiming && !visitor->moves;
         if (!late && !session_is_silent(c, visitor))
             continue;
         MARK(visitor_gone);
@@ -265,7 +269,48 @@ static bool may_claim_yet(struct clients *c, const struct message *m)
 {
     const struct session *visitor = session_find(c, m->session);
     bool later = visitor && visitor->era > m->visit.fence;
-    return m->visit.fence && c->locks.claiming && !later && !(visitor && visitor->claimed);
+    bool expected = c->locks.claiming || (visitor && visitor->moves);
+    return m->visit.fence && expected && !later && !(visitor && visitor->claimed);
+}
+
+/* --- locks that move with their client: Z9 --- */
+
+/* NULL: the message is from before its last move, or its locks of that era are lost. */
+static struct session *mover_heard(struct clients *c, uint32_t from, const struct message *m)
+{
+    struct session *visitor = visitor_find(c, m->session, m->visit.fence);
+    INVARIANT(m->visit.moves && m->visit.fence);
+    if (!visitor && m->kind != MESSAGE_CLAIMED) {
+        visitor = visitor_add(c, m->session, m->visit.fence);
+        visitor->moves = m->visit.moves;
+        /* Who brings locks along renews them here before it asks for another. */
+        visitor->claimed &= m->kind == MESSAGE_REQUEST && m->op.code == FS_LOCK;
+    }
+    if (!visitor || visitor->era != m->visit.fence || visitor->moves > m->visit.moves)
+        return NULL;
+    if (visitor->moves < m->visit.moves) {
+        visitor->moves = m->visit.moves;
+        visitor->claimed = false;
+        locks_session_ended(c, visitor->id, STAMP_ZERO);
+    }
+    session_heard(c, visitor, from, m);
+    return visitor;
+}
+
+/* False: the message is to be ignored. */
+static bool follow_move(struct clients *c, uint32_t from, const struct message *m)
+{
+    struct session *visitor = mover_heard(c, from, m);
+    if (!visitor || visitor->claimed)
+        return m->kind != MESSAGE_CLAIMED;
+    if (m->kind != MESSAGE_CLAIMED) {
+        locks_ask_claim(c, visitor);
+        return true;
+    }
+    if (locks_undisputed(c, m))
+        return true;
+    visitor->era++; /* as the client's, when it has been told */
+    return false;
 }
 
 /* --- what clients say --- */
@@ -285,6 +330,9 @@ static struct transaction *hosted(const struct clients *c, const struct message 
 static bool hears(struct clients *c, uint32_t from, const struct message *m)
 {
     if (!knows(c, from, m))
+        return false;
+    if (m->visit.moves && m->visit.fence && leads(c) &&
+        contract_traits(&c->contract)->independent && !follow_move(c, from, m))
         return false;
     if (m->kind == MESSAGE_REQUEST)
         return true;
