@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Both sides of a partition change git repositories and SQLite databases. Afterwards each side's version opens, passes the program's own
-check, and is exactly what that side had. With PACTFS_SOAK=1 each has 50 MB. Arguments: as for unittest, such as Edge.
+check, and is exactly what that side had. With PACTFS_SOAK=1 each has 50 MB. A file that stays open meanwhile stays with its side's
+version in every system call. Arguments: as for unittest, such as Edge.
 """
 import os
 import pathlib
@@ -14,6 +15,7 @@ import unittest
 
 import shell
 import two_sides
+from holder import Holder
 from programs import GIT
 
 SIZE = 50_000_000 if os.environ.get('PACTFS_SOAK') else 300_000
@@ -22,6 +24,12 @@ REPOSITORIES = ('commit', 'repack')
 # Each connection of a database begins with these lines. `wal` leaves its changes in the write-ahead log; `open` stays open during the merge.
 DATABASES = {'journal': '', 'open': '', 'wal': '.dbconfig no_ckpt_on_close on\npragma locking_mode = exclusive;\npragma journal_mode = wal;\n'}
 DIGEST = '.sha3sum\n'
+# What a program sees of its open file. Each is the first use of a descriptor after the merge.
+VIEWS = {'fstat': 'b"%d" % os.fstat(fd).st_size', 'end': 'b"%d" % os.lseek(fd, 0, os.SEEK_END)', 'hole': 'b"%d" % os.lseek(fd, 0, os.SEEK_HOLE)',
+         'number': 'b"%d" % os.fstat(fd).st_ino', 'read': 'os.pread(fd, 99, 0)', 'mmap': 'mmap.mmap(fd, 0)[:]',
+         'copy': '[(os.copy_file_range(fd, to, 5, 0, 0), os.pread(to, 99, 0), os.close(to))[1] for to in [os.open(f"{path}.{os.getpid()}", os.O_RDWR | os.O_CREAT)]][0]',
+         'lock': 'fcntl.lockf(fd, fcntl.LOCK_EX)'}
+CONTENTS = (b'short', b'the longer version')
 
 
 def sqlite(folder, script):
@@ -69,26 +77,59 @@ class BothSides:
         return child
 
     def commit_after_merge(self, side, child):
-        """SQLite refuses to write to a database that was renamed, as the conflict copy is; that version stays as it was."""
+        """Whether it could. SQLite refuses to write to a database that was renamed, as the conflict copy is; that version stays as it was."""
         child.stdin.write((change_rows(side) + DIGEST).encode())
         try:
             self.states['open'][side] = shell.finish(child, 'sqlite3').decode().strip()
+            return True
         except shell.Failed as failure:
             with self.subTest('the open connection', side=side):
                 self.assertIn('readonly database', failure.said)
+            return False
+
+    def hold_files(self, cell):
+        """{(view, last, side): (program, what it sees)}. The side `last` writes last, and so keeps the name."""
+        held = {}
+        for view, expression in VIEWS.items():
+            for last in 0, 1:
+                for side in 1 - last, last:
+                    holder = Holder(self, f'{cell.users[side].mount}/held/{view}/{last}')
+                    holder(f'os.pwrite(fd, {CONTENTS[side]}, 0)')
+                    held[view, last, side] = holder, None if view in ('copy', 'lock') else holder(expression)
+        return held
+
+    def check_held_files(self, cell, held):
+        for (view, last, side), (holder, before) in held.items():
+            with self.subTest(view, last=last, side=side):
+                folder = f'{cell.users[side].mount}/held/{view}'
+                self.assertEqual(shell.sh(folder, f'cat {last}; stat -c %s {last}'), CONTENTS[last] + b'%d\n' % len(CONTENTS[last]))
+                self.assertEqual(holder(VIEWS[view]), CONTENTS[side][:5] if view == 'copy' else before)
+                if view == 'lock':
+                    rival = Holder(self, f'{folder}/{last}')
+                    self.assertEqual(rival('fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)'), 'EAGAIN' if side == last else None)
+                    rival.close()
+                holder('os.pread(fd, 1, 0)')
+                self.assertEqual(holder('os.stat(path).st_size, os.path.samestat(os.stat(path), os.fstat(fd))'), (len(CONTENTS[last]), side == last))
+            holder.close()
 
     def test_both_versions_are_intact(self):
         os.mkdir(f'{self.top}/work')
         make_templates(f'{self.top}/work')
         with two_sides.running(self.scheme) as cell:
             shell.sh(self.top, f'cp -a work {cell.users[0].mount}; rm -r work')
+            shell.sh(cell.users[0].mount, f'for view in {" ".join(VIEWS)}; do mkdir -p held/$view; echo > held/$view/0; echo > held/$view/1; done')
             cell.barrier()
             with cell.partition():
+                held = self.hold_files(cell)
                 connections = [self.work(side, user.mount) for side, user in enumerate(cell.users[:2])]
             cell.barrier()
+            self.check_held_files(cell, held)
+            committed = []
             for side, child in enumerate(connections):
-                self.commit_after_merge(side, child)
+                committed.append(self.commit_after_merge(side, child))
                 cell.barrier()
+            with self.subTest('the connection whose version keeps the name goes on'):
+                self.assertCountEqual(committed, [False, True])
             listed = [line['path'] or '' for line in cell.conflicts()]
             with cell.partition():
                 for side, user in enumerate(cell.users[:2]):

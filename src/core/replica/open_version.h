@@ -27,6 +27,14 @@ static inline bool open_version_applies(const struct fs_op *op)
            (op->code == FS_SETATTR && (op->set & FS_SET_SIZE));
 }
 
+/* These too go to the version whose token they show, and then get the next. */
+static inline bool open_version_routes(const struct fs_op *op)
+{
+    return open_version_applies(op) || op->code == FS_GETATTR ||
+           (op->code == FS_SEEK &&
+            (op->flags == 3 /* SEEK_DATA */ || op->flags == 4 /* SEEK_HOLE */));
+}
+
 static inline void open_version_show(struct fs_op *op, struct open_version version)
 {
     op->ino = version.ino;
@@ -37,7 +45,7 @@ static inline void open_version_show(struct fs_op *op, struct open_version versi
 /* Time 0: it shows none. */
 static inline struct stamp open_version_shown(const struct fs_op *op)
 {
-    return open_version_applies(op) ? (struct stamp){op->offset2, op->mask} : STAMP_ZERO;
+    return open_version_routes(op) ? (struct stamp){op->offset2, op->mask} : STAMP_ZERO;
 }
 
 static inline void open_version_tell(struct fs_result *result, struct open_version version)
@@ -46,7 +54,7 @@ static inline void open_version_tell(struct fs_result *result, struct open_versi
         (struct fs_attr){.ino = version.ino, .size = version.token.time, .uid = version.token.node};
 }
 
-/* Of an operation to which it applies. */
+/* Of an operation that it routes. */
 static inline struct open_version open_version_told(const struct fs_result *result)
 {
     return (struct open_version){result->attr2.ino, {result->attr2.size, result->attr2.uid}};

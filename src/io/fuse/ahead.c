@@ -19,6 +19,8 @@
  *   A3  A file that is read in order is read ahead, FETCHES_MOST pieces, so that disks, encryption
  *       and copying work at the same time. Such a piece goes when it has been read to its end.
  *   A4  Small files that were read whole are kept, KEPT_BYTES of them; older ones make room.
+ *   A5  An open file that shows a token (own_version.h) gets only what came with that token: the
+ *       inode may hold another side's version by now.
  */
 #include "io/fuse/ahead.h"
 
@@ -43,6 +45,7 @@ struct known {
     uint64_t size, until_ns;
     int64_t version;
     uint64_t next; /* where the last READ ended */
+    struct stamp token;
 };
 
 struct piece {
@@ -50,6 +53,7 @@ struct piece {
     int64_t version;
     uint8_t *data; /* NULL: nothing */
     uint32_t length;
+    struct stamp token;
 };
 
 /* A piece on its way. */
@@ -123,6 +127,8 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
     if (request->err != OK || !S_ISREG(attr->mode) || request->keep_ns <= SLACK_NS ||
         !kept_since(ahead->mount, attr->ino, began))
         return;
+    struct stamp token =
+        known->ino == attr->ino && known->version == attr->ctime ? known->token : STAMP_ZERO;
     *known = (struct known){
         .ino = attr->ino,
         .size = attr->size,
@@ -130,6 +136,8 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
         .until_ns =
             ahead->mount->env->ops->mono_ns(ahead->mount->env) + request->keep_ns - SLACK_NS,
         .next = known->ino == attr->ino ? known->next : 0,
+        .token =
+            open_version_routes(&request->op) ? open_version_told(&request->result).token : token,
     };
 }
 
@@ -181,6 +189,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     memcpy(data, call->request.into, result->length);
     keep(ahead, &(struct piece){.ino = op->ino,
                                 .version = result->attr.ctime,
+                                .token = open_version_told(result).token,
                                 .data = data,
                                 .length = (uint32_t)result->length});
 }
@@ -197,8 +206,21 @@ void ahead_note(struct call *call)
 
 static void read_on(struct ahead *ahead, uint64_t ino);
 
-static void finish(struct call *call, const uint8_t *data, uint64_t length)
+/* A5 */
+static bool suits(const struct call *call, struct stamp token)
 {
+    struct stamp shown = open_version_shown(&call->request.op);
+    return !shown.time || stamp_compare(shown, token) == 0;
+}
+
+static void finish(struct call *call, const uint8_t *data, uint64_t length, struct stamp token)
+{
+    if (token.time) {
+        call->request.err = OK;
+        open_version_tell(&call->request.result,
+                          (struct open_version){call->request.op.ino, token});
+        own_version_answered(call);
+    }
     call->mount->status.bytes_read += length;
     call->request.result.length = length;
     fuse_reply_buf(call->req, (const char *)data, length);
@@ -214,15 +236,18 @@ static bool answer(struct ahead *ahead, struct call *call)
     if (!known || (edition && !edition_shows(edition, known->version)))
         return false;
     if (op->offset >= known->size) {
-        finish(call, NULL, 0);
+        if (!suits(call, known->token))
+            return false;
+        finish(call, NULL, 0, known->token);
         return true;
     }
     uint64_t end = op->offset + op->length < known->size ? op->offset + op->length : known->size;
     uint64_t ino = op->ino, index = op->offset / PIECE, at = op->offset % PIECE;
     struct piece *piece = piece_of(ahead, ino, index);
-    if (!piece || piece->version != known->version || end > index * PIECE + piece->length)
+    if (!piece || piece->version != known->version || end > index * PIECE + piece->length ||
+        !suits(call, piece->token))
         return false;
-    finish(call, piece->data + at, end - index * PIECE - at);
+    finish(call, piece->data + at, end - index * PIECE - at, piece->token);
     if (end == (index + 1) * PIECE)
         drop(ahead, piece);
     return true;
@@ -240,6 +265,7 @@ static void fetched(struct fetch *fetch)
         keep(ahead, &(struct piece){.ino = ino,
                                     .index = fetch->index,
                                     .version = result->attr.ctime,
+                                    .token = open_version_told(result).token,
                                     .data = fetch->request.into,
                                     .length = (uint32_t)result->length});
     else

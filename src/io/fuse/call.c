@@ -34,7 +34,7 @@ static void came_back(struct call *call)
         return;
     kept_end(call);
     session_answered(call);
-    opened_answered(call);
+    own_version_answered(call);
     if (!call->request.op.txn)
         ahead_note(call);
 }
@@ -97,7 +97,7 @@ struct call *call_new(fuse_req_t req, enum fs_code code, uint64_t ino)
     op->code = code;
     if (code == FS_WRITE)
         call_writes(call);
-    op->ino = place_inode(ino);
+    op->ino = call->node = place_inode(ino);
     op->umask = ctx->umask;
     /* With default_permissions the kernel has checked; it has also dropped set-group-id bits that
      * the caller may not set, so what arrives is meant. */
@@ -113,7 +113,7 @@ struct call *call_new_raw(struct mount *mount, enum fs_code code)
     struct fs_op *op = &call->request.op;
     call->req = NULL;
     op->code = code;
-    op->ino = place_inode(in->nodeid);
+    op->ino = call->node = place_inode(in->nodeid);
     op->cred =
         (struct fs_cred){.uid = in->uid, .gid = in->gid, .checked = true, .cap_fsetid = true};
     return call;
@@ -270,6 +270,7 @@ void reply_attr(struct call *call)
         return;
     shared_looked(call);
     fs_stat(&call->request.result.attr, &st);
+    st.st_ino = own_version_number(call);
     fuse_reply_attr(call->req, &st, change_keep(call, &call->request.result.attr));
     call_end(call);
 }

@@ -32,7 +32,8 @@ void mount_number_closes(struct mount *mount, const char *machine)
 
 void closing_begun(struct mount *mount, struct fuse_file_info *fi, uint64_t ino, uint32_t who)
 {
-    bool follows = mount->options.shared && !mount->options.editions; /* opened_follow */
+    bool follows = mount->options.shared && !mount->options.editions; /* own_version.c */
+    own_version_opened(mount, fi->fh, ino, who);
     if ((!mount->options.machine && !follows) || (fi->flags & O_ACCMODE) == O_RDONLY)
         return;
     struct opened *opened = opened_find(mount, fi->fh); /* judged.c may have noted it */

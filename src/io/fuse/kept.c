@@ -63,7 +63,7 @@ double kept_attributes(struct call *call, const struct fs_attr *attr)
         expires ? mount->options.expire_ms * UINT64_C(1000000) : call->request.keep_ns;
     bool told = code == FS_LOOKUP || code == FS_GETATTR || code == FS_READDIR;
     if ((!mount->direct && !expires) || keep_ns <= KEPT_MARGIN_NS || !told ||
-        !kept_since(mount, attr->ino, call->began))
+        !kept_since(mount, attr->ino, call->began) || own_version_varies(mount, attr->ino))
         return 0;
     struct ref_note *note = agent_note(mount->agent, attr->ino);
     if (note->number || place_is_other(call)) /* places.c, D2 */
@@ -94,6 +94,16 @@ void kept_looked(struct call *call, const struct fs_attr *attr)
     looked->parent = call->request.op.ino;
     looked->name = checksum64(call->request.op.name.data, call->request.op.name.len, 0);
     looked->dir = attr && S_ISDIR(attr->mode);
+    looked->fresh = true;
+}
+
+uint64_t kept_take_lookup(struct mount *mount, uint32_t who)
+{
+    struct looked *looked = &mount->looked[who & (LOSERS - 1)];
+    if (looked->who != who || !looked->fresh)
+        return 0;
+    looked->fresh = false;
+    return looked->last;
 }
 
 uint64_t kept_directory(const struct call *call, uint64_t parent, struct bytes name)
@@ -150,11 +160,22 @@ static void find_changes(struct call *call)
     }
 }
 
+void kept_drop(struct mount *mount, uint64_t ino)
+{
+    struct ref_note *note = agent_note(mount->agent, ino);
+    if (!note || !note->attributes)
+        return;
+    wire_invalidate(mount, ino, -1);
+    note->attributes = false;
+}
+
 void kept_begin(struct call *call)
 {
     struct mount *mount = call->mount;
     call->began = mount->changed;
     find_changes(call);
+    if (call->changes[0])
+        kept_take_lookup(mount, call->who);
     for (uint32_t i = 0; i < CHANGES_MAX; i++) {
         uint64_t ino = call->changes[i];
         struct ref_note *note = ino ? agent_note(mount->agent, ino) : NULL;
@@ -162,9 +183,7 @@ void kept_begin(struct call *call)
             continue;
         note->changes++;
         ahead_doubt(mount->ahead, ino);
-        if (note->attributes)
-            wire_invalidate(mount, ino, -1);
-        note->attributes = false;
+        kept_drop(mount, ino);
     }
 }
 

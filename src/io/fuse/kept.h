@@ -20,7 +20,8 @@ struct looked {
     uint64_t parent, name; /* of the last: where it was looked for, a hash of what by */
     uint64_t named, until; /* see names.c */
     uint32_t who;
-    bool dir; /* the last is a directory */
+    bool dir;   /* the last is a directory */
+    bool fresh; /* the thread has not used the last yet */
 };
 
 /* Before and after a request is with the agent. */
@@ -30,6 +31,10 @@ void kept_end(struct call *call);
 struct looked *kept_thread(const struct call *call);
 /* A LOOKUP was answered: with what is there, or NULL. */
 void kept_looked(struct call *call, const struct fs_attr *attr);
+/* What the thread has looked up and not used since, which it does now; 0: nothing. */
+uint64_t kept_take_lookup(struct mount *mount, uint32_t who);
+/* The kernel drops the inode's attributes, if it keeps them. */
+void kept_drop(struct mount *mount, uint64_t ino);
 /* The directory that the caller has just looked up by this name, to take the name from it; 0: it is
  * none, or the kernel had kept the name, and it is what the volume has. */
 uint64_t kept_directory(const struct call *call, uint64_t parent, struct bytes name);

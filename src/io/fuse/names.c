@@ -160,7 +160,8 @@ static bool may_keep(const struct call *call, uint64_t ino, uint64_t now)
 {
     struct mount *mount = call->mount;
     const struct ref_note *note = agent_note(mount->agent, ino);
-    return note && !note->number && kept_since(mount, ino, call->began) && !rests(mount, ino, now);
+    return note && !note->number && kept_since(mount, ino, call->began) &&
+           !rests(mount, ino, now) && !own_version_varies(mount, ino);
 }
 
 double names_keep(struct call *call, struct bytes name, const struct fs_attr *attr)

@@ -35,7 +35,7 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct f
         op->flags = accessed_flag(call, (uint32_t)fi->flags);
     call->request.into = call->buffer->data + BUFFER_HEADER;
     session_through(call, fi);
-    opened_follow(call, fi);
+    own_version_follow(call, fi);
     if (!call->mount->ahead || !ahead_read(call))
         call_run(call, reply_data);
 }
@@ -148,17 +148,31 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence, struct f
     session_through(call, fi);
     call->request.op.offset = (uint64_t)offset;
     call->request.op.flags = (uint32_t)whence;
+    own_version_follow(call, fi);
     if (call->mount->options.no_writeback || call->mount->options.shared)
         flushed(call);
     else
         settled_file(call, flushed);
 }
 
+static void copy_versions(struct call *call)
+{
+    struct fs_op *op = &call->request.op;
+    const struct fuse_file_info to = {.fh = call->file, .flags = call->opens};
+    op->ino2 = own_version_inode(call->mount, to.fh, op->ino2);
+    opened_change(call, &to, reply_count);
+}
+
+static void copy_from_version(struct call *call)
+{
+    call->request.op.ino = own_version_inode(call->mount, call->source, call->node);
+    own_version_find(call, call->file, copy_versions);
+}
+
 void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_file_info *from_fi,
              fuse_ino_t to, off_t to_offset, struct fuse_file_info *to_fi, size_t length,
              int flags) /* lint: parameters-ok: libfuse calls it */
 {
-    (void)from_fi;
     if (((struct mount *)fuse_req_userdata(req))->options.editions) {
         fuse_reply_err(req, ENOSYS); /* two editions: the kernel reads one and writes the other */
         return;
@@ -179,5 +193,8 @@ void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_fil
         reply_status(call);
         return;
     }
-    opened_change(call, to_fi, reply_count);
+    call->source = from_fi->fh;
+    call->file = to_fi->fh;
+    call->opens = to_fi->flags;
+    own_version_find(call, call->source, copy_from_version);
 }

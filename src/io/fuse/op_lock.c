@@ -11,6 +11,9 @@
  * FLUSH would cost each close(2) a question, also where nobody locks anything. So files are opened
  * without it until the first lock is asked for on the mount. Of a file that was open by then, the
  * locks of a process go when the last descriptor of that open file is closed, not the first.
+ *
+ * An owner's first lock on a file goes to the version that its open file uses (own_version.h). Its
+ * further locks stay on that inode until it has unlocked the whole file.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -25,7 +28,9 @@ struct lock_user {
     RB_ENTRY(lock_user) link;
     uint64_t ino, owner;
     bool whole;
-    uint64_t file; /* through which it locked last */
+    uint64_t file;    /* through which it locked last */
+    uint64_t version; /* the inode that has its locks */
+    bool holds;       /* it may have some */
 };
 
 static int user_order(const struct lock_user *a, const struct lock_user *b)
@@ -40,17 +45,26 @@ static int user_order(const struct lock_user *a, const struct lock_user *b)
 RB_PROTOTYPE(lock_users, lock_user, link, user_order)
 RB_GENERATE(lock_users, lock_user, link, user_order)
 
-static void user_note(struct mount *mount, const struct lock *lock, uint64_t file)
+static struct lock_user *user_find(struct mount *mount, const struct lock *lock)
 {
     struct lock_user key = {.ino = lock->ino, .owner = lock->owner, .whole = lock->whole};
-    struct lock_user *user = RB_FIND(lock_users, &mount->locks.users, &key);
+    return RB_FIND(lock_users, &mount->locks.users, &key);
+}
+
+static struct lock_user *user_note(struct mount *mount, const struct lock *lock, uint64_t file)
+{
+    struct lock_user *user = user_find(mount, lock);
     mount->locks.used = true;
     if (!user) {
         user = allocated(malloc(sizeof *user));
-        *user = key;
+        *user = (struct lock_user){.ino = lock->ino, .owner = lock->owner, .whole = lock->whole};
         RB_INSERT(lock_users, &mount->locks.users, user);
     }
+    if (!user->holds)
+        user->version = own_version_inode(mount, file, lock->ino);
+    user->holds = true;
     user->file = file;
+    return user;
 }
 
 static void user_remove(struct mount *mount, struct lock_user *user)
@@ -83,7 +97,7 @@ bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info
         return true;
     for (struct lock_user *user = user_of(mount, ino); user && user->ino == ino;
          user = RB_NEXT(lock_users, &mount->locks.users, user)) {
-        struct lock lock = {.ino = ino, .owner = user->owner, .whole = user->whole};
+        struct lock lock = {.ino = user->version, .owner = user->owner, .whole = user->whole};
         if ((user->file == fi->fh || user->owner == fi->lock_owner) &&
             agent_lock_lost(mount->agent, &lock))
             return true;
@@ -126,11 +140,34 @@ static struct lock lock_from(fuse_ino_t ino, const struct fuse_file_info *fi,
                          .pid = (uint32_t)flock->l_pid};
 }
 
+static void run_on(struct call *call, uint64_t version, void (*reply)(struct call *call))
+{
+    call->request.op.ino = call->request.op.lock.ino = version;
+    shm_run(call, reply);
+}
+
+static void acquire(struct call *call)
+{
+    struct fs_op *op = &call->request.op;
+    if (call->interrupted) /* while its version was looked for */
+        op->flags &= ~(uint32_t)FS_LOCK_WAIT;
+    run_on(call, user_note(call->mount, &op->lock, call->file)->version, reply_lock);
+}
+
 static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool waits)
 {
-    if (lock->type != LOCK_NONE)
-        user_note(fuse_req_userdata(req), lock, file);
-    shm_run(locking(req, lock, waits ? FS_LOCK_WAIT : 0), reply_lock);
+    struct call *call = locking(req, lock, waits ? FS_LOCK_WAIT : 0);
+    struct lock_user *user = user_find(call->mount, lock);
+    call->file = file;
+    if (lock->type == LOCK_NONE) {
+        if (user && lock->first == 0 && lock->last == LOCK_END)
+            user->holds = false;
+        run_on(call, user ? user->version : lock->ino, reply_lock);
+    } else if (user && user->holds) {
+        acquire(call);
+    } else {
+        own_version_find(call, file, acquire);
+    }
 }
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock,
@@ -166,10 +203,17 @@ static void reply_found(struct call *call)
     call_end(call);
 }
 
+static void test(struct call *call)
+{
+    run_on(call, own_version_inode(call->mount, call->file, call->node), reply_found);
+}
+
 void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock)
 {
     struct lock lock = lock_from(ino, fi, flock);
-    shm_run(locking(req, &lock, FS_LOCK_TEST), reply_found);
+    struct call *call = locking(req, &lock, FS_LOCK_TEST);
+    call->file = fi->fh;
+    own_version_find(call, fi->fh, test);
 }
 
 /* --- closing --- */
@@ -177,7 +221,7 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 static struct call *giving_back(fuse_req_t req, const struct lock_user *user)
 {
     struct lock lock = {
-        .ino = user->ino, .owner = user->owner, .last = LOCK_END, .whole = user->whole};
+        .ino = user->version, .owner = user->owner, .last = LOCK_END, .whole = user->whole};
     struct call *call = locking(req, &lock, 0);
     shared_hurries(call);
     return call;
@@ -200,14 +244,15 @@ static void reply_published(struct call *call)
 static void give_back_published(struct call *call)
 {
     struct mount *mount = call->mount;
-    struct lock_user key = {.ino = call->request.op.ino, .owner = call->request.op.lock.owner};
+    struct lock_user key = {.ino = call->node, .owner = call->request.op.lock.owner};
     struct lock_user *user = RB_FIND(lock_users, &mount->locks.users, &key);
     if (!user) {
         reply_published(call);
         return;
     }
+    uint64_t version = user->version;
     user_remove(mount, user);
-    shm_run(call, reply_published);
+    run_on(call, version, reply_published);
 }
 
 /* close(2) waits until others can have what it gives back. */
@@ -247,17 +292,18 @@ static void release_next(struct call *call)
 {
     struct mount *mount = call->mount;
     uint64_t file = call->file;
-    struct lock_user *user = user_of(mount, call->request.op.ino);
-    while (user && user->ino == call->request.op.ino && user->file != file)
+    struct lock_user *user = user_of(mount, call->node);
+    while (user && user->ino == call->node && user->file != file)
         user = RB_NEXT(lock_users, &mount->locks.users, user);
-    if (!user || user->ino != call->request.op.ino) {
+    if (!user || user->ino != call->node) {
         reply_closed(call);
         return;
     }
-    call->request.op.lock = (struct lock){
-        .ino = user->ino, .owner = user->owner, .last = LOCK_END, .whole = user->whole};
+    uint64_t version = user->version;
+    call->request.op.lock =
+        (struct lock){.owner = user->owner, .last = LOCK_END, .whole = user->whole};
     user_remove(mount, user);
-    shm_run(call, release_next);
+    run_on(call, version, release_next);
 }
 
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

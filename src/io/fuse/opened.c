@@ -47,6 +47,7 @@ struct opened *opened_find(struct mount *mount, uint64_t file)
 
 void opened_remove(struct mount *mount, struct opened *opened)
 {
+    own_version_closed(mount, opened);
     RB_REMOVE(opened_files, &mount->opened, opened);
     free(opened);
 }
@@ -60,34 +61,6 @@ void opened_free(struct mount *mount)
         if (edition)
             edition_close(edition);
     }
-}
-
-/* --- versions --- */
-
-void opened_follow(struct call *call, const struct fuse_file_info *fi)
-{
-    struct mount *mount = call->mount;
-    struct fs_op *op = &call->request.op;
-    if (!mount->options.shared || mount->options.editions || !open_version_applies(op))
-        return;
-    uint64_t file = fi ? fi->fh : mount->session_looked[call->who & (LOSERS - 1)].opened;
-    const struct opened *opened = opened_find(mount, file);
-    call->file = file;
-    call->follows = fi || (opened && opened->ino == op->ino && opened->pid == call->who &&
-                           !opened->version.ino);
-    if (fi && opened && opened->version.ino)
-        open_version_show(op, opened->version);
-}
-
-void opened_answered(struct call *call)
-{
-    const struct open_version told = open_version_told(&call->request.result);
-    if (!call->follows || call->request.err != OK || !told.ino || call->answered)
-        return;
-    struct opened *opened = opened_find(call->mount, call->file);
-    if (!opened) /* a call holds the file open */
-        opened = opened_add(call->mount, call->file, call->request.op.ino);
-    opened->version = told;
 }
 
 /* --- changes that are durable when they are answered --- */
@@ -142,7 +115,7 @@ void opened_change(struct call *call, const struct fuse_file_info *fi,
 {
     bool durable = fi && ((fi->flags & O_DSYNC) || (fi->fh & OPENED_SYNC));
     closing_written(call, fi);
-    opened_follow(call, fi);
+    own_version_follow(call, fi);
     if (!durable || !call->mount->options.shared) {
         call_run(call, reply);
         return;

@@ -9,6 +9,7 @@
 #include <bsd/sys/tree.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "core/replica/open_version.h"
 
@@ -29,6 +30,11 @@ struct opened {
     uint32_t pid;                /* the thread that opened it */
     bool writes;                 /* it is open for writing */
     bool written;                /* since the last version was made: closing.c */
+    /* own_version.c */
+    RB_ENTRY(opened) followed_link;
+    LIST_ENTRY(opened) moved_link;
+    uint64_t used; /* last, in the mount's count; 0: it is not followed */
+    uint32_t user; /* the thread that did */
 };
 RB_HEAD(opened_files, opened);
 
@@ -38,11 +44,6 @@ uint64_t opened_number(struct mount *mount, int flags);
  * say that it is durable, it runs when that is so. */
 void opened_change(struct call *call, const struct fuse_file_info *fi,
                    void (*reply)(struct call *call));
-
-/* The call, which is about contents, goes to the version that this open file has used; and when it
- * has its answer, the file notes which that is. NULL: it is a truncation by name, or by open(2). */
-void opened_follow(struct call *call, const struct fuse_file_info *fi);
-void opened_answered(struct call *call);
 
 /* A new one, zero but for its number and inode. */
 struct opened *opened_add(struct mount *mount, uint64_t file, uint64_t ino);

@@ -24,6 +24,7 @@
 #include "io/fuse/names.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
+#include "io/fuse/own_version.h"
 #include "io/fuse/places.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/session.h"
@@ -65,8 +66,10 @@ struct call {
     void (*reply)(struct call *call);
     uint32_t *groups; /* of the caller, when they were needed */
     void (*flushed)(struct call *call);
-    uint64_t file; /* the open file that is released */
-    size_t room;   /* bytes the kernel has for the answer, where that counts */
+    uint64_t node;   /* the inode that the kernel asks about; op.ino may become its version */
+    uint64_t file;   /* the open file that is released */
+    uint64_t source; /* the open file that is copied from */
+    size_t room;     /* bytes the kernel has for the answer, where that counts */
     struct call *next;
     struct call *live_next, *live_prev; /* of all under way */
     bool interrupted, answered;         /* answered before its end, see shared.c */
@@ -81,7 +84,7 @@ struct call {
     struct publishing publishing;
     void (*published)(struct call *call);
     struct edition *leaves;
-    bool opening, follows; /* follows: the version of `file`, see opened.h */
+    bool opening, follows; /* follows: the version of `file`, see own_version.h */
     int opens, tries;      /* O_*; how often it may be tried */
     enum err failed;
 };
@@ -108,6 +111,7 @@ struct mount {
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */
     struct locks locks;  /* see lock.h */
     struct opened_files opened;
+    struct own_versions versions;
     unsigned long id; /* of the mount, in the kernel's table; 0: not known */
     struct awake awake;
     uint32_t handles;            /* not yet closed */

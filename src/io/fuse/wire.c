@@ -172,6 +172,7 @@ static void reply_statx(struct call *call)
     if (call->request.err == OK)
         shared_looked(call);
     struct wire_statx_out out = statx_of(attr, change_keep(call, attr));
+    out.ino = own_version_number(call);
     answer(call, &out, sizeof out);
 }
 
@@ -195,6 +196,7 @@ static void do_statx(struct mount *mount)
 {
     struct call *call = call_new_raw(mount, FS_GETATTR);
     shared_looks(call);
+    own_version_follow(call, NULL);
     call_run(call, reply_statx);
 }
 

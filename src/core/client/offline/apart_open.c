@@ -72,7 +72,7 @@ bool open_follow(struct apart_agent *a, struct request *request)
 
 void open_tell(const struct apart_agent *a, struct request *request)
 {
-    if (request->err == OK && !request->op.txn && open_version_applies(&request->op))
+    if (request->err == OK && !request->op.txn && open_version_routes(&request->op))
         open_version_tell(&request->result,
                           (struct open_version){request->op.ino, {a->returned, a->kept.number}});
 }

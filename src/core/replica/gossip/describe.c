@@ -300,7 +300,7 @@ enum err describe_token(struct journal *j, struct workspace *ws, const struct fs
 {
     struct author a = {.j = j, .ws = ws};
     struct trace head;
-    if (!open_version_applies(op))
+    if (!open_version_applies(op) && !open_version_shown(op).time)
         return OK;
     enum err err = get_head(&a, op->ino, &head);
     open_version_tell(result, (struct open_version){
