@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/grow.h"
+#include "core/base/same_bytes.h"
 #include "core/contract/traits.h"
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/gossip.h"
@@ -31,15 +32,10 @@ struct list {
     uint32_t count;
 };
 
-static bool same_name(struct bytes a, struct bytes b)
-{
-    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
-}
-
 static const struct fs_entry *find(const struct list *list, struct bytes name)
 {
     for (uint32_t i = 0; i < list->count; i++)
-        if (same_name(list->entries[i].name, name))
+        if (same_bytes(list->entries[i].name, name))
             return &list->entries[i];
     return NULL;
 }

@@ -9,6 +9,7 @@
 
 #include "core/base/grow.h"
 #include "core/base/hash_table.h"
+#include "core/base/same_bytes.h"
 #include "core/fs/dir.h"
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/private.h"
@@ -77,8 +78,7 @@ static bool bucket_has(const struct dir_bucket *bucket, struct bytes name, uint6
 {
     for (uint32_t i = 0; i < bucket->count; i++) {
         const struct dir_entry *entry = &bucket->entries[i];
-        if (entry->ino == ino && entry->name.len == name.len &&
-            memcmp(entry->name.data, name.data, name.len) == 0)
+        if (entry->ino == ino && same_bytes(entry->name, name))
             return true;
     }
     return false;

@@ -12,6 +12,7 @@
 #include "core/base/date.h"
 #include "core/base/grow.h"
 #include "core/base/hash_table.h"
+#include "core/base/same_bytes.h"
 #include "core/fs/dir.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/rebuild/base.h"
@@ -84,11 +85,6 @@ static struct name name_of(struct bytes bytes)
     return name;
 }
 
-static bool is_equal(struct bytes a, struct bytes b)
-{
-    return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
-}
-
 static uint32_t type_of(const struct fs_attr *attr)
 {
     return attr->mode & FS_TYPE;
@@ -147,7 +143,7 @@ static bool has_same_contents(struct salvage *v, const struct fs_attr *mine,
     if (type_of(mine) != FS_LNK)
         return mine->rdev == theirs->rdev;
     struct bytes own = target_of(v, SIDE_MINE, mine->ino);
-    return is_equal(own, target_of(v, SIDE_THEIRS, theirs->ino));
+    return same_bytes(own, target_of(v, SIDE_THEIRS, theirs->ino));
 }
 
 /* --- attributes: one that was changed here is set there, unless it was changed there too --- */
@@ -167,7 +163,7 @@ static struct value get_xattr(struct salvage *v, enum side side, uint64_t ino, s
 
 static bool is_same_value(struct value a, struct value b)
 {
-    return a.err == b.err && is_equal(a.bytes, b.bytes);
+    return a.err == b.err && same_bytes(a.bytes, b.bytes);
 }
 
 static void merge_xattr(struct salvage *v, const struct item *item, struct bytes name)
@@ -272,7 +268,7 @@ static bool park(struct salvage *v, const struct spot *spot, const struct fs_att
 {
     struct old_name *old = v->base ? base_old_names(v->base, theirs->ino) : NULL;
     struct bytes name = bytes_of(&spot->name);
-    while (old && (old->done || old->dir != spot->dir || !is_equal(old->name, name)))
+    while (old && (old->done || old->dir != spot->dir || !same_bytes(old->name, name)))
         old = old->next;
     if (!old || v->effects.parked)
         return false;
