@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Both sides of a partition change git repositories and SQLite databases. Afterwards each side's version opens, passes the program's own
 check, and is exactly what that side had. With PACTFS_SOAK=1 each has 50 MB. A file that stays open meanwhile stays with its side's
-version in every system call. Arguments: as for unittest, such as Edge.
+version in every system call. Arguments: Offline (the default), Edge, Calendar, Optimistic.
 """
 import os
 import pathlib
@@ -176,4 +176,5 @@ if __name__ == '__main__':
     if two_sides.why_not('git', 'sqlite3'):
         print(f'skipped: {two_sides.why_not("git", "sqlite3")}')
         sys.exit(77)
-    unittest.main(warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice
+    # machines.py ends nodes by their ids, which Popen does not notice
+    unittest.main(defaultTest='Offline', warnings='ignore')

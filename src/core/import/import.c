@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/base/same_bytes.h"
 #include "core/base/saved.h"
 #include "core/base/utf8.h"
 #include "core/import/private.h"
@@ -209,8 +210,7 @@ static bool check_names(struct import *im)
         struct bytes name = csv_field(&im->header, i);
         for (uint32_t k = 0; k < i && i != im->key; k++) {
             struct bytes other = csv_field(&im->header, k);
-            if (k != im->key && other.len == name.len &&
-                (!name.len || memcmp(name.data, other.data, name.len) == 0))
+            if (k != im->key && same_bytes(name, other))
                 return fail(im, im->row_line,
                             "columns %u and %u have the same name; rename one of them", k + 1,
                             i + 1);
