@@ -146,12 +146,10 @@ struct message_visit {
     uint8_t seal[ENV_SEAL]; /* OPENED and all that the client says: of `session` */
     uint64_t noted;         /* REPLY, RENEWED: the number that the last change was given; REQUEST:
                                the greatest that its sender knew when it first sent it */
-    uint64_t fence;         /* REQUEST for a lock, RENEW, CLAIMED: the era of the sender's locks;
-                               other REQUEST: it rests on a lock of that era; RENEWED: that of the
-                               locks that the session has here. 0: none */
+    uint64_t fence;         /* an era of locks, or 0. Lock REQUEST, RENEW, CLAIMED: the sender's;
+                               other REQUEST: that it rests on; RENEWED: the session's here */
     uint32_t asker;         /* between replicas: the client that this is of, or for */
-    uint64_t moves;         /* all that a client says: how often it has turned to a replica that
-                               keeps locks alone. 0: its locks do not move with it */
+    uint64_t moves;         /* of a client, between replicas that keep locks alone (Z9); or 0 */
 };
 
 /* What a disk has left for the volume, in bytes; total 0: nothing is said. */

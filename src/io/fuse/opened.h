@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 
 #include "core/replica/open_version.h"
+#include "io/fuse/own_version.h"
 
 struct call;
 struct mount;

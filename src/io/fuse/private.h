@@ -24,7 +24,6 @@
 #include "io/fuse/names.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
-#include "io/fuse/own_version.h"
 #include "io/fuse/places.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/session.h"
@@ -66,17 +65,14 @@ struct call {
     void (*reply)(struct call *call);
     uint32_t *groups; /* of the caller, when they were needed */
     void (*flushed)(struct call *call);
-    uint64_t node;   /* the inode that the kernel asks about; op.ino may become its version */
-    uint64_t file;   /* the open file that is released */
-    uint64_t source; /* the open file that is copied from */
-    size_t room;     /* bytes the kernel has for the answer, where that counts */
-    struct call *next;
-    struct call *live_next, *live_prev; /* of all under way */
-    bool interrupted, answered;         /* answered before its end, see shared.c */
-    uint8_t writes;                     /* 1 + the turn of a write; 0: it is none */
+    uint64_t node;         /* the inode that the kernel asks about; op.ino may become its version */
+    uint64_t file, source; /* open files: that it is about; that is copied from */
+    size_t room;           /* bytes the kernel has for the answer, where that counts */
+    struct call *next, *live_next, *live_prev; /* live: of all under way */
+    bool interrupted, answered;                /* answered before its end, see shared.c */
+    uint8_t writes;                            /* 1 + the turn of a write; 0: it is none */
     bool looks, syncs; /* at the attributes of the root; it only asks that all is on the disks */
-    uint64_t parent2;  /* of a rename: see places.c */
-    uint64_t victim;   /* the directory that the kernel takes a name from */
+    uint64_t parent2, victim; /* places.c: of a rename; the directory that loses its name */
     /* shared: see kept.c */
     uint64_t changes[CHANGES_MAX]; /* inodes; 0: none */
     uint32_t began;                /* in the mount's count of changes */
