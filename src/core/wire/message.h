@@ -149,7 +149,7 @@ struct message_visit {
     uint64_t fence;         /* an era of locks, or 0. Lock REQUEST, RENEW, CLAIMED: the sender's;
                                other REQUEST: that it rests on; RENEWED: the session's here */
     uint32_t asker;         /* between replicas: the client that this is of, or for */
-    uint64_t moves;         /* of a client, between replicas that keep locks alone (Z9); or 0 */
+    uint64_t moves;         /* of a client, between replicas that keep locks alone: ZM1; or 0 */
 };
 
 /* What a disk has left for the volume, in bytes; total 0: nothing is said. */

@@ -20,7 +20,7 @@
  *   NR4  A replica that is behind is asked again, and others are, in turn. When none has had what
  *        was seen here for options.forgets_ns, that is forgotten, and the owner is told.
  *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
- *        reclaims them only at the replica that it asks (Z9 of replica/clients/stateless.c).
+ *        reclaims them only at the replica that it asks (ZM1 of replica/clients/stateless.c).
  */
 #include <string.h>
 

@@ -25,7 +25,7 @@
  *       and nobody here knows that it is open.
  *   Z8  A file without a name is reclaimed when all clients that are there could say that they have
  *       it open, and none has: see orphans.c.
- *   Z9  Where each replica keeps locks alone, a client that has moved reclaims its locks before
+ *   ZM1 Where each replica keeps locks alone, a client that has moved reclaims its locks before
  *       anything rests on them, and what it had here before counts no more. It loses them if
  *       another client has, or has just had, a lock here that they should have kept out.
  *
@@ -273,7 +273,7 @@ static bool may_claim_yet(struct clients *c, const struct message *m)
     return m->visit.fence && expected && !later && !(visitor && visitor->claimed);
 }
 
-/* --- locks that move with their client: Z9 --- */
+/* --- locks that move with their client: ZM1 --- */
 
 /* NULL: the message is from before its last move, or its locks of that era are lost. */
 static struct session *mover_heard(struct clients *c, uint32_t from, const struct message *m)
