@@ -73,9 +73,22 @@ class Tokens(Mounting):
         self.token(here, '--wait', self.token(there), '--timeout', '90')
         self.partition(True, mounts=False)
         (here / 'order').write_text('43')
-        self.token(there, '--wait', os.getxattr(here, ATTRIBUTE), '--timeout', '90')
-        self.assertEqual((there / 'order').read_text(), '43')
-        self.partition(False)
+        (here / 'invoice').touch()
+        with open(there / 'order', 'rb', buffering=0) as held:  # nothing that the kernel has cached may hide the changes
+            self.assertEqual((held.read(), (there / 'invoice').exists()), (b'0', False))
+            self.token(there, '--wait', os.getxattr(here, ATTRIBUTE), '--timeout', '90')
+            self.assertEqual((os.pread(held.fileno(), 9, 0), (there / 'invoice').exists()), (b'43', True))
+
+    def check_lost_replica(self, there):
+        """The mount loses the only replica with the token's changes, for longer than it keeps its session guarantees."""
+        self.partition(True)
+        with subprocess.Popen(['cat', there / 'order'], stdout=subprocess.PIPE) as reader:
+            try:
+                with self.assertRaises(subprocess.TimeoutExpired):
+                    reader.wait(8)
+            finally:
+                self.partition(False)
+            self.assertEqual(reader.communicate(timeout=cell.PATIENCE_S)[0], b'43')
 
     def check_refusals(self, edge, calendar):
         token = self.token(edge).strip()
@@ -98,6 +111,7 @@ class Tokens(Mounting):
         for preset, (here, there) in mounts.items():
             self.check_wait(preset, here, there)
         self.check_other_replica(*mounts['edge'])
+        self.check_lost_replica(mounts['edge'][1])
         self.check_refusals(mounts['edge'][0], mounts['calendar'][0])
 
 

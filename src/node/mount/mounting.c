@@ -381,7 +381,8 @@ static void forgot(void *ctx)
 {
     (void)ctx;
     journal_error("no replica in reach has all that programs here had seen: they go on with what "
-                  "there is, and the rest comes back with the replica that has it");
+                  "there is, and the rest comes back with the replica that has it. Calls still "
+                  "wait for the changes of awaited causality tokens");
 }
 
 static void failed(void *ctx, enum err err)

@@ -16,7 +16,8 @@ static struct managers *client_at_node_1(void)
     all->any = all->lazy = all->gaps = true;
     for (uint32_t i = 1; i <= 3; i++)
         all->nodes[i].serves = true;
-    managers_agent(all, (struct remote_options){.stateless = true, .lazy = true, .near = 1});
+    managers_agent(all, (struct remote_options){
+                            .stateless = true, .lazy = true, .near = 1, .forgets_ns = 10 * SECOND});
     assert_int_equal(begin(all, SECOND), OK);
     sim_advance(all->sim, SECOND);
     return all;
@@ -93,6 +94,24 @@ static void another_replica_has_it(void **state)
     managers_free(all);
 }
 
+/* The client gives up its own session guarantees after forgets_ns, but not a token. */
+static void the_only_replica_with_it_fails(void **state)
+{
+    (void)state;
+    struct managers *all = client_at_node_1();
+    struct ask one = {0};
+    all->nodes[2].knows = 7;
+    begin_wait(all, &one, 5, 0);
+    assert_int_equal(end_wait(all, &one), OK);
+    all->nodes[2].mute = true;
+    ask(all, &one, FS_GETATTR, 1);
+    sim_advance(all->sim, 60 * SECOND);
+    assert_int_equal(one.done, 0);
+    all->nodes[1].knows = 5;
+    assert_int_equal(end_wait(all, &one), OK);
+    managers_free(all);
+}
+
 static void no_replica_has_it(void **state)
 {
     (void)state;
@@ -121,6 +140,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_local_replica_catches_up),
         cmocka_unit_test(another_replica_has_it),
+        cmocka_unit_test(the_only_replica_with_it_fails),
         cmocka_unit_test(no_replica_has_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,11 +10,13 @@
  *        reply includes the token's changes (R8 of remote.h).
  *   CT2  A token never enters the client's vector clock, only a replica's reply does; and only if
  *        that replica also has all that the client has seen. So the client always has a replica to
- *        ask, and no token makes another request wait.
+ *        ask, and a wait that is under way or has failed delays no other request.
  *   CT3  A waiter takes no slot, and ends within a quarter of `failover`. The kernel locks the
  *        inode during setxattr(2), so callers that want to wait longer ask again.
  *   CT4  The client changes its replica for a token only in the second half of a wait, while no
  *        request is under way and no program holds a lock, which the other replica would not know.
+ *   CT5  The client never forgets a token that it has awaited. If no reachable replica has its
+ *        changes, requests wait as for an unreachable volume.
  */
 #include "core/client/routing/causal_wait.h"
 
@@ -68,6 +70,31 @@ static void answer(struct request *request, enum err err, const char *value)
     answer_take(request, &reply);
 }
 
+/* CT5. Only what the client has seen is kept, so a forged floor has no effect (CT2). */
+static void remember(struct remote *remote, struct past token)
+{
+    struct causal_waits *waits = &remote->route.causal_waits;
+    uint8_t bytes[SEEN_BYTES] = {0};
+    struct cursor cursor = cursor_over(bytes, sizeof bytes);
+    INVARIANT(past_covers(&remote->sight->past, &token)); /* CT1 */
+    if (!waits->awaited) {
+        waits->awaited = zalloc(sizeof *waits->awaited);
+        seen_init(waits->awaited);
+    }
+    if (token.floor > remote->sight->past.floor)
+        token.floor = remote->sight->past.floor;
+    put_past(&cursor, &token);
+    seen_add(waits->awaited, (struct bytes){bytes, sizeof bytes - cursor_left(&cursor)});
+}
+
+void causal_wait_restore(struct remote *remote)
+{
+    const struct seen *awaited = remote->route.causal_waits.awaited;
+    if (awaited && (remote->sight->past.floor < awaited->past.floor ||
+                    !past_covers(&remote->sight->past, &awaited->past)))
+        seen_add(remote->sight, seen_bytes(awaited));
+}
+
 /* --- probing --- */
 
 static void probe(struct remote *remote, struct causal_waiter *waiter, uint64_t now)
@@ -105,7 +132,8 @@ static void finish(struct remote *remote, struct causal_waiter **link, enum err 
 {
     struct causal_waiter *waiter = *link;
     struct request *request = waiter->request;
-    INVARIANT(err != OK || past_covers(&remote->sight->past, &waiter->token.past)); /* CT1 */
+    if (err == OK)
+        remember(remote, waiter->token.past);
     *link = waiter->next;
     remote->route.causal_waits.count--;
     waiter_free(waiter);
@@ -170,6 +198,7 @@ void causal_wait_free(struct causal_waits *waits)
         next = waiter->next;
         waiter_free(waiter);
     }
+    free(waits->awaited);
 }
 
 /* --- requests --- */
@@ -211,6 +240,7 @@ bool causal_wait_execute(struct remote *remote, struct request *request)
         answer(request, ERR_NOTSUP, "");
         return true;
     }
+    causal_wait_restore(remote);
     if (request->op.code == FS_GETXATTR && names_token(&request->op)) {
         tell_token(remote, request);
         return true;
@@ -220,6 +250,8 @@ bool causal_wait_execute(struct remote *remote, struct request *request)
     waiter->request = request;
     arena_init(&waiter->arena);
     enum err err = read_token(remote, waiter);
+    if (err == OK)
+        remember(remote, waiter->token.past);
     if (err != ERR_AGAIN) {
         waiter_free(waiter);
         answer(request, err, "included");

@@ -15,11 +15,13 @@
 struct causal_waiter;
 struct message;
 struct remote;
+struct seen;
 
 struct causal_waits {
     struct causal_waiter *first;
     uint32_t count;
-    uint64_t serial; /* of the last one */
+    uint64_t serial;      /* of the last one */
+    struct seen *awaited; /* the tokens whose waits have succeeded; NULL: none */
 };
 
 bool causal_wait_applies(const struct fs_op *op);
@@ -29,6 +31,9 @@ bool causal_wait_execute(struct remote *remote, struct request *request);
 void causal_wait_reply(struct remote *remote, uint32_t from, const struct message *reply);
 /* Probes again, and ends the waits that are over; all of them if the client has given up. */
 void causal_wait_tick(struct remote *remote, uint64_t now);
+/* Before the client's vector clock is used: puts the awaited tokens back into it, if it has been
+ * forgotten (NR4 of route_near.c). */
+void causal_wait_restore(struct remote *remote);
 void causal_wait_free(struct causal_waits *waits); /* their requests are abandoned */
 
 #endif

@@ -44,6 +44,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     }
     if (remote->sight && to != slot->to)
         slot->noted = *remote_noted(remote, to);
+    causal_wait_restore(remote);
     message.body = remote_seen(remote);
     message.session = remote->session;
     message.slot = index_of(remote, slot);
