@@ -14,13 +14,34 @@ enum key { KEY_URI, KEY_MAP, KEY_BIND, KEY_PASSWORD, KEY_STARTTLS, KEY_WHERE, KE
 static const char *const key_names[KEYS] = {"uri",      "map",   "bind",   "password",
                                             "starttls", "where", "options"};
 
+/* The bytes of the blank at `at`, which may be a no-break space; or 0. */
+static size_t blank_at(const char *at)
+{
+    return *at == ' ' || *at == '\t' ? 1 : strncmp(at, "\xc2\xa0", 2) == 0 ? 2 : 0;
+}
+
 static char *trim(char *text)
 {
-    text += strspn(text, " \t");
-    size_t len = strlen(text);
-    while (len && (text[len - 1] == ' ' || text[len - 1] == '\t'))
-        text[--len] = '\0';
+    while (blank_at(text))
+        text += blank_at(text);
+    char *end = text;
+    for (char *at = text; *at;)
+        if (blank_at(at))
+            at += blank_at(at);
+        else
+            end = ++at;
+    *end = '\0';
     return text;
+}
+
+/* Returns the comment behind a trimmed value, or NULL. */
+static char *find_comment(char *value)
+{
+    char *closing = value[0] == '"' ? strchr(value + 1, '"') : NULL;
+    for (char *at = closing ? closing : value; *at; at++)
+        if (blank_at(at) && at[blank_at(at)] == '#')
+            return at;
+    return NULL;
 }
 
 static char *unquote(char *value)
@@ -79,7 +100,13 @@ static enum err take_line(char *line, bool given[KEYS], struct ldap_settings *ou
         if (given[key])
             return err_say(why, ERR_USAGE, "'%s' is set twice.", key_names[key]);
         given[key] = true;
-        return take(key, unquote(trim(equals + 1)), out, why);
+        char *value = trim(equals + 1), *comment = find_comment(value);
+        if (comment && key == KEY_PASSWORD && value[0] != '"')
+            return err_say(why, ERR_USAGE,
+                           "Put the password in double quotes: its '#' could begin a comment.");
+        if (comment)
+            *comment = '\0';
+        return take(key, unquote(trim(value)), out, why);
     }
     return err_say(why, ERR_USAGE,
                    "Write KEY = VALUE, with one of the keys uri, map, bind, password, starttls, "

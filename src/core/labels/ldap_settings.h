@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * ldap_settings.h: HOME/ldap.conf, which says where a cell keeps its automount map. It has
- * KEY = VALUE lines, and comment lines that begin with '#'. Values keep their case, and may stand
- * in double quotes.
+ * KEY = VALUE lines, and comments from a '#' that begins a line or follows a blank. Values keep
+ * their case, and may stand in double quotes.
  */
 #ifndef PACTFS_CORE_LABELS_LDAP_SETTINGS_H
 #define PACTFS_CORE_LABELS_LDAP_SETTINGS_H

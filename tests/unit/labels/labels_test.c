@@ -154,15 +154,16 @@ static void map_changes(void **state)
 
 static void settings(void **state)
 {
-    static const char good[] =
-        "\xef\xbb\xbf# comment\r\nURI = ldap://h\r\n\r\nbind=\"cn=A,o=x\"\r\n"
-        "password = Se#cr=et\r\nmap = nisMapName=auto.x,o=x";
+    static const char good[] = "\xef\xbb\xbf# comment\r\nURI\xc2\xa0=\xc2\xa0ldap://h  # "
+                               "ours\r\n\r\nbind=\"cn=A #1,o=x\" # x\r\n"
+                               "password = Se#cr=et\r\nmap = nisMapName=auto.x,o=x";
     static const char *const bad[][2] = {
         {"", "'uri' and 'map'"},
         {"\nuri = h", "line 2"},
         {"map = cn=x,o=x", "ou="},
         {"map = ou=x", "ou="},
         {"Se#cr=et", "KEY = VALUE"},
+        {"password = Se#cr #et", "double quotes"},
         {"where = a=", "no value"},
         {"options = ro :other", "blanks"},
         {"starttls = maybe", "yes or no"},
@@ -172,7 +173,8 @@ static void settings(void **state)
     struct store_error error;
     (void)state;
     assert_int_equal(ldap_settings_parse(bytes_from(good), &read, &error), OK);
-    assert_string_equal(read.bind, "cn=A,o=x");
+    assert_string_equal(read.uri, "ldap://h");
+    assert_string_equal(read.bind, "cn=A #1,o=x");
     assert_string_equal(read.password, "Se#cr=et");
     assert_string_equal(read.map.name, "auto.x");
     assert_string_equal(read.map.schema->entry_class, "nisObject");
