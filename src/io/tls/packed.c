@@ -5,10 +5,12 @@
  * in without a word of it.
  *
  * Of a message of PACKED_LESS bytes the head is no matter, and it would have to be copied.
+ * That of a multicast packet says only its kind: packing it would add latency, and save little.
  */
 #include <string.h>
 
 #include "core/wire/message.h"
+#include "core/wire/multicast.h"
 #include "io/tls/transport_private.h"
 
 void packed_offer(struct conn *conn)
@@ -36,7 +38,9 @@ void packed_agree(struct conn *conn)
 static struct bytes head_of(const struct env_iov *first)
 {
     struct cursor c = cursor_over(first->data, first->len);
-    get_bytes(&c, WIRE_PREFIX - 4);
+    get_bytes(&c, WIRE_PREFIX - 6);
+    if (get_u16(&c) == MESSAGE_MULTICAST)
+        return (struct bytes){0};
     uint32_t len = get_u32(&c);
     bool small = !c.bad && len <= PACK_MOST - WIRE_PREFIX && len <= cursor_left(&c);
     return (struct bytes){first->data, small ? WIRE_PREFIX + len : 0};
