@@ -39,6 +39,7 @@ FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', '
            'starved.py': 'small files when every process gets a fifth of a core', 'group.py': 'sixteen replicas under load',
            'peers_apart.py': 'offline clients beside Unison and Syncthing', 'taken.py': 'hoarding a million files',
            'multicast.py': '`pactfs group` beside corosync', 'labels.py': 'selecting among a thousand volumes', 'liars.py': '`bft` with a faulty replica',
+           'jobs.py': 'a trivial job, and a search behind a slow link with and without `--near`',
            'records.py': 'loading a million records, beside the local disk',
            'reintegration.py': 'time and memory to merge 1,000 commands after a partition'}
 

@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -28,6 +28,8 @@ _pactfs() {
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
     group) options='--order --members --follow --no-history --keep --buffer --force --home --json --help' ;;
+    run) options='--on --near --needs --with --env --checkpoint --detach --serve --allow --slots --idle --idle-after --busy-if --bind --home --json --help' ;;
+    jobs) options='--why --log --wait --cancel --move --on --remove --json --help' ;;
     token) options='--wait --timeout --json --help' ;;
     down) options='--force --help' ;;
     umount) options='--force --home --help' ;;
@@ -55,7 +57,7 @@ _pactfs() {
         --keep-going --list --json --help' ;;
     help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash
         versions cache take conflicts
-        agree certificates web txn backup records apply group token demo check record sim top metrics log' ;;
+        agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
     esac
     local before=${COMP_WORDS[COMP_CWORD - 1]} plain=() i
@@ -73,7 +75,9 @@ _pactfs() {
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
         _pactfs_names presets
         [ "$command" = demo ] && _pactfs_names keys
-    elif [ "$before" = --log ]; then
+    elif [ "$before" = --checkpoint ]; then
+        mapfile -t COMPREPLY < <(compgen -W 'criu USR1 USR2 TERM INT HUP' -- "$word")
+    elif [ "$before" = --log ] && [ "$command" != jobs ]; then
         mapfile -t COMPREPLY < <(compgen -W 'error info debug' -- "$word")
     elif [ "$before" = --order ]; then
         mapfile -t COMPREPLY < <(compgen -W 'fifo causal sequencer agreed' -- "$word")

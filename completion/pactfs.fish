@@ -9,7 +9,7 @@ function __pactfs_names
     $words[1] complete $argv[1] $home 2>/dev/null
 end
 set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash versions \
-    cache take conflicts agree certificates web txn backup records apply group token demo check record sim top metrics log help
+    cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
@@ -45,6 +45,30 @@ complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l only -d "one fi
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -x -l volume -d "where there are several"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l replace -d "files of the same name"
 complete -c pactfs -n "__fish_seen_subcommand_from backup" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l on -d "only on this machine"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -r -l near -d "where reads of this path are answered"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l needs -d "labels of the node"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -r -l with -d "copy a file for the job"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l env -d "a variable for the job"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l checkpoint -a "criu USR1 USR2 TERM INT HUP" -d "how the job is saved"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -l detach -d "do not wait"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -l serve -d "be a worker"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l allow -d "whose jobs"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l slots -d "jobs at a time"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -l idle -d "only while no terminal is in use"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l idle-after -d "how long without input"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -x -l busy-if -d "no jobs while this succeeds"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -r -l bind -d "show jobs a directory or device"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -r -l home -d "of this machine in its cell"
+complete -c pactfs -n "__fish_seen_subcommand_from run" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l why -d "why jobs wait"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l log -d "the output so far"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l wait -d "for the result"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l cancel -d "end a job"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l move -d "to another worker"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -x -l on -d "the machine to move to"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l remove -d "delete jobs that have ended"
+complete -c pactfs -n "__fish_seen_subcommand_from jobs" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l order -a "fifo causal sequencer agreed" -d "of the messages"
 complete -c pactfs -n "__fish_seen_subcommand_from group" -x -l members -d "wait for so many"
 complete -c pactfs -n "__fish_seen_subcommand_from group" -l follow -d "stay after the end of the input"

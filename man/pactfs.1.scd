@@ -64,6 +64,9 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *records* *scan* _FILE_ [*--from* _KEY_] [*--to* _KEY_] [*--prefix* _TEXT_] [*--limit* _N_]++
 *pactfs* *records* *load* _FILE_ [_TABLE_] [*--header*|*--no-header*] [*--key* _COLUMN_] [*--separator* _C_] [*--no-quotes*] [*--skip* _N_]++
 *pactfs* *apply* _RULE_ _DIR_ [_WORD_]... [*--home* _HOME_] [*--json*]++
+*pactfs* *run* _QUEUE_ [*--on* _NODE_] [*--near* _PATH_] [*--needs* _LABELS_] [*--with* _FILE_] [*--env* _NAME_[=_VALUE_]] [*--checkpoint* _SIGNAL_|*criu*] [*--detach*] [*--json*] *--* _COMMAND_...++
+*pactfs* *run* *--serve* _QUEUE_ [*--allow* _USERS_] [*--slots* _N_] [*--idle*] [*--idle-after* _TIME_] [*--busy-if* _COMMAND_] [*--bind* _PATH_] [*--checkpoint* *criu*] [*--home* _HOME_]++
+*pactfs* *jobs* _QUEUE_ [*--why*|*--log*|*--wait*|*--cancel*|*--move* [*--on* _NODE_]|*--remove*] [_JOB_] [*--json*]++
 *pactfs* *group* _NAME_ [*--order* _ORDER_] [*--members* _N_] [*--follow*] [*--no-history*] [*--keep* _SIZE_] [*--buffer* _SIZE_] [*--force*] [*--home* _HOME_] [*--json*|*--* _COMMAND_...]++
 *pactfs* *token* _PATH_ [*--wait* _TOKEN_ [*--timeout* _S_]] [*--json*]++
 *pactfs* *help* [_COMMAND_]++
@@ -290,6 +293,21 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 # COORDINATING PROGRAMS
 
+*run*
+	Put a job into _QUEUE_, a directory in a volume, and pass on its output and exit code when it has ended. *--detach* prints its ID
+	instead. A worker runs it as its owner, in a sandbox without network. *--on* names the machine, *--near* a path whose reads the
+	machine must answer, and *--needs* labels of the node. *--with* copies a file for the job, and *--env* a variable. With
+	*--checkpoint* the job can move: at _SIGNAL_ it saves into *$PACTFS_OUT* and exits with 85, or *criu* saves its processes.
+
+	*--serve* makes the queue, and runs up to *--slots* jobs at a time, of the caller or, for root, of the users of *--allow*. With
+	*--idle* it runs jobs only while no terminal had input for *--idle-after* (5m), and with *--busy-if* only while that command
+	fails. *--bind* shows jobs a further directory or device. See _docs/guides/jobs.md_.
+
+*jobs*
+	List the jobs and workers of _QUEUE_. *--why* says what each worker lacks for a waiting job. *--log* prints a job's output so far,
+	and *--wait* waits for its result. *--cancel* ends it, and *--move* moves it to another worker, on the machine of *--on*.
+	*--remove* deletes a job that has ended, or all of the caller's.
+
 *group*
 	Join the process group _NAME_ on this node, multicast each line of standard input, and print the messages and views. _ORDER_ is
 	*fifo*, *causal*, *sequencer* or *agreed*. The member leaves at the end of its input, unless *--follow* is given. *--members*
@@ -342,7 +360,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *6* a promise is undecided (*check*)++
 *74* the transaction's outcome is unknown (*txn*)++
 *75* the transaction was aborted, and may be retried (*txn*); the token's changes have not arrived (*token*)++
-*124* the transaction timed out, and had no effect (*txn*)
+*124* the transaction timed out, and had no effect (*txn*)++
+*125* the job was cancelled, or has failed (*run*, *jobs*)
 
 # FILES
 

@@ -16,6 +16,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/machines/renewal.h"
+#include "node/worker_notes.h"
 
 #define LOOK_MS 2000 /* a mount that runs answers within this time */
 
@@ -122,6 +123,17 @@ static void print_alone(const json_t *volumes)
     }
 }
 
+static void print_workers(const json_t *workers)
+{
+    for (size_t i = 0; i < json_array_size(workers); i++) {
+        const json_t *one = json_array_get(workers, i);
+        const char *paused = json_get_string(one, "paused");
+        printf("worker    %s of %s: %llu of %llu slots in use%s%s\n", answer_text(one, "worker"),
+               answer_text(one, "queue"), answer_number(one, "running"),
+               answer_number(one, "slots"), paused ? "; paused: " : "", paused ? paused : "");
+    }
+}
+
 static void print_ldap(const json_t *ldap)
 {
     if (answer_text(ldap, "trouble")[0])
@@ -212,7 +224,7 @@ static void print_status(const json_t *status, bool here)
 
 /* Of this machine, whatever the cell says. */
 struct own {
-    json_t *mounts, *taken, *caches;
+    json_t *mounts, *taken, *caches, *workers;
 };
 
 static void print_own(const struct own *own)
@@ -220,6 +232,7 @@ static void print_own(const struct own *own)
     print_mounts(own->mounts);
     print_taken(own->taken);
     caches_print(own->caches);
+    print_workers(own->workers);
 }
 
 static int print_whole(const struct arguments *arguments, const struct cell_home *home,
@@ -232,6 +245,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
         json_object_set(answer, "caches", own->caches);
+        json_object_set(answer, "workers", own->workers);
         if (!here) /* the process of another machine */
             json_object_del(answer, "pid");
         print_json(json_incref(answer));
@@ -301,7 +315,8 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
 {
     struct client client;
     json_t *answer;
-    struct own own = {json_array(), taken_all(home->path), caches_list(home->path)};
+    struct own own = {json_array(), taken_all(home->path), caches_list(home->path),
+                      worker_notes_read(home->path)};
     struct found_mounts found = {home->path, own.mounts};
     mounts_each(home->path, add_mount, &found);
     if (!home->file.node) {
@@ -320,6 +335,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     json_decref(own.mounts);
     json_decref(own.taken);
     json_decref(own.caches);
+    json_decref(own.workers);
     return code;
 }
 

@@ -52,6 +52,7 @@ subdir('conflicts')
 subdir('demo')
 subdir('group')
 subdir('records')
+subdir('run')
 subdir('top')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),

@@ -40,6 +40,7 @@ struct mount_options {
     bool shared; /* other machines change the volume too */
     bool judged; /* shared: others judge what programs here may do: see judged.c */
     enum contract_share share; /* of the volume's contract */
+    const uint8_t *uuid;       /* for VOLUME_ATTRIBUTE; or NULL */
     const char *machine;       /* see mount_number_closes */
     struct activity *activity; /* where requests are counted (core/metrics); or NULL */
     struct editions *editions; /* of SHARE_SESSION and SHARE_TRANSACTION; the agent's executor */

@@ -6,8 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/base/hex.h"
 #include "core/lock/attribute.h"
 #include "io/fuse/private.h"
+#include "io/fuse/volume_attribute.h"
 
 void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size,
                  int flags) /* lint: parameters-ok: libfuse calls it */
@@ -64,10 +66,24 @@ static void reply_locks(fuse_req_t req, size_t room)
     reply_sized(req, bytes_from(value), room);
 }
 
+static void reply_volume(fuse_req_t req, fuse_ino_t ino, size_t room)
+{
+    const uint8_t *uuid = ((struct mount *)fuse_req_userdata(req))->options.uuid;
+    char digits[33];
+    if (uuid && ino == FUSE_ROOT_ID)
+        reply_sized(req, bytes_from(hex_print(uuid, 16, digits)), room);
+    else
+        fuse_reply_err(req, ENODATA);
+}
+
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
     if (strcmp(name, LOCKS_ATTRIBUTE) == 0) {
         reply_locks(req, size);
+        return;
+    }
+    if (strcmp(name, VOLUME_ATTRIBUTE) == 0) {
+        reply_volume(req, ino, size);
         return;
     }
     struct call *call = call_new(req, FS_GETXATTR, ino);

@@ -131,6 +131,7 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
                                                                              : node->flags,
                                     .hides = order->source != NULL,
                                     .allow_other = others,
+                                    .uuid = store_identity(node->store)->uuid,
                                     .activity = &node->activity,
                                     .on_unmounted = on_unmounted,
                                     .space = space,

@@ -469,6 +469,8 @@ static enum err open_mount(struct mounting *mounting)
     options.read_only =
         mounting->as_of || mounting->connection.guest || mounting->options->committed;
     options.over = mounting->transacting != NULL;
+    if (!is_settled(mounting) && !mounting->options->committed)
+        options.uuid = mounting->connection.uuid;
     options.editions = mounting->editions;
     options.cache = mounting->caching.files;
     options.machine = sharing_closer(mounting);

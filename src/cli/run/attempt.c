@@ -1,0 +1,480 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * attempt.c: one attempt at a job, from fencing the previous one to the rename that ends it
+ * (core/jobs/state.h). It touches the job's files with the owner's rights, never with root's.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/run/worker.h"
+#include "core/base/assert.h"
+#include "io/os/clock.h"
+
+#define POLL_MS  100
+#define SAVE_S   60u /* for a program to write its checkpoint */
+#define RETRY_S  60u /* after a failed checkpoint on a machine that is in use */
+#define FENCES   8   /* more attempts than this at a time are not a worker's doing */
+#define PIPE_MAX (1u << 20)
+
+static const char *const stream_names[2] = {"stdout", "stderr"};
+
+enum phase {
+    PHASE_RESTORING,
+    PHASE_RUNNING,
+    PHASE_SAVING,
+    PHASE_ENDED, /* it has been renamed, or has to be left to the next worker */
+};
+
+struct attempt {
+    const struct worker *worker;
+    struct job *job;
+    uint32_t number;
+    char name[JOB_NAME_MAX];
+    int dir, streams[2];
+    struct sandbox box;
+    struct fields status, wish;
+    struct store_error error; /* of the checkpoint under way */
+    enum phase phase;
+    bool stopping, troubled;
+    int asked_with;
+    uint64_t saving_ms, refused_ms;
+};
+
+/* --- endings --- */
+
+/* J2, J3, J6: the one way in which an attempt has an effect. */
+static bool rename_to(struct attempt *attempt, const char *name)
+{
+    const struct job *job = attempt->job;
+    INVARIANT(attempt->phase != PHASE_ENDED);
+    bool stored = fields_store(attempt->dir, "status", &attempt->status);
+    if (!stored || !rename_new(job->dir, attempt->name, job->dir, name))
+        return false;
+    attempt->phase = PHASE_ENDED;
+    return fsync(job->dir) == 0;
+}
+
+/* If the rename fails, the next worker fences the attempt. */
+static void give_back(struct attempt *attempt, enum job_entry kind, const char *why)
+{
+    char name[JOB_NAME_MAX];
+    sandbox_stop(&attempt->box);
+    worker_log("job %s: %s: %s", attempt->job->id, kind == ENTRY_LOST ? "lost" : "stopped", why);
+    if (kind == ENTRY_LOST)
+        fields_add(&attempt->status, "error", why);
+    attempt->troubled = kind == ENTRY_LOST;
+    if (attempt->phase != PHASE_ENDED)
+        rename_to(attempt, job_entry_name(kind, attempt->number, name));
+    attempt->phase = PHASE_ENDED;
+}
+
+static void lose(struct attempt *attempt, const char *what)
+{
+    struct store_error error;
+    err_say(&error, ERR_IO, "%s: %s", what, strerror(errno));
+    give_back(attempt, ENTRY_LOST, error.text);
+}
+
+static bool is_superseded(const struct attempt *attempt)
+{
+    return file_exists(attempt->job->dir, JOB_RESULT) ||
+           (!file_exists(attempt->job->dir, attempt->name) && (errno == ENOENT || errno == ESTALE));
+}
+
+static void abandon(struct attempt *attempt, const char *why)
+{
+    worker_log("job %s: ended: %s", attempt->job->id, why);
+    attempt->phase = PHASE_ENDED;
+}
+
+/* --- files and output --- */
+
+/* At most what a pipe can hold, so that a busy job does not keep its orders waiting. */
+static bool pump(struct attempt *attempt, int stream)
+{
+    static char piece[65536];
+    for (size_t total = 0; total < PIPE_MAX;) {
+        ssize_t len = read(attempt->box.output[stream], piece, sizeof piece);
+        if (len <= 0)
+            break;
+        if (!file_write(attempt->streams[stream], piece, (size_t)len))
+            return false;
+        total += (size_t)len;
+    }
+    return true;
+}
+
+/* An empty directory is left out. */
+static bool store_area(const struct attempt *attempt, int area)
+{
+    struct fields names = {0};
+    bool good = dir_names(attempt->box.areas[area], &names);
+    if (good && names.count) {
+        int to = dir_make(attempt->dir, area_names[area], 0700);
+        good = tree_copy(attempt->box.areas[area], to, true);
+        file_close(&to);
+    }
+    fields_free(&names);
+    return good;
+}
+
+/* Of a job that is frozen or has ended (J6). */
+static bool store_files(struct attempt *attempt, int areas)
+{
+    for (int i = 0; i < 2; i++)
+        if (!pump(attempt, i) || fsync(attempt->streams[i]) != 0)
+            return false;
+    for (int area = 0; area < areas; area++)
+        if (!store_area(attempt, area))
+            return false;
+    return true;
+}
+
+static bool load_area(const struct attempt *attempt, int from, int area)
+{
+    int dir = dir_open(from, area_names[area]);
+    bool good = dir < 0 ? errno == ENOENT : tree_copy(dir, attempt->box.areas[area], false);
+    file_close(&dir);
+    return good;
+}
+
+static bool load_checkpoint(const struct attempt *attempt, uint32_t number)
+{
+    char name[JOB_NAME_MAX];
+    int saved = dir_open(attempt->job->dir, job_entry_name(ENTRY_SAVED, number, name));
+    bool good = saved >= 0;
+    for (int i = 0; i < 2 && good; i++) {
+        int fd = file_open(saved, stream_names[i], O_RDONLY);
+        good = fd >= 0 && file_copy(fd, attempt->streams[i]);
+        file_close(&fd);
+    }
+    for (int area = 0; area < AREAS && good; area++)
+        good = load_area(attempt, saved, area);
+    file_close(&saved);
+    return good;
+}
+
+/* --- checkpoints --- */
+
+static bool commit_checkpoint(struct attempt *attempt, int areas)
+{
+    char name[JOB_NAME_MAX];
+    uint32_t count = attempt->status.count;
+    if (!store_files(attempt, areas))
+        return false;
+    fields_add(&attempt->status, "saved", "yes");
+    for (uint32_t i = 0; i < attempt->wish.count; i++)
+        if (!strcmp(attempt->wish.list[i].key, "from") || !strcmp(attempt->wish.list[i].key, "to"))
+            fields_add(&attempt->status, attempt->wish.list[i].key, attempt->wish.list[i].value);
+    if (!rename_to(attempt, job_entry_name(ENTRY_SAVED, attempt->number, name))) {
+        fields_keep(&attempt->status, count);
+        return false;
+    }
+    INVARIANT(attempt->phase == PHASE_ENDED); /* J6: only now may the previous one go */
+    job_prune(attempt->job, attempt->number);
+    worker_log("job %s: saved", attempt->job->id);
+    return true;
+}
+
+/* J8 */
+static void refuse_move(struct attempt *attempt, const char *why)
+{
+    struct fields refusal = {0};
+    INVARIANT(attempt->phase == PHASE_SAVING && attempt->box.bwrap > 0);
+    if (attempt->stopping) {
+        give_back(attempt, ENTRY_STOPPED, why);
+        return;
+    }
+    worker_log("job %s: goes on without a checkpoint: %s", attempt->job->id, why);
+    fields_add(&refusal, "error", why);
+    if (fields_store(attempt->dir, "move", &refusal))
+        renameat(attempt->dir, "move", attempt->dir, "refused");
+    fields_free(&refusal);
+    fields_free(&attempt->wish);
+    attempt->phase = PHASE_RUNNING;
+    attempt->refused_ms = monotonic_ms();
+}
+
+static void begin_saving(struct attempt *attempt)
+{
+    static const int signals[JOB_SIGNALS] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2};
+    const char *how = fields_get(&attempt->job->fields, "checkpoint");
+    int index = job_signal_index(how);
+    char order[INIT_LINE_MAX] = "dump";
+    INVARIANT(attempt->phase == PHASE_RUNNING);
+    if (!how[0]) {
+        give_back(attempt, ENTRY_STOPPED, "it has no checkpoints, and will start again");
+        return;
+    }
+    if (index >= 0) {
+        attempt->asked_with = signals[index];
+        snprintf(order, sizeof order, "signal %d", attempt->asked_with);
+    } else {
+        become_user(0);
+        tree_remove(attempt->box.criu, "images");
+        become_user(attempt->job->owner);
+    }
+    attempt->phase = PHASE_SAVING;
+    attempt->saving_ms = monotonic_ms();
+    attempt->error.text[0] = 0;
+    sandbox_order(&attempt->box, order);
+}
+
+/* CRIU has written the image, and holds the job. After "no" it lets the job go on. */
+static void on_dumped(struct attempt *attempt)
+{
+    struct job *job = attempt->job;
+    become_user(0);
+    enum err err = criu_store(&attempt->box, job, attempt->number, &attempt->error);
+    become_user(job->owner);
+    if (err == OK && commit_checkpoint(attempt, AREAS)) {
+        become_user(0);
+        criu_prune(job->queue, job, attempt->number);
+        return;
+    }
+    if (err == OK)
+        err_say(&attempt->error, ERR_IO, "its files cannot be stored: %s", strerror(errno));
+    for (int area = 0; area < AREAS && attempt->phase != PHASE_ENDED; area++)
+        tree_remove(attempt->dir, area_names[area]);
+    if (attempt->phase != PHASE_ENDED)
+        sandbox_order(&attempt->box, "no");
+}
+
+static void on_restored(struct attempt *attempt)
+{
+    become_user(0);
+    enum err err = criu_verify(&attempt->box, &attempt->error);
+    become_user(attempt->job->owner);
+    if (err == OK)
+        sandbox_order(&attempt->box, "go");
+    else
+        give_back(attempt, ENTRY_LOST, attempt->error.text); /* J7 */
+}
+
+static void on_criu_failed(struct attempt *attempt)
+{
+    become_user(0);
+    if (!attempt->error.text[0])
+        criu_failure(&attempt->box, &attempt->error);
+    become_user(attempt->job->owner);
+    if (attempt->phase == PHASE_SAVING)
+        refuse_move(attempt, attempt->error.text);
+    else
+        give_back(attempt, ENTRY_LOST, attempt->error.text);
+}
+
+/* --- events --- */
+
+static void on_exited(struct attempt *attempt, int code)
+{
+    struct job *job = attempt->job;
+    bool own = job_signal_index(fields_get(&job->fields, "checkpoint")) >= 0;
+    enum job_outcome outcome = job_outcome((struct job_end){code, attempt->asked_with, own});
+    sandbox_stop(&attempt->box);
+    if (outcome == OUTCOME_STOPPED) {
+        give_back(attempt, ENTRY_STOPPED, "the checkpoint signal has killed it");
+        return;
+    }
+    if (outcome == OUTCOME_RESULT)
+        fields_add_number(&attempt->status, "exit", (uint64_t)code);
+    bool good = outcome == OUTCOME_SAVED
+                    ? commit_checkpoint(attempt, AREA_OUT + 1)
+                    : store_files(attempt, AREA_OUT + 1) && rename_to(attempt, JOB_RESULT);
+    int number = errno;
+    if (good && outcome == OUTCOME_RESULT) {
+        job_retire(job);
+        worker_log("job %s: exit code %d", job->id, code);
+    } else if (!good && is_superseded(attempt)) {
+        abandon(attempt, "it was cancelled, or another worker has taken it");
+    } else if (!good) {
+        tree_remove(attempt->dir, area_names[AREA_OUT]); /* the volume may be full */
+        errno = number;
+        lose(attempt, "its files cannot be stored");
+    }
+}
+
+static void on_event(struct attempt *attempt)
+{
+    char line[INIT_LINE_MAX];
+    if (!init_read_line(attempt->box.events, line))
+        give_back(attempt, ENTRY_LOST, "its sandbox was killed");
+    else if (strncmp(line, "exit ", 5) == 0)
+        on_exited(attempt, (int)strtol(line + 5, NULL, 10));
+    else if (strcmp(line, "criu-failed") == 0)
+        on_criu_failed(attempt);
+    else if (strcmp(line, "criu-ok") == 0)
+        attempt->phase = PHASE_RUNNING;
+    else if (attempt->phase == PHASE_SAVING)
+        on_dumped(attempt);
+    else
+        on_restored(attempt);
+}
+
+static void on_signal(struct attempt *attempt)
+{
+    struct signalfd_siginfo info;
+    if (read(attempt->worker->signals, &info, sizeof info) != sizeof info)
+        return;
+    bool rests = attempt->refused_ms && (monotonic_ms() - attempt->refused_ms) / 1000 < RETRY_S;
+    if (info.ssi_signo == SIGNAL_ABORT)
+        give_back(attempt, ENTRY_STOPPED, "its worker ends");
+    else if (info.ssi_signo == SIGNAL_STOP)
+        attempt->stopping = true;
+    else if (info.ssi_signo == SIGNAL_VACATE && attempt->phase == PHASE_RUNNING && !rests)
+        begin_saving(attempt);
+}
+
+static void look_for_orders(struct attempt *attempt)
+{
+    bool movable = fields_get(&attempt->job->fields, "checkpoint")[0];
+    if (is_superseded(attempt))
+        abandon(attempt, "it was cancelled, or another worker has taken it");
+    else if (attempt->phase == PHASE_RUNNING &&
+             (attempt->stopping || (movable && fields_load(attempt->dir, "move", &attempt->wish))))
+        begin_saving(attempt);
+    else if (attempt->phase == PHASE_SAVING && attempt->asked_with &&
+             (monotonic_ms() - attempt->saving_ms) / 1000 >= SAVE_S)
+        refuse_move(attempt, "it has not exited with 85 within a minute of its signal");
+}
+
+static void supervise(struct attempt *attempt)
+{
+    enum { OUT, ERR, EVENTS, SIGNALS, ALIVE, COUNT };
+    struct pollfd fds[COUNT] = {{attempt->box.output[0], POLLIN, 0},
+                                {attempt->box.output[1], POLLIN, 0},
+                                {attempt->box.events, POLLIN, 0},
+                                {attempt->worker->signals, POLLIN, 0},
+                                {attempt->worker->alive, POLLIN, 0}};
+    for (uint64_t looked = monotonic_ms(); attempt->phase != PHASE_ENDED;) {
+        poll(fds, COUNT, POLL_MS);
+        if (fds[ALIVE].revents) {
+            abandon(attempt, "its worker has died");
+        } else if ((fds[OUT].revents && !pump(attempt, OUT)) ||
+                   (fds[ERR].revents && !pump(attempt, ERR))) {
+            lose(attempt, "its output cannot be stored");
+        } else if (fds[EVENTS].revents) {
+            on_event(attempt);
+        } else if (fds[SIGNALS].revents) {
+            on_signal(attempt);
+        } else if (monotonic_ms() - looked >= POLL_MS) {
+            look_for_orders(attempt);
+            looked = monotonic_ms();
+        }
+    }
+}
+
+/* --- the beginning --- */
+
+/* J5 */
+static void give_up(struct job *job)
+{
+    char name[JOB_NAME_MAX];
+    struct fields last;
+    struct text why = {0};
+    job_status(job, job_latest(job, name), &last);
+    const char *worker = fields_get(&last, "worker"), *error = fields_get(&last, "error");
+    text_add(&why, "%u attempts were lost, the last on %s: %s", job->state.lost,
+             worker[0] ? worker : "a worker",
+             error[0] ? error : "the worker died or was partitioned");
+    const char *reason = job->damage.text[0] ? job->damage.text : why.data;
+    if (job_conclude(job, "error", reason))
+        worker_log("job %s: failed: %s", job->id, reason);
+    text_free(&why);
+    fields_free(&last);
+}
+
+/* J3. True: an attempt may begin. */
+static bool clear_the_way(struct job *job)
+{
+    char from[JOB_NAME_MAX], to[JOB_NAME_MAX];
+    for (int i = 0; i < FENCES && job_look(job); i++) {
+        enum job_step step = job_next_step(&job->state);
+        if (step == STEP_RETIRE) {
+            job_retire(job);
+            return false;
+        }
+        if (step == STEP_FENCE)
+            rename_new(job->dir,
+                       job_entry_name(ENTRY_ATTEMPT, job->state.newest[ENTRY_ATTEMPT], from),
+                       job->dir, job_entry_name(ENTRY_LOST, job_fence_number(&job->state), to));
+        else if (step == STEP_GIVE_UP || job->damage.text[0])
+            give_up(job);
+        else
+            return true;
+    }
+    return false;
+}
+
+static bool make_directory(struct attempt *attempt, uint32_t resumes)
+{
+    const struct job *job = attempt->job;
+    char name[JOB_NAME_MAX];
+    struct fields before;
+    job_status(job, resumes ? job_entry_name(ENTRY_SAVED, resumes, name) : NULL, &before);
+    fields_add(&attempt->status, "worker", attempt->worker->id);
+    fields_add(&attempt->status, "node", fields_get(&attempt->worker->fixed, "node"));
+    fields_add_number(&attempt->status, "moves", fields_number(&before, "moves") + (resumes != 0));
+    fields_free(&before);
+    if (mkdirat(job->dir, attempt->name, 0700) != 0 ||
+        (attempt->dir = dir_open(job->dir, attempt->name)) < 0)
+        return false;
+    int fd = file_open(attempt->dir, "status", O_WRONLY | O_CREAT | O_EXCL);
+    bool good = fd >= 0 && fields_write(fd, &attempt->status);
+    file_close(&fd);
+    for (int i = 0; i < 2 && good; i++)
+        good = (attempt->streams[i] =
+                    file_open(attempt->dir, stream_names[i], O_WRONLY | O_CREAT | O_EXCL)) >= 0;
+    return good;
+}
+
+/* The files come after the mounts, so that no link among them can redirect one. */
+static void start_job(struct attempt *attempt, uint32_t resumes)
+{
+    struct job *job = attempt->job;
+    bool restores = resumes && job_uses_criu(&job->fields);
+    become_user(0);
+    enum err err = sandbox_make(&attempt->box, attempt->worker, job, &attempt->error);
+    become_user(job->owner);
+    if (err == OK && ((!restores && !load_area(attempt, job->dir, AREA_IN)) ||
+                      (resumes && !load_checkpoint(attempt, resumes))))
+        err = err_say(&attempt->error, ERR_IO, "its files cannot be copied: %s", strerror(errno));
+    attempt->phase = restores ? PHASE_RESTORING : PHASE_RUNNING;
+    if (err == OK && restores) {
+        become_user(0);
+        err = criu_restore(&attempt->box, job, resumes, &attempt->error);
+        become_user(job->owner);
+    } else if (err == OK) {
+        sandbox_order(&attempt->box, "start");
+    }
+    if (err == OK)
+        worker_log("job %s: %s", job->id, resumes ? "resumed" : "started");
+    else
+        give_back(attempt, ENTRY_LOST, attempt->error.text);
+}
+
+bool attempt_run(const struct worker *worker, struct job *job)
+{
+    struct attempt attempt = {.worker = worker, .job = job, .dir = -1};
+    become_user(job->owner);
+    if (!clear_the_way(job))
+        return true;
+    uint32_t resumes = job_resume_number(&job->state, &job->fields);
+    attempt.number = job_begin_number(&job->state);
+    job_entry_name(ENTRY_ATTEMPT, attempt.number, attempt.name);
+    if (!make_directory(&attempt, resumes)) {
+        worker_log("job %s: no attempt can be written: %s", job->id, strerror(errno));
+        return false;
+    }
+    start_job(&attempt, resumes);
+    supervise(&attempt);
+    become_user(0);
+    sandbox_remove(&attempt.box);
+    if (job->state.finished && job_uses_criu(&job->fields))
+        criu_prune(job->queue, job, UINT32_MAX);
+    return !attempt.troubled;
+}

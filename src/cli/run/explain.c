@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * explain.c: what jobs and workers are doing, and why a job waits.
+ */
+#include <pwd.h>
+
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/run/queue.h"
+#include "core/labels/labels.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+enum job_fit job_best_fit(const struct job *job, const struct queue_workers *workers,
+                          const struct fields *wish)
+{
+    enum job_fit best = FIT_NOT;
+    for (uint32_t i = 0; i < workers->count && !job->damage.text[0]; i++) {
+        enum job_fit fit = job_fit(&job->fields, job->owner, &workers->list[i], NULL);
+        if (fit < best && (!wish || job_wish_allows(wish, &workers->list[i])))
+            best = fit;
+    }
+    return best;
+}
+
+static json_t *why_json(const struct job *job, const struct queue_workers *workers)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < workers->count; i++) {
+        struct store_error why = {"can take it"};
+        const struct fields *worker = &workers->list[i];
+        enum job_fit fit = job_fit(&job->fields, job->owner, worker, &why);
+        json_array_append_new(list, json_pack("{s:o, s:b, s:o}", "worker",
+                                              json_name(fields_get(worker, "id")), "fits",
+                                              fit != FIT_NOT, "reason", json_name(why.text)));
+    }
+    return list;
+}
+
+void print_why(FILE *stream, const json_t *job)
+{
+    const json_t *why = json_object_get(job, "why");
+    fprintf(stream, "job %s waits%s\n", answer_text(job, "job"),
+            json_array_size(why) ? ":"
+                                 : ": the queue has no worker. Start one with: pactfs run --serve "
+                                   "QUEUE");
+    for (size_t i = 0; i < json_array_size(why); i++)
+        fprintf(stream, "  %s %s\n", answer_text(json_array_get(why, i), "worker"),
+                answer_text(json_array_get(why, i), "reason"));
+}
+
+static json_t *values_json(const struct fields *fields, const char *key)
+{
+    json_t *list = json_array();
+    uint32_t at = 0;
+    for (const char *value; (value = fields_next(fields, key, &at));)
+        json_array_append_new(list, json_name(value));
+    return list;
+}
+
+static const char *state_word(const struct job *job, const struct fields *status)
+{
+    if (job->dir < 0)
+        return "private";
+    if (!job->state.finished)
+        return job_runs(job) ? "running" : "waiting";
+    return fields_get(status, "exit")[0]        ? "done"
+           : fields_get(status, "cancelled")[0] ? "cancelled"
+                                                : "failed";
+}
+
+static void add_result_path(const struct job *job, json_t *json)
+{
+    struct text path = {0};
+    text_add(&path, "%s/%s/%s/" JOB_RESULT, job->queue->path,
+             file_exists(job->queue->done, job->id) ? "done" : "waiting", job->id);
+    json_object_set_new(json, "result", json_name(path.data));
+    text_free(&path);
+}
+
+json_t *job_json(const struct job *job, const struct queue_workers *workers)
+{
+    char name[JOB_NAME_MAX];
+    struct fields status;
+    const struct passwd *user = getpwuid(job->owner);
+    job_status(job, job_latest(job, name), &status);
+    const char *state = state_word(job, &status), *error = fields_get(&status, "error");
+    bool waits = strcmp(state, "waiting") == 0;
+    json_t *json = json_pack(
+        "{s:s, s:s, s:o, s:o?, s:o, s:o, s:o}", "job", job->id, "state", state, "uid",
+        json_number(job->owner), "user", user ? json_name(user->pw_name) : NULL, "command",
+        values_json(&job->fields, "arg"), "lost_attempts", json_number(job->state.lost), "moves",
+        json_number(fields_number(&status, "moves")));
+    if (!waits && fields_get(&status, "worker")[0]) {
+        json_object_set_new(json, "worker", json_name(fields_get(&status, "worker")));
+        json_object_set_new(json, "node", json_name(fields_get(&status, "node")));
+    }
+    if (strcmp(state, "done") == 0)
+        json_object_set_new(json, "exit_code", json_number(fields_number(&status, "exit") & 255));
+    if (error[0] || (waits && job->damage.text[0]))
+        json_object_set_new(json, "error", json_name(error[0] ? error : job->damage.text));
+    if (job->state.finished)
+        add_result_path(job, json);
+    if (waits && workers && !job->damage.text[0])
+        json_object_set_new(json, "why", why_json(job, workers));
+    fields_free(&status);
+    return json;
+}
+
+json_t *worker_json(const struct fields *worker)
+{
+    json_t *labels = json_object(), *users = json_array();
+    const char *at = fields_get(worker, "labels"), *paused = fields_get(worker, "paused");
+    struct label label;
+    for (bool valid = labels_valid(bytes_from(at)); valid && labels_next(&at, &label);)
+        json_object_set_new(labels, label.key, json_name(label.value));
+    for (uint32_t i = 0; (at = fields_next(worker, "user", &i));)
+        json_array_append_new(users, json_number(strtoull(at, NULL, 10)));
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o?}", "worker",
+                     json_name(fields_get(worker, "id")), "node",
+                     json_name(fields_get(worker, "node")), "slots",
+                     json_number(fields_number(worker, "slots")), "running",
+                     json_number(fields_number(worker, "running")), "labels", labels, "uids", users,
+                     "criu", job_uses_criu(worker), "paused", paused[0] ? json_name(paused) : NULL);
+}

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * jobs.c: pactfs jobs: lists the jobs and workers of a queue, and acts on one job.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
+#include "cli/labels.h"
+#include "cli/run/queue.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+#define COMMAND_COLUMNS 60u
+
+/* --- listing --- */
+
+/* Of all jobs, sorted. One that moves meanwhile can be there twice. */
+static int all_ids(const struct queue *queue, struct fields *ids)
+{
+    if (dir_names(queue->waiting, ids) && dir_names(queue->done, ids))
+        return EXIT_DONE;
+    return complain("the queue %s cannot be read: %s", queue->name, strerror(errno));
+}
+
+static int list_jobs(const struct queue *queue, const struct queue_workers *workers, json_t *list)
+{
+    struct fields ids = {0};
+    int code = all_ids(queue, &ids);
+    for (uint32_t i = 0; i < ids.count; i++) {
+        struct job job;
+        if (i && strcmp(ids.list[i].value, ids.list[i - 1].value) == 0)
+            continue;
+        if (job_open(queue, ids.list[i].value, &job) || errno == EACCES)
+            json_array_append_new(list, job_json(&job, workers));
+        else if (errno != ENOENT && errno != ENOTDIR)
+            code = complain("job %s cannot be read: %s", job.id, strerror(errno));
+        job_close(&job);
+    }
+    fields_free(&ids);
+    return code;
+}
+
+static void command_cell(struct table *table, const json_t *words)
+{
+    struct text line = {0};
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        text_add(&line, "%s", i ? " " : "");
+        text_add_shell(&line, json_string_value(json_array_get(words, i)));
+    }
+    bool cut = line.len > COMMAND_COLUMNS;
+    size_t len = cut ? COMMAND_COLUMNS - 3 : line.len;
+    while (cut && (line.data[len] & 0xc0) == 0x80)
+        len--;
+    table_cell(table, "%.*s%s", (int)len, text_string(&line), cut ? "..." : "");
+    text_free(&line);
+}
+
+static void print_jobs(const json_t *jobs)
+{
+    static const char *const heads[] = {"JOB", "USER", "STATE", "WORKER", "COMMAND"};
+    struct table table = {.columns = 5};
+    for (size_t i = 0; i < json_array_size(jobs); i++) {
+        const json_t *job = json_array_get(jobs, i);
+        table_cell(&table, "%s", answer_text(job, "job"));
+        if (json_get_string(job, "user"))
+            table_cell(&table, "%s", answer_text(job, "user"));
+        else
+            table_cell(&table, "%llu", answer_number(job, "uid"));
+        if (answer_number(job, "exit_code"))
+            table_cell(&table, "exit %llu", answer_number(job, "exit_code"));
+        else
+            table_cell(&table, "%s", answer_text(job, "state"));
+        table_cell(&table, "%s", answer_text(job, "worker"));
+        command_cell(&table, json_object_get(job, "command"));
+    }
+    if (json_array_size(jobs))
+        table_print(&table, heads);
+    else
+        puts("no jobs");
+}
+
+static void print_workers(const json_t *workers)
+{
+    static const char *const heads[] = {"WORKER", "RUNNING", "LABELS", "STATE"};
+    struct table table = {.columns = 4};
+    struct text labels = {0};
+    for (size_t i = 0; i < json_array_size(workers); i++) {
+        const json_t *worker = json_array_get(workers, i);
+        const char *paused = json_get_string(worker, "paused");
+        table_cell(&table, "%s", answer_text(worker, "worker"));
+        table_cell(&table, "%llu of %llu", answer_number(worker, "running"),
+                   answer_number(worker, "slots"));
+        table_cell(&table, "%s", labels_text(worker, &labels));
+        table_cell(&table, "%s%s", paused ? "paused: " : "ready", paused ? paused : "");
+    }
+    text_free(&labels);
+    putchar('\n');
+    if (json_array_size(workers))
+        table_print(&table, heads);
+    else
+        puts("no workers");
+}
+
+static void print_reasons(const json_t *jobs, bool named)
+{
+    bool any = false;
+    for (size_t i = 0; i < json_array_size(jobs); i++) {
+        const json_t *job = json_array_get(jobs, i);
+        const char *state = answer_text(job, "state"), *error = json_get_string(job, "error");
+        if (!named && strcmp(state, "waiting") != 0)
+            continue;
+        any = true;
+        if (json_object_get(job, "why"))
+            print_why(stdout, job);
+        if (json_object_get(job, "why") && error)
+            printf("  its last attempt was lost: %s\n", error);
+        else if (!json_object_get(job, "why"))
+            printf("job %s: %s%s%s\n", answer_text(job, "job"), state, error ? ": " : "",
+                   error ? error : "");
+    }
+    if (!any)
+        puts("no job waits");
+}
+
+/* `job` NULL: all. */
+static int show(const struct queue *queue, const struct job *job, const struct arguments *arguments)
+{
+    struct queue_workers workers;
+    json_t *jobs = json_array(), *described = json_array();
+    int code = EXIT_DONE;
+    queue_workers(queue, false, &workers);
+    if (job)
+        json_array_append_new(jobs, job_json(job, &workers));
+    else
+        code = list_jobs(queue, &workers, jobs);
+    for (uint32_t i = 0; i < workers.count; i++)
+        json_array_append_new(described, worker_json(&workers.list[i]));
+    if (option_given(arguments, "--json")) {
+        print_json(json_pack("{s:b, s:o, s:O, s:O}", "ok", code == EXIT_DONE, "queue",
+                             json_name(queue->path), "jobs", jobs, "workers", described));
+    } else if (option_given(arguments, "--why")) {
+        print_reasons(jobs, job != NULL);
+    } else {
+        print_jobs(jobs);
+        if (!job)
+            print_workers(described);
+    }
+    json_decref(jobs);
+    json_decref(described);
+    queue_workers_free(&workers);
+    return code;
+}
+
+/* --- one job --- */
+
+static json_t *read_output(int dir, const char *name)
+{
+    struct text text = {0};
+    char piece[65536];
+    int fd = file_open(dir, name, O_RDONLY);
+    for (ssize_t len; fd >= 0 && (len = read(fd, piece, sizeof piece)) > 0;)
+        text_add_bytes(&text, piece, (size_t)len);
+    file_close(&fd);
+    json_t *json = json_stringn(text_string(&text), text.len);
+    if (!json) { /* not UTF-8 */
+        struct text shown = {0};
+        text_add_shown(&shown, (struct bytes){(uint8_t *)text.data, text.len});
+        json = json_string(text_string(&shown));
+        text_free(&shown);
+    }
+    text_free(&text);
+    return json;
+}
+
+static int print_log(struct job *job, bool json)
+{
+    char name[JOB_NAME_MAX];
+    const char *entry = job_latest(job, name);
+    if (!json)
+        return entry ? job_print_output(job, entry) : EXIT_DONE;
+    int dir = entry ? dir_open(job->dir, entry) : -1;
+    print_json(json_pack("{s:b, s:s, s:o, s:o}", "ok", 1, "job", job->id, "stdout",
+                         read_output(dir, "stdout"), "stderr", read_output(dir, "stderr")));
+    file_close(&dir);
+    return EXIT_DONE;
+}
+
+static int cancel(struct job *job, bool json)
+{
+    if (!job_conclude(job, "cancelled", "yes"))
+        return complain("job %s cannot be cancelled: %s", job->id,
+                        errno == EEXIST ? "it has ended" : strerror(errno));
+    job_retire(job);
+    if (json)
+        print_json(json_pack("{s:b, s:s}", "ok", 1, "job", job->id));
+    return EXIT_DONE;
+}
+
+/* It leaves done/ first, so that nobody sees half of it. */
+static int remove_job(struct job *job)
+{
+    const struct queue *queue = job->queue;
+    if (!job->state.finished)
+        return complain("job %s has not ended. Cancel it first: pactfs jobs %s --cancel %s",
+                        job->id, shell_word(queue->name), job->id);
+    job_retire(job);
+    if (!rename_new(queue->done, job->id, queue->fresh, job->id) ||
+        !tree_remove(queue->fresh, job->id))
+        return complain("job %s cannot be removed: %s", job->id, strerror(errno));
+    return EXIT_DONE;
+}
+
+static int say_removed(int code, unsigned count, bool json)
+{
+    if (code == EXIT_DONE && json)
+        print_json(json_pack("{s:b, s:i}", "ok", 1, "removed", (int)count));
+    else if (code == EXIT_DONE)
+        printf("removed %u %s\n", count, count == 1 ? "job" : "jobs");
+    return code;
+}
+
+static int remove_own_ended(const struct queue *queue, bool json)
+{
+    struct fields ids = {0};
+    unsigned count = 0;
+    int code = all_ids(queue, &ids);
+    for (uint32_t i = 0; i < ids.count && code == EXIT_DONE; i++) {
+        struct job job;
+        if (job_open(queue, ids.list[i].value, &job) && job.owner == geteuid() &&
+            job.state.finished && (code = remove_job(&job)) == EXIT_DONE)
+            count++;
+        job_close(&job);
+    }
+    fields_free(&ids);
+    return say_removed(code, count, json);
+}
+
+static int act(struct job *job, const struct arguments *arguments)
+{
+    bool json = option_given(arguments, "--json");
+    become_user(job->owner); /* what root writes there has to be the owner's */
+    if (option_given(arguments, "--log"))
+        return print_log(job, json);
+    if (option_given(arguments, "--wait"))
+        return job_wait(job, json, false);
+    if (option_given(arguments, "--cancel"))
+        return cancel(job, json);
+    if (option_given(arguments, "--move"))
+        return job_move(job, option_value(arguments, "--on"), json);
+    if (option_given(arguments, "--remove"))
+        return say_removed(remove_job(job), 1, json);
+    return show(job->queue, job, arguments);
+}
+
+/* --- the command --- */
+
+static int check_options(const struct arguments *arguments)
+{
+    static const char *const actions[] = {"--log",  "--wait", "--cancel",
+                                          "--move", "--why",  "--remove"};
+    const size_t need_job = 4; /* the first so many */
+    const char *chosen = NULL;
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
+        if (!option_given(arguments, actions[i]))
+            continue;
+        if (chosen)
+            return complain("give either %s or %s", chosen, actions[i]);
+        if (i < need_job && !arguments->words[1])
+            return complain("%s needs a job: pactfs jobs QUEUE %s JOB", actions[i], actions[i]);
+        chosen = actions[i];
+    }
+    if (option_given(arguments, "--on") && !option_given(arguments, "--move"))
+        return complain("--on is for a move: pactfs jobs QUEUE --move JOB --on NODE");
+    return EXIT_DONE;
+}
+
+int command_jobs(const struct arguments *arguments)
+{
+    const char *id = arguments->words[1];
+    struct queue queue;
+    struct job job;
+    if (check_options(arguments) != EXIT_DONE)
+        return EXIT_USAGE;
+    int code = queue_open(&queue, arguments->words[0], QUEUE_LOOK);
+    if (code != EXIT_DONE)
+        return code;
+    if (!id)
+        return option_given(arguments, "--remove")
+                   ? remove_own_ended(&queue, option_given(arguments, "--json"))
+                   : show(&queue, NULL, arguments);
+    if (job_open(&queue, id, &job))
+        code = act(&job, arguments);
+    else if (errno == ENOENT)
+        code = complain("there is no job '%s'. See: pactfs jobs %s", id, shell_word(queue.name));
+    else
+        code = complain("job %s cannot be read: %s", id,
+                        errno == EACCES ? "it is another user's" : strerror(errno));
+    job_close(&job);
+    return code;
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * move.c: pactfs jobs --move. It puts the file `move` into the running attempt. The worker answers
+ * by ending the attempt with a checkpoint, or by replacing that file with `refused` (J8).
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/run/queue.h"
+
+#define POLL_MS  20
+#define START_MS 3000 /* for a free worker to take the checkpoint */
+
+void add_machine_name(struct fields *fields, const char *key, const char *name)
+{
+    fields_add(fields, key, name);
+    for (char *at = fields->list[fields->count - 1].value; *at; at++)
+        *at = (char)tolower((unsigned char)*at);
+}
+
+static int check_movable(const struct job *job, const struct fields *wish)
+{
+    struct queue_workers workers;
+    const char *to = fields_get(wish, "to");
+    if (!job_runs(job))
+        return complain("job %s does not run: %s", job->id,
+                        job->state.finished ? "it has ended" : "it waits for a worker");
+    if (!fields_get(&job->fields, "checkpoint")[0])
+        return complain("job %s cannot move: it was submitted without --checkpoint", job->id);
+    queue_workers(job->queue, false, &workers);
+    enum job_fit fit = job_best_fit(job, &workers, wish);
+    queue_workers_free(&workers);
+    if (fit >= FIT_PAUSED)
+        return complain("job %s stays where it is: no other worker%s%s can take it. See: pactfs "
+                        "jobs %s",
+                        job->id, to[0] ? " on " : "", to, shell_word(job->queue->name));
+    return EXIT_DONE;
+}
+
+static int await_checkpoint(struct job *job, int attempt, uint32_t number)
+{
+    struct fields refusal;
+    bool runs = true;
+    for (; runs; poll(NULL, 0, POLL_MS)) {
+        if (fields_load(attempt, "refused", &refusal)) {
+            complain("job %s goes on where it is: %s", job->id, fields_get(&refusal, "error"));
+            fields_free(&refusal);
+            return EXIT_FAILED;
+        }
+        runs = job_runs(job);
+        if (!job_look(job))
+            return complain("job %s cannot be followed: %s", job->id, strerror(errno));
+        runs &= !job->state.finished && job->state.newest[ENTRY_ATTEMPT] == number;
+    }
+    struct fields status;
+    fields_load(attempt, "status", &status);
+    bool saved = job->state.newest[ENTRY_SAVED] >= number || fields_get(&status, "saved")[0];
+    fields_free(&status);
+    if (saved)
+        return EXIT_DONE;
+    if (job->state.finished)
+        return complain("job %s has ended before it could move", job->id);
+    return complain("job %s has stopped without a new checkpoint. It starts again from its last "
+                    "one, or from the beginning",
+                    job->id);
+}
+
+static int report(struct job *job, bool as_json)
+{
+    json_t *json = NULL;
+    for (int waited = 0; waited < START_MS && !json_object_get(json, "worker"); waited += POLL_MS) {
+        poll(NULL, 0, POLL_MS);
+        json_decref(json);
+        job_look(job);
+        json = job_json(job, NULL);
+    }
+    json_object_set_new(json, "ok", json_true());
+    if (as_json)
+        print_json(json_incref(json));
+    else if (json_object_get(json, "worker"))
+        printf("job %s has moved to %s\n", job->id, answer_text(json, "worker"));
+    else
+        printf("job %s is saved, and waits for a free worker\n", job->id);
+    json_decref(json);
+    return EXIT_DONE;
+}
+
+int job_move(struct job *job, const char *to, bool json)
+{
+    char name[JOB_NAME_MAX];
+    struct fields status, wish = {0};
+    uint32_t number = job->state.newest[ENTRY_ATTEMPT];
+    int attempt = number ? dir_open(job->dir, job_entry_name(ENTRY_ATTEMPT, number, name)) : -1;
+    fields_load(attempt, "status", &status);
+    fields_add(&wish, "from", fields_get(&status, "worker"));
+    if (to)
+        add_machine_name(&wish, "to", to);
+    int code = check_movable(job, &wish);
+    if (code == EXIT_DONE &&
+        (!tree_remove(attempt, "refused") || !fields_store(attempt, "move.new", &wish) ||
+         renameat(attempt, "move.new", attempt, "move") != 0))
+        code = complain("job %s cannot be asked to move: %s", job->id, strerror(errno));
+    if (code == EXIT_DONE)
+        code = await_checkpoint(job, attempt, number);
+    file_close(&attempt);
+    fields_free(&status);
+    fields_free(&wish);
+    return code == EXIT_DONE ? report(job, json) : code;
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * queue.c: the directories of a queue and of its jobs. See queue.h.
+ */
+#include "cli/run/queue.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "core/base/assert.h"
+#include "core/lock/attribute.h"
+#include "io/os/clock.h"
+
+#define SHARED_MODE 01777
+
+/* --- the queue --- */
+
+static int check_locks(const struct queue *queue)
+{
+    char locks[512] = "";
+    if (getxattr(queue->volume.dir, LOCKS_ATTRIBUTE, locks, sizeof locks - 1) < 0)
+        return complain("%s cannot be used: %s", queue->name, strerror(errno));
+    if (strcmp(locks, LOCKS_HOLD) != 0)
+        return complain("%s cannot be a queue, which needs locks that hold across machines: %s",
+                        queue->name, locks);
+    return EXIT_DONE;
+}
+
+/* Others may be making the same queue, so its own names do not count. */
+static bool may_become_queue(int dir)
+{
+    struct fields names = {0};
+    bool may = dir_names(dir, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        const char *name = names.list[i].value;
+        may &= !strcmp(name, "new") || !strcmp(name, "done") || !strcmp(name, "workers") ||
+               !strcmp(name, "waiting");
+    }
+    fields_free(&names);
+    return may || file_exists(dir, "waiting");
+}
+
+static int open_part(const struct queue *queue, const char *name, bool make)
+{
+    int fd = dir_open(queue->dir, name);
+    return fd < 0 && errno == ENOENT && make ? dir_make(queue->dir, name, SHARED_MODE) : fd;
+}
+
+static int no_queue(const struct queue *queue)
+{
+    return complain("there is no queue at %s. A worker makes one in a new or empty directory: "
+                    "pactfs run --serve QUEUE",
+                    queue->name);
+}
+
+int queue_open(struct queue *queue, const char *name, enum queue_access access)
+{
+    struct store_error error = {""};
+    bool make = access != QUEUE_LOOK;
+    *queue = (struct queue){.name = name};
+    enum err err = resolve_path(name, queue->path, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    if (!volume_holding(queue->path, &queue->volume))
+        return complain("%s is not in a mounted volume, where a queue has to be. Snapshots, "
+                        "transactions and mounts of earlier versions do not count",
+                        name);
+    if (make && check_locks(queue) != EXIT_DONE)
+        return EXIT_FAILED;
+    if (access == QUEUE_SERVE && mkdir(queue->path, 0777) != 0 && errno != EEXIST)
+        return complain("%s cannot be made: %s", name, strerror(errno));
+    queue->dir = dir_open(AT_FDCWD, queue->path);
+    if (queue->dir >= 0 && make && !may_become_queue(queue->dir))
+        return no_queue(queue);
+    if (queue->dir < 0 || (queue->fresh = open_part(queue, "new", make)) < 0 ||
+        (queue->done = open_part(queue, "done", make)) < 0 ||
+        (queue->workers = open_part(queue, "workers", make)) < 0 ||
+        (queue->waiting = open_part(queue, "waiting", make)) < 0)
+        return errno == ENOENT
+                   ? no_queue(queue)
+                   : complain("the queue %s cannot be opened: %s", name, strerror(errno));
+    return EXIT_DONE;
+}
+
+void queue_new_id(char id[JOB_ID_LEN + 1])
+{
+    uint32_t noise;
+    INVARIANT(getrandom(&noise, sizeof noise, 0) == sizeof noise);
+    uint64_t ms = clock_ns(CLOCK_REALTIME) / 1000000;
+    snprintf(id, JOB_ID_LEN + 1, "%016llx", (unsigned long long)(ms << 20 | (noise & 0xfffff)));
+}
+
+void queue_workers(const struct queue *queue, bool tidy, struct queue_workers *out)
+{
+    struct fields names = {0};
+    dir_names(queue->workers, &names);
+    *out = (struct queue_workers){.list = zarray(names.count, sizeof *out->list)};
+    for (uint32_t i = 0; i < names.count; i++) {
+        const char *name = names.list[i].value;
+        int fd = name[0] == '.' ? -1 : file_open(queue->workers, name, O_RDONLY);
+        if (fd < 0)
+            continue;
+        struct stat st;
+        bool unlocked = flock(fd, LOCK_SH | LOCK_NB) == 0;
+        if (unlocked && fstat(fd, &st) == 0 && st.st_nlink == 0) { /* it was just replaced */
+            file_close(&fd);
+            fd = file_open(queue->workers, name, O_RDONLY);
+            unlocked = false;
+        }
+        if (unlocked && tidy)
+            unlinkat(queue->workers, name, 0);
+        if (!unlocked && fields_read(fd, &out->list[out->count]))
+            out->count++;
+        file_close(&fd);
+    }
+    fields_free(&names);
+}
+
+void queue_workers_free(struct queue_workers *workers)
+{
+    for (uint32_t i = 0; i < workers->count; i++)
+        fields_free(&workers->list[i]);
+    free(workers->list);
+    *workers = (struct queue_workers){0};
+}
+
+/* --- a job --- */
+
+/* Whoever else could write the directory or the file could run commands as their owner (J4). */
+static bool read_description(struct job *job, const struct stat *dir)
+{
+    struct stat st;
+    int fd = file_open(job->dir, "job", O_RDONLY);
+    bool read = fd >= 0 && fstat(fd, &st) == 0 && fields_read(fd, &job->fields);
+    file_close(&fd);
+    if (!read && errno != EBADMSG && errno != EINVAL && errno != ELOOP)
+        return false;
+    if (job_check(&job->fields, &job->damage) == OK && read &&
+        (st.st_uid != job->owner || ((st.st_mode | dir->st_mode) & 022)))
+        err_say(&job->damage, ERR_ACCES, "other users than its owner can change it");
+    return true;
+}
+
+static bool open_in(int parent, struct job *job)
+{
+    struct stat st;
+    if (fstatat(parent, job->id, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    job->owner = st.st_uid;
+    if ((job->dir = dir_open(parent, job->id)) < 0 || fstat(job->dir, &st) != 0)
+        return false;
+    job->owner = st.st_uid;
+    return read_description(job, &st) && job_look(job);
+}
+
+bool job_open(const struct queue *queue, const char *id, struct job *job)
+{
+    *job = (struct job){.queue = queue, .dir = -1};
+    errno = ENOENT;
+    if (!job_id_valid(id))
+        return false;
+    memcpy(job->id, id, JOB_ID_LEN);
+    /* In the direction in which it moves. */
+    return open_in(queue->waiting, job) ||
+           (job->dir < 0 && errno == ENOENT && open_in(queue->done, job));
+}
+
+void job_close(struct job *job)
+{
+    file_close(&job->dir);
+    fields_free(&job->fields);
+}
+
+bool job_look(struct job *job)
+{
+    struct fields names = {0};
+    bool good = dir_names(job->dir, &names);
+    job->state = (struct job_state){0};
+    for (uint32_t i = 0; i < names.count; i++)
+        job_state_add(&job->state, names.list[i].value);
+    fields_free(&names);
+    return good;
+}
+
+int job_lock(const struct job *job, int kind)
+{
+    int fd = file_open(job->dir, "lock", O_RDONLY);
+    if (fd >= 0 && flock(fd, kind | LOCK_NB) != 0)
+        file_close(&fd);
+    return fd;
+}
+
+bool job_runs(const struct job *job)
+{
+    if (job->state.finished || !job->state.newest[ENTRY_ATTEMPT])
+        return false;
+    int fd = job_lock(job, LOCK_SH);
+    bool held = fd < 0 && errno == EWOULDBLOCK;
+    file_close(&fd);
+    return held;
+}
+
+void job_status(const struct job *job, const char *entry, struct fields *status)
+{
+    int dir = entry ? dir_open(job->dir, entry) : -1;
+    fields_load(dir, "status", status);
+    file_close(&dir);
+}
+
+const char *job_latest(const struct job *job, char name[JOB_NAME_MAX])
+{
+    if (job->state.finished)
+        return JOB_RESULT;
+    for (int kind = 0; kind < ENTRY_KINDS && job->state.last; kind++)
+        if (job->state.newest[kind] == job->state.last)
+            return job_entry_name((enum job_entry)kind, job->state.last, name);
+    return NULL;
+}
+
+bool job_conclude(const struct job *job, const char *key, const char *value)
+{
+    struct fields status = {0};
+    char name[JOB_ID_LEN + 1];
+    queue_new_id(name);
+    fields_add(&status, key, value);
+    int dir = dir_make(job->dir, name, 0700);
+    bool renamed = dir >= 0 && fields_store(dir, "status", &status) &&
+                   rename_new(job->dir, name, job->dir, JOB_RESULT); /* J2 */
+    int number = errno;
+    if (!renamed)
+        tree_remove(job->dir, name);
+    file_close(&dir);
+    fields_free(&status);
+    errno = number;
+    return renamed && fsync(job->dir) == 0;
+}
+
+void job_prune(const struct job *job, uint32_t below)
+{
+    struct fields names = {0};
+    dir_names(job->dir, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        struct job_state one = {0};
+        job_state_add(&one, names.list[i].value);
+        if ((one.newest[ENTRY_SAVED] || one.newest[ENTRY_STOPPED]) && one.last < below)
+            tree_remove(job->dir, names.list[i].value);
+    }
+    fields_free(&names);
+}
+
+void job_retire(struct job *job)
+{
+    if (!job_look(job) || !job->state.finished)
+        return;
+    if (job->state.newest[ENTRY_SAVED] || job->state.newest[ENTRY_STOPPED])
+        job_prune(job, UINT32_MAX);
+    rename_new(job->queue->waiting, job->id, job->queue->done, job->id);
+}

@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * sandbox.c: a job's sandbox, made by bubblewrap (J4). It has the system's directories read-only,
+ * the job's volumes, three directories on the local disk, and namespaces of its own.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/fsuid.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/run/worker.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+#include "io/os/process.h"
+
+#define SWEEP_AFTER_S 10 /* a new directory is locked by then */
+
+#define ADD(line, ...) add_words(line, (const char *const[]){__VA_ARGS__, NULL})
+
+const char *const area_names[AREAS] = {"out", "in", "tmp"};
+
+/* --- the command line --- */
+
+static void add_words(struct fields *line, const char *const *words)
+{
+    for (; *words; words++)
+        fields_add(line, "word", *words);
+}
+
+/* By itself bwrap would make them for the worker's user alone. */
+static void add_parents(struct fields *line, const char *path)
+{
+    struct text parent = {0};
+    text_add(&parent, "%.*s/", (int)(strrchr(path, '/') - path), path);
+    ADD(line, "--perms", "0755", "--dir", parent.data);
+    text_free(&parent);
+}
+
+/* Root's job has no capabilities, but would still own /etc/shadow and the machine's keys. */
+static void add_public_etc(struct fields *line)
+{
+    static const char *const paths[] = {
+        "/etc/alternatives", "/etc/fonts",         "/etc/group",      "/etc/hosts",
+        "/etc/ld.so.cache",  "/etc/localtime",     "/etc/os-release", "/etc/passwd",
+        "/etc/locale.alias", "/etc/nsswitch.conf", "/etc/ssl/certs"};
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        ADD(line, "--ro-bind-try", paths[i], paths[i]);
+}
+
+static void add_system(struct fields *line, const struct worker *worker, uid_t owner)
+{
+    struct fields shown = {0};
+    const char *path;
+    for (const char *const *dir = job_system_dirs; *dir; dir++) {
+        char link[PATH_MAX] = "";
+        if (owner == 0 && strcmp(*dir, "/etc") == 0) {
+            add_public_etc(line);
+        } else if (readlink(*dir, link, sizeof link - 1) > 0) {
+            ADD(line, "--symlink", link, *dir);
+        } else {
+            ADD(line, "--ro-bind-try", *dir, *dir);
+            fields_add(&shown, "dir", *dir);
+        }
+    }
+    for (uint32_t at = 0; (path = fields_next(&worker->fixed, "bind", &at));) {
+        add_parents(line, path);
+        ADD(line, job_path_within(path, "/dev") ? "--dev-bind" : "--ro-bind", path, path);
+        fields_add(&shown, "dir", path);
+    }
+    for (uint32_t at = 0; (path = fields_next(&worker->fixed, "hide", &at));)
+        for (uint32_t i = 0; i < shown.count; i++)
+            if (job_path_within(path, shown.list[i].value))
+                ADD(line, "--tmpfs", path);
+    fields_free(&shown);
+}
+
+static void add_own_dir(struct fields *line, const struct sandbox *box, const char *name,
+                        const char *inside)
+{
+    struct text path = {0};
+    text_add(&path, "%s/%s/%s", box->worker->scratch_path, box->name, name);
+    ADD(line, "--bind", path.data, inside);
+    text_free(&path);
+}
+
+/* Init needs these to become the job's owner. */
+static void add_privileges(struct fields *line, const struct sandbox *box)
+{
+    if (geteuid() != 0) {
+        ADD(line, "--unshare-user");
+    } else if (box->criu < 0) {
+        ADD(line, "--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID",
+            "--cap-add", "CAP_SETPCAP", "--cap-add", "CAP_KILL");
+    } else {
+        ADD(line, "--cap-add", "ALL", "--ro-bind", "/sys", "/sys");
+        add_own_dir(line, box, "criu", INIT_CRIU_DIR);
+    }
+}
+
+static void add_volumes(struct fields *line, const struct worker *worker, const struct job *job)
+{
+    struct job_volume volume;
+    for (uint32_t at = 0; job_next_volume(&job->fields, &at, &volume);) {
+        const char *mount = machine_mount(worker, volume.uuid);
+        INVARIANT(mount); /* the job fits */
+        add_parents(line, volume.path);
+        ADD(line, "--bind", mount, volume.path);
+    }
+}
+
+static void build_line(struct fields *line, const struct sandbox *box, const struct job *job,
+                       gid_t group)
+{
+    INVARIANT(job_check(&job->fields, NULL) == OK);
+    INVARIANT(geteuid() == 0 || geteuid() == job->owner); /* J4 */
+    ADD(line, "bwrap", "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts",
+        "--hostname", "pactfs-job", "--as-pid-1", "--die-with-parent", "--new-session",
+        "--clearenv", "--chdir", "/", "--proc", "/proc", "--dev", "/dev", "--perms", "1777",
+        "--tmpfs", "/dev/shm", "--dir", "/job", "--dir", "/run", "--info-fd");
+    fields_add_number(line, "word", INIT_INFO);
+    add_privileges(line, box);
+    add_own_dir(line, box, area_names[AREA_OUT], JOB_OUT);
+    add_own_dir(line, box, area_names[AREA_IN], JOB_IN);
+    add_own_dir(line, box, area_names[AREA_TMP], "/tmp");
+    add_system(line, box->worker, job->owner);
+    add_volumes(line, box->worker, job);
+    STATIC_ASSERT(INIT_PROGRAM == 6, "the path below");
+    ADD(line, "--remount-ro", "/", "--", "/proc/self/fd/6", "job-init");
+    fields_add_number(line, "word", job->owner);
+    fields_add_number(line, "word", group);
+    fields_add(line, "word", job->id);
+}
+
+/* --- the process --- */
+
+static _Noreturn void exec_bwrap(const struct sandbox *box, const struct job *job, int *fds)
+{
+    struct fields line = {0};
+    sigset_t none;
+    /* The owner's supplementary groups stay for the job. */
+    gid_t group = become_user(job->owner);
+    setfsuid(geteuid());
+    setfsgid(getegid());
+    build_line(&line, box, job, group);
+    char **words = zarray(line.count + 1, sizeof *words);
+    for (uint32_t i = 0; i < line.count; i++)
+        words[i] = line.list[i].value;
+    for (int i = 0; i < INIT_FDS; i++)
+        fds[i] = fcntl(fds[i], F_DUPFD, INIT_FDS);
+    for (int i = 0; i < INIT_FDS; i++)
+        if (dup2(fds[i], i) < 0)
+            _exit(EXIT_FAILED);
+    close_range(INIT_FDS, ~0u, 0);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    umask(022);
+    execvp(words[0], words);
+    dprintf(STDERR_FILENO, "bwrap cannot be started: %s. Install bubblewrap", strerror(errno));
+    _exit(EXIT_FAILED);
+}
+
+static bool make_pipe(int *reading, int *writing)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return false;
+    *reading = ends[0];
+    *writing = ends[1];
+    return true;
+}
+
+/* The output pipes are the owner's, who may open them again as /dev/stdout. */
+static bool open_descriptors(struct sandbox *box, const struct job *job, int fds[INIT_FDS])
+{
+    for (int i = 0; i < 2; i++)
+        if (!make_pipe(&box->output[i], &fds[STDOUT_FILENO + i]) ||
+            fchown(box->output[i], job->owner, (gid_t)-1) != 0 ||
+            fcntl(box->output[i], F_SETFL, O_NONBLOCK) != 0)
+            return false;
+    return make_pipe(&fds[INIT_ORDERS], &box->orders) &&
+           make_pipe(&box->events, &fds[INIT_EVENTS]) &&
+           (fds[STDIN_FILENO] = open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0 &&
+           (fds[INIT_PROGRAM] = open("/proc/self/exe", O_RDONLY | O_CLOEXEC)) >= 0 &&
+           (fds[INIT_INFO] = memfd_create("info", MFD_CLOEXEC)) >= 0 &&
+           (fds[INIT_JOB] = memfd_create("job", MFD_CLOEXEC)) >= 0 &&
+           fields_write(fds[INIT_JOB], &job->fields);
+}
+
+static enum err await_init(struct sandbox *box, int info, struct store_error *error)
+{
+    char line[INIT_LINE_MAX], said[400] = "";
+    if (init_read_line(box->events, line) && lseek(info, 0, SEEK_SET) == 0) {
+        json_t *json = json_loadfd(info, JSON_DISABLE_EOF_CHECK, NULL);
+        box->init = (pid_t)json_get_integer(json, "child-pid");
+        json_decref(json);
+    }
+    if (box->init > 0)
+        return OK;
+    sandbox_stop(box);
+    ssize_t len = read(box->output[1], said, sizeof said - 1);
+    return err_say(error, ERR_IO, "the sandbox cannot be made: %.*s", (int)strcspn(said, "\n"),
+                   len > 0 ? said : "");
+}
+
+static enum err start(struct sandbox *box, const struct job *job, struct store_error *error)
+{
+    int fds[INIT_FDS];
+    memset(fds, -1, sizeof fds);
+    if (open_descriptors(box, job, fds) && (box->bwrap = fork()) == 0)
+        exec_bwrap(box, job, fds);
+    for (int i = 0; i < INIT_INFO; i++)
+        file_close(&fds[i]);
+    enum err err = box->bwrap > 0
+                       ? await_init(box, fds[INIT_INFO], error)
+                       : err_say(error, ERR_IO, "the sandbox cannot start: %s", strerror(errno));
+    file_close(&fds[INIT_INFO]);
+    return err;
+}
+
+static bool make_directories(struct sandbox *box, const struct job *job)
+{
+    gid_t group = become_user(job->owner);
+    become_user(0);
+    if (mkdirat(box->worker->scratch, box->name, 0700) != 0 ||
+        (box->dir = dir_open(box->worker->scratch, box->name)) < 0 || flock(box->dir, LOCK_EX) != 0)
+        return false;
+    /* Root without capabilities has to pass through them, to mount a volume below /tmp. */
+    for (int i = 0; i < AREAS; i++)
+        if ((box->areas[i] = dir_make(box->dir, area_names[i], 0755)) < 0 ||
+            fchown(box->areas[i], job->owner, group) != 0)
+            return false;
+    return !job_uses_criu(&job->fields) || (box->criu = dir_make(box->dir, "criu", 0700)) >= 0;
+}
+
+/* What lies below a mount point is not for the job. */
+static bool volumes_are_mounted(const struct worker *worker, const struct job *job)
+{
+    struct job_volume volume;
+    struct mounted_volume now;
+    for (uint32_t at = 0; job_next_volume(&job->fields, &at, &volume);) {
+        const char *mount = machine_mount(worker, volume.uuid);
+        if (!mount || !volume_holding(mount, &now) || strcmp(now.uuid, volume.uuid) != 0)
+            return false;
+    }
+    return true;
+}
+
+enum err sandbox_make(struct sandbox *box, const struct worker *worker, const struct job *job,
+                      struct store_error *error)
+{
+    *box = (struct sandbox){.worker = worker,
+                            .dir = -1,
+                            .areas = {-1, -1, -1},
+                            .criu = -1,
+                            .orders = -1,
+                            .events = -1,
+                            .output = {-1, -1}};
+    queue_new_id(box->name);
+    if (!volumes_are_mounted(worker, job))
+        return err_say(error, ERR_IO, "the worker has lost its mount of one of the job's volumes");
+    if (!make_directories(box, job))
+        return err_say(error, ERR_IO, "%.300s cannot be written: %s", worker->scratch_path,
+                       strerror(errno));
+    return start(box, job, error);
+}
+
+bool sandbox_order(const struct sandbox *box, const char *line)
+{
+    return dprintf(box->orders, "%s\n", line) > 0;
+}
+
+/* Linux ends a PID namespace with its process 1, and bwrap outlives both. */
+void sandbox_stop(struct sandbox *box)
+{
+    struct pollfd events = {box->events, POLLIN, 0};
+    if (box->bwrap <= 0)
+        return;
+    /* Init has the pipe open while it lives, and its number is not free before. */
+    if (box->init > 0 && poll(&events, 1, 0) >= 0 && !(events.revents & POLLHUP))
+        kill(box->init, SIGKILL);
+    file_close(&box->orders);
+    process_wait(box->bwrap);
+    box->bwrap = 0;
+}
+
+void sandbox_remove(struct sandbox *box)
+{
+    sandbox_stop(box);
+    if (box->dir >= 0)
+        tree_remove(box->worker->scratch, box->name);
+    for (int i = 0; i < AREAS; i++)
+        file_close(&box->areas[i]);
+    int *rest[] = {&box->dir, &box->criu, &box->orders, &box->events, box->output, box->output + 1};
+    for (size_t i = 0; i < sizeof rest / sizeof *rest; i++)
+        file_close(rest[i]);
+}
+
+void sandbox_sweep(const struct worker *worker)
+{
+    struct fields names = {0};
+    struct stat st;
+    dir_names(worker->scratch, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        int dir = dir_open(worker->scratch, names.list[i].value);
+        if (dir >= 0 && fstat(dir, &st) == 0 && time(NULL) - st.st_mtime > SWEEP_AFTER_S &&
+            flock(dir, LOCK_EX | LOCK_NB) == 0)
+            tree_remove(worker->scratch, names.list[i].value);
+        file_close(&dir);
+    }
+    fields_free(&names);
+}
+
+enum err sandbox_probe(const struct worker *worker, struct store_error *error)
+{
+    struct job job = {.id = "probe", .owner = geteuid()};
+    struct sandbox box;
+    char line[INIT_LINE_MAX];
+    fields_add_number(&job.fields, "version", JOB_VERSION);
+    fields_add(&job.fields, "arg", "true");
+    fields_add(&job.fields, "dir", JOB_IN);
+    if (worker->criu)
+        fields_add(&job.fields, "checkpoint", JOB_CRIU);
+    enum err err = sandbox_make(&box, worker, &job, error);
+    if (err == OK && worker->criu &&
+        !(sandbox_order(&box, "check") && init_read_line(box.events, line) &&
+          strcmp(line, "criu-ok") == 0))
+        err = criu_failure(&box, error);
+    sandbox_remove(&box);
+    fields_free(&job.fields);
+    return err;
+}

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * submit.c: pactfs run: describes a job, and puts it into a queue.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "cli/cli.h"
+#include "cli/run/queue.h"
+#include "core/base/assert.h"
+
+/* --- the description --- */
+
+static void add_volume(struct fields *job, const struct mounted_volume *volume)
+{
+    struct text value = {0};
+    text_add(&value, "%s %s", volume->uuid, volume->dir);
+    if (!fields_have(job, "volume", value.data))
+        fields_add(job, "volume", value.data);
+    text_free(&value);
+}
+
+/* Also inside a word, which may be a shell's command line; /mnt/ab does not name /mnt/a. */
+static bool mentions(const struct fields *job, const char *dir)
+{
+    size_t len = strlen(dir);
+    for (uint32_t i = 0; i < job->count; i++) {
+        const char *key = job->list[i].key, *at = job->list[i].value;
+        for (; (!strcmp(key, "arg") || !strcmp(key, "env")) && (at = strstr(at, dir)); at++)
+            if (!isalnum((unsigned char)at[len]) && (!at[len] || !strchr("-_.", at[len])))
+                return true;
+    }
+    return false;
+}
+
+static void add_mentioned_volumes(struct fields *job)
+{
+    struct fields dirs = {0};
+    struct mounted_volume volume;
+    volume_mount_points(&dirs);
+    for (uint32_t i = 0; i < dirs.count; i++)
+        if (mentions(job, dirs.list[i].value) && volume_holding(dirs.list[i].value, &volume))
+            add_volume(job, &volume);
+    fields_free(&dirs);
+}
+
+static int add_near(struct fields *job, const char *word)
+{
+    char path[HOME_PATH_MAX];
+    struct store_error error = {""};
+    struct mounted_volume volume;
+    if (access(word, F_OK) != 0)
+        return complain("--near %s: %s", word, strerror(errno));
+    if (resolve_path(word, path, &error) != OK || !volume_holding(path, &volume))
+        return complain("--near takes a path in a mounted volume, and %s is in none", word);
+    add_volume(job, &volume);
+    fields_add(job, "near", volume.uuid);
+    return EXIT_DONE;
+}
+
+static void add_directory(struct fields *job, const struct arguments *arguments)
+{
+    char here[HOME_PATH_MAX];
+    struct mounted_volume volume;
+    bool in_volume = getcwd(here, sizeof here) && volume_holding(here, &volume);
+    if (in_volume)
+        add_volume(job, &volume);
+    fields_add(job, "dir", in_volume && !option_given(arguments, "--with") ? here : JOB_IN);
+}
+
+/* NAME=VALUE, or NAME for our own value. */
+static int add_variable(struct fields *job, const char *word)
+{
+    struct text variable = {0};
+    const char *value = strchr(word, '=') ? "" : getenv(word);
+    if (!value)
+        return complain("--env: %s is not set; give a value, as in --env NAME=VALUE", word);
+    text_add(&variable, "%s%s%s", word, strchr(word, '=') ? "" : "=", value);
+    fields_add(job, "env", variable.data);
+    text_free(&variable);
+    return EXIT_DONE;
+}
+
+/* "usr1" and "SIGUSR1" are "USR1". */
+static void add_checkpoint(struct fields *job, const char *word)
+{
+    char name[101] = "";
+    for (size_t i = 0; word[i] && i < sizeof name - 1; i++)
+        name[i] = (char)toupper((unsigned char)word[i]);
+    const char *signal = strncmp(name, "SIG", 3) == 0 ? name + 3 : name;
+    fields_add(job, "checkpoint",
+               !strcmp(name, "CRIU")           ? JOB_CRIU
+               : job_signal_index(signal) >= 0 ? signal
+                                               : word);
+}
+
+static int add_repeated_options(struct fields *job, const struct arguments *arguments)
+{
+    struct text needs = {0};
+    int code = EXIT_DONE;
+    for (unsigned i = 0; i < arguments->given_count && code == EXIT_DONE; i++) {
+        const char *name = arguments->given[i].option->name, *value = arguments->given[i].value;
+        if (strcmp(name, "--env") == 0)
+            code = add_variable(job, value);
+        else if (strcmp(name, "--needs") == 0) /* the blank ends an escape */
+            text_add(&needs, "%s%s", needs.len ? " ," : "", value);
+    }
+    if (needs.len)
+        fields_add(job, "needs", needs.data);
+    text_free(&needs);
+    return code;
+}
+
+static int describe(struct fields *job, const struct arguments *arguments,
+                    const struct queue *queue)
+{
+    struct store_error error = {""};
+    const char *near = option_value(arguments, "--near");
+    fields_add_number(job, "version", JOB_VERSION);
+    for (char **word = arguments->rest; *word; word++)
+        fields_add(job, "arg", *word);
+    if (option_given(arguments, "--on"))
+        add_machine_name(job, "on", option_value(arguments, "--on"));
+    if (option_given(arguments, "--checkpoint"))
+        add_checkpoint(job, option_value(arguments, "--checkpoint"));
+    add_volume(job, &queue->volume);
+    add_directory(job, arguments);
+    if (add_repeated_options(job, arguments) != EXIT_DONE ||
+        (near && add_near(job, near) != EXIT_DONE))
+        return EXIT_FAILED;
+    add_mentioned_volumes(job);
+    if (job_check(job, &error) == OK)
+        return EXIT_DONE;
+    complain("the job is refused: %s", error.text);
+    return EXIT_USAGE;
+}
+
+/* --- into the queue --- */
+
+static int copy_input(const struct queue *queue, int in, const char *word)
+{
+    char path[HOME_PATH_MAX];
+    int code = named_path(word, path);
+    if (code != EXIT_DONE)
+        return code;
+    const char *name = strrchr(path, '/') + 1;
+    if (!name[0] || path_inside(queue->path, path))
+        return complain("--with %s would copy the queue into itself; name the files", word);
+    if (file_exists(in, name))
+        return complain("--with: two files have the name %s; put them into directories", name);
+    if (!tree_copy_named(word, in, name))
+        return complain("--with %s cannot be copied: %s", word, strerror(errno));
+    return EXIT_DONE;
+}
+
+static int copy_inputs(const struct queue *queue, int dir, const struct arguments *arguments)
+{
+    int in = option_given(arguments, "--with") ? dir_make(dir, "in", 0700) : -1, code = EXIT_DONE;
+    for (unsigned i = 0; i < arguments->given_count && code == EXIT_DONE; i++)
+        if (strcmp(arguments->given[i].option->name, "--with") == 0)
+            code = copy_input(queue, in, arguments->given[i].value);
+    file_close(&in);
+    return code;
+}
+
+/* J1: it is written in new/, where no worker looks. */
+static int enqueue(const struct queue *queue, const struct fields *job,
+                   const struct arguments *arguments, char id[JOB_ID_LEN + 1])
+{
+    queue_new_id(id);
+    INVARIANT(job_check(job, NULL) == OK);
+    if (mkdirat(queue->fresh, id, 0700) != 0)
+        return complain("no job can be written to %s: %s", queue->name, strerror(errno));
+    int dir = dir_open(queue->fresh, id), code = copy_inputs(queue, dir, arguments);
+    if (code == EXIT_DONE &&
+        (mknodat(dir, "lock", S_IFREG | 0600, 0) != 0 || !fields_store(dir, "job", job) ||
+         !rename_new(queue->fresh, id, queue->waiting, id)))
+        code = complain("the job cannot be written to %s: %s", queue->name, strerror(errno));
+    if (code != EXIT_DONE)
+        tree_remove(queue->fresh, id);
+    else if (fsync(queue->waiting) != 0)
+        code = complain("it is not known whether job %s is in the queue: %s", id, strerror(errno));
+    file_close(&dir);
+    return code;
+}
+
+static int follow(const struct queue *queue, const char *id, const struct arguments *arguments)
+{
+    struct job job;
+    bool json = option_given(arguments, "--json");
+    if (option_given(arguments, "--detach")) {
+        if (json)
+            print_json(json_pack("{s:b, s:s}", "ok", 1, "job", id));
+        else
+            puts(id);
+        return EXIT_DONE;
+    }
+    int code =
+        job_open(queue, id, &job)
+            ? job_wait(&job, json, true)
+            : complain("job %s is in the queue, but cannot be read: %s", id, strerror(errno));
+    job_close(&job);
+    return code;
+}
+
+/* --- the command --- */
+
+static int check_options(const struct arguments *arguments, bool serves)
+{
+    const char *wrong = serves ? " --on --near --needs --with --env --detach --json "
+                               : " --allow --slots --idle --idle-after --busy-if --bind --home ";
+    char spaced[32];
+    for (unsigned i = 0; i < arguments->given_count; i++) {
+        snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);
+        if (strstr(wrong, spaced)) {
+            complain("the option%sis for %s; see: pactfs run --help", spaced,
+                     serves ? "jobs, not for --serve" : "workers, and needs --serve");
+            return EXIT_USAGE;
+        }
+    }
+    if (serves ? !arguments->rest && arguments->word_count == 1
+               : arguments->rest && arguments->rest[0] && arguments->word_count == 1)
+        return EXIT_DONE;
+    complain(serves ? "a worker takes a queue and no command: pactfs run --serve QUEUE"
+                    : "the command comes after two dashes: pactfs run QUEUE -- COMMAND");
+    return EXIT_USAGE;
+}
+
+int command_run(const struct arguments *arguments)
+{
+    struct queue queue;
+    struct fields job = {0};
+    char id[JOB_ID_LEN + 1];
+    bool serves = option_given(arguments, "--serve");
+    int code = check_options(arguments, serves);
+    if (code != EXIT_DONE)
+        return code;
+    if (serves)
+        return worker_serve(arguments);
+    code = queue_open(&queue, arguments->words[0], QUEUE_SUBMIT);
+    if (code == EXIT_DONE)
+        code = describe(&job, arguments, &queue);
+    if (code == EXIT_DONE)
+        code = enqueue(&queue, &job, arguments, id);
+    fields_free(&job);
+    return code == EXIT_DONE ? follow(&queue, id, arguments) : code;
+}

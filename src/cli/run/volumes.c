@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volumes.c: which volume a path is in. Machines mount a volume at different paths, and a user may
+ * not be able to read the home of a mount, so the mount itself is asked.
+ */
+#include <stdlib.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "cli/run/queue.h"
+#include "io/fuse/volume_attribute.h"
+#include "io/os/mountinfo.h"
+
+bool volume_holding(const char *path, struct mounted_volume *out)
+{
+    *out = (struct mounted_volume){0};
+    snprintf(out->dir, sizeof out->dir, "%s", path);
+    for (char *slash; (slash = strrchr(out->dir, '/')); *slash = 0)
+        if (getxattr(out->dir, VOLUME_ATTRIBUTE, out->uuid, JOB_UUID_LEN) == JOB_UUID_LEN)
+            return true;
+    return false;
+}
+
+void volume_mount_points(struct fields *dirs)
+{
+    struct mount_table table;
+    struct mount_entry entry;
+    mount_table_open(&table, 0);
+    while (mount_table_next(&table, &entry)) {
+        const char *user = mount_option(entry.fs_options, "user_id");
+        if (strcmp(entry.type, "fuse.pactfs") != 0 || !user)
+            continue;
+        unsigned long uid = strtoul(user, NULL, 10);
+        if (uid == 0 || uid == geteuid())
+            fields_add(dirs, "dir", entry.dir);
+    }
+    mount_table_close(&table);
+}

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * wait.c: waiting for a job's result. It polls, since inotify misses other machines; the mount
+ * answers from its cache until something changes. Output is printed from the result only, so an
+ * attempt that is lost leaves no trace in it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/run/queue.h"
+#include "io/os/clock.h"
+
+#define POLL_LEAST_MS 5u
+#define POLL_MOST_MS  250u
+#define EXPLAIN_MS    2000u /* between two looks whether any worker can take it */
+
+static bool print_file(int dir, const char *name, int to)
+{
+    int fd = file_open(dir, name, O_RDONLY);
+    bool good = fd < 0 ? errno == ENOENT : file_copy(fd, to);
+    file_close(&fd);
+    return good;
+}
+
+int job_print_output(const struct job *job, const char *entry)
+{
+    int dir = dir_open(job->dir, entry);
+    bool good = dir >= 0 && print_file(dir, "stdout", STDOUT_FILENO) &&
+                print_file(dir, "stderr", STDERR_FILENO);
+    file_close(&dir);
+    return good
+               ? EXIT_DONE
+               : complain("the output of job %s cannot be passed on: %s", job->id, strerror(errno));
+}
+
+/* False: some worker can take it, sooner or later. */
+static bool explain_delay(struct job *job)
+{
+    struct queue_workers workers;
+    if (!job_look(job) || job->state.finished || job_runs(job))
+        return false;
+    queue_workers(job->queue, false, &workers);
+    json_t *json = job_json(job, &workers);
+    bool stuck = job_best_fit(job, &workers, NULL) >= FIT_PAUSED && json_object_get(json, "why");
+    if (stuck)
+        print_why(stderr, json);
+    json_decref(json);
+    queue_workers_free(&workers);
+    return stuck;
+}
+
+/* Returns 0 when there is a result, the number of a signal that came first, or -1 with errno. */
+static int await_result(struct job *job, const sigset_t *signals)
+{
+    uint64_t begun = monotonic_ms(), looked = begun;
+    bool explained = false;
+    while (!file_exists(job->dir, JOB_RESULT)) {
+        if (errno != ENOENT || !file_exists(job->dir, "job"))
+            return -1;
+        uint64_t now = monotonic_ms(), pause = POLL_LEAST_MS + (now - begun) / 20;
+        if (!explained && now - looked >= EXPLAIN_MS) {
+            explained = explain_delay(job);
+            looked = now;
+        }
+        pause = pause < POLL_MOST_MS ? pause : POLL_MOST_MS;
+        int signal = sigtimedwait(signals, NULL, &(struct timespec){0, (long)pause * 1000000});
+        if (signal > 0)
+            return signal;
+    }
+    return 0;
+}
+
+static void mention_files(const struct job *job, const json_t *json)
+{
+    int result = dir_open(job->dir, JOB_RESULT);
+    if (file_exists(result, "out"))
+        fprintf(stderr, "pactfs: the job's files are in %s/out\n", answer_text(json, "result"));
+    file_close(&result);
+}
+
+static int report(const struct job *job, bool as_json)
+{
+    json_t *json = job_json(job, NULL);
+    bool ran = json_object_get(json, "exit_code") != NULL;
+    int code = ran ? (int)answer_number(json, "exit_code") : EXIT_NO_RESULT;
+    if (as_json) {
+        json_object_set_new(json, "ok", json_boolean(code == 0));
+        print_json(json);
+        return code;
+    }
+    if (job_print_output(job, JOB_RESULT) != EXIT_DONE)
+        code = EXIT_NO_RESULT;
+    if (ran)
+        mention_files(job, json);
+    else if (json_object_get(json, "error"))
+        complain("job %s has failed: %s", job->id, answer_text(json, "error"));
+    else
+        complain("job %s was cancelled", job->id);
+    json_decref(json);
+    return code;
+}
+
+int job_wait(struct job *job, bool json, bool attached)
+{
+    sigset_t signals;
+    sigemptyset(&signals);
+    if (attached) {
+        sigaddset(&signals, SIGINT);
+        sigaddset(&signals, SIGTERM);
+    }
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    int signal = await_result(job, &signals), number = errno;
+    bool cancelled = signal > 0 && job_conclude(job, "cancelled", "yes");
+    sigprocmask(SIG_UNBLOCK, &signals, NULL);
+    if (signal < 0) {
+        complain("job %s cannot be followed: %s. See: pactfs jobs %s", job->id,
+                 number == ENOENT ? "it was removed" : strerror(number),
+                 shell_word(job->queue->name));
+        return EXIT_NO_RESULT;
+    }
+    job_retire(job); /* so that the path of the result is final */
+    if (signal == 0)
+        return report(job, json);
+    complain(cancelled ? "job %s was cancelled" : "job %s was not cancelled", job->id);
+    return 128 + signal;
+}

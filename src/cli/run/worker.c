@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * worker.c: pactfs run --serve. A worker with a free slot goes through the waiting jobs, oldest
+ * first, and takes one whose lock it gets (receiver-initiated load sharing).
+ */
+#include "cli/run/worker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "core/base/assert.h"
+#include "core/base/date.h"
+#include "io/json.h"
+#include "io/json_name.h"
+#include "io/os/clock.h"
+#include "node/worker_notes.h"
+
+#define POLL_MS      40
+#define RETRY_MS     500u   /* until a job that was not to be had is looked at again */
+#define LOOK_MS      1000u  /* at the machine */
+#define RENEW_MS     10000u /* of an advertisement, whose lock a partition may have taken */
+#define ADVERTISE_MS 200u   /* at least between two that differ only in the number of jobs */
+#define TROUBLE_MS   3000u  /* a broken machine must not use up the attempts of all jobs */
+
+struct serving {
+    struct worker worker;
+    pid_t *attempts; /* one for each slot; 0: free */
+    uint64_t running;
+    const char *paused;
+    unsigned stops;    /* signals that asked it to end */
+    struct fields ids; /* of the waiting jobs; the pass through them is at `next` */
+    uint32_t next;
+    json_t *retry_at; /* id: time */
+    struct fields advertisement;
+    int advertised, noted, alive; /* locked files, and the other end of worker.alive */
+    uint64_t advertised_ms, looked_ms, swept_ms, troubled_ms;
+    bool changed;
+};
+
+void worker_log(const char *format, ...)
+{
+    char line[1024], now[DATE_TIME_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    fprintf(stderr, "%s %s\n", date_time_print((uint64_t)time(NULL), now), line);
+}
+
+/* --- the advertisement --- */
+
+static void describe(struct serving *serving)
+{
+    const struct worker *worker = &serving->worker;
+    struct fields *out = &serving->advertisement;
+    const char *user;
+    fields_free(out);
+    fields_add(out, "id", worker->id);
+    fields_add(out, "node", fields_get(&worker->fixed, "node"));
+    for (uint32_t at = 0; (user = fields_next(&worker->fixed, "user", &at));)
+        fields_add(out, "user", user);
+    for (uint32_t i = 0; i < worker->machine.count; i++)
+        fields_add(out, worker->machine.list[i].key, worker->machine.list[i].value);
+    if (worker->criu)
+        fields_add(out, "checkpoint", JOB_CRIU);
+    fields_add_number(out, "slots", worker->slots);
+    fields_add_number(out, "running", serving->running);
+    if (serving->paused)
+        fields_add(out, "paused", serving->paused);
+}
+
+static void note_in_home(struct serving *serving)
+{
+    const struct worker *worker = &serving->worker;
+    json_t *note = worker_json(&serving->advertisement);
+    json_object_set_new(note, "queue", json_name(worker->queue.path));
+    if (worker->home)
+        worker_notes_write(worker->home->path, worker->id, note, &serving->noted);
+    json_decref(note);
+}
+
+/* A new file each time, so that readers see a whole one, and a lost lock is taken again. */
+static bool advertise(struct serving *serving)
+{
+    const struct worker *worker = &serving->worker;
+    char fresh[sizeof worker->id + 1];
+    int dir = worker->queue.workers;
+    describe(serving);
+    note_in_home(serving);
+    snprintf(fresh, sizeof fresh, ".%s", worker->id);
+    unlinkat(dir, fresh, 0);
+    int fd = file_open(dir, fresh, O_WRONLY | O_CREAT | O_EXCL);
+    bool good = fd >= 0 && fchmod(fd, 0644) == 0 && fields_write(fd, &serving->advertisement) &&
+                fsync(fd) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 &&
+                renameat(dir, fresh, dir, worker->id) == 0;
+    file_close(good ? &serving->advertised : &fd);
+    if (good)
+        serving->advertised = fd;
+    serving->advertised_ms = monotonic_ms();
+    serving->changed = false;
+    return good;
+}
+
+/* --- attempts --- */
+
+static void signal_attempts(const struct serving *serving, int signal)
+{
+    for (uint64_t i = 0; i < serving->worker.slots; i++)
+        if (serving->attempts[i])
+            kill(serving->attempts[i], signal);
+}
+
+static void reap(struct serving *serving)
+{
+    int status;
+    for (uint64_t i = 0; i < serving->worker.slots; i++) {
+        if (!serving->attempts[i] || waitpid(serving->attempts[i], &status, WNOHANG) <= 0)
+            continue;
+        serving->attempts[i] = 0;
+        serving->running--;
+        serving->changed = true;
+        if (status != 0)
+            serving->troubled_ms = monotonic_ms();
+    }
+}
+
+static bool start_attempt(struct serving *serving, struct job *job)
+{
+    uint64_t slot = 0;
+    INVARIANT(serving->running < serving->worker.slots);
+    while (serving->attempts[slot])
+        slot++;
+    pid_t pid = fork();
+    if (pid == 0) {
+        setpgid(0, 0); /* Ctrl-C is for the worker */
+        file_close(&serving->advertised);
+        file_close(&serving->noted);
+        file_close(&serving->alive);
+        if (serving->worker.idle || serving->worker.busy_if)
+            setpriority(PRIO_PROCESS, 0, PRIO_MAX);
+        _exit(attempt_run(&serving->worker, job) ? 0 : 1);
+    }
+    if (pid < 0)
+        return false;
+    serving->attempts[slot] = pid;
+    serving->running++;
+    serving->changed = true;
+    return true;
+}
+
+/* A move says where the job should go next. That holds while some worker can fulfil it. */
+static bool is_meant_for_others(const struct serving *serving, const struct job *job)
+{
+    char name[JOB_NAME_MAX];
+    struct fields wish;
+    struct queue_workers workers = {0};
+    job_status(job, job_latest(job, name), &wish);
+    bool others = !job_wish_allows(&wish, &serving->advertisement);
+    if (others)
+        queue_workers(job->queue, false, &workers);
+    others = others && job_best_fit(job, &workers, &wish) < FIT_PAUSED;
+    queue_workers_free(&workers);
+    fields_free(&wish);
+    return others;
+}
+
+/* A damaged job is taken, too, to give it its failure. */
+static bool wants(struct serving *serving, const struct job *job)
+{
+    char owner[16];
+    snprintf(owner, sizeof owner, "%u", job->owner);
+    describe(serving);
+    if (!fields_have(&serving->advertisement, "user", owner) ||
+        fields_number(&job->fields, "version") > JOB_VERSION)
+        return false;
+    return job->state.finished || job->damage.text[0] ||
+           (job_fit(&job->fields, job->owner, &serving->advertisement, NULL) == FIT_NOW &&
+            !is_meant_for_others(serving, job));
+}
+
+static void try_job(struct serving *serving, const char *id)
+{
+    struct job job;
+    int lock = -1;
+    if (job_open(&serving->worker.queue, id, &job) && wants(serving, &job) &&
+        (lock = job_lock(&job, LOCK_EX)) >= 0 && !start_attempt(serving, &job))
+        serving->troubled_ms = monotonic_ms();
+    file_close(&lock); /* the attempt's process has it */
+    job_close(&job);
+}
+
+static bool begin_pass(struct serving *serving)
+{
+    json_t *kept = json_object();
+    fields_free(&serving->ids);
+    serving->next = 0;
+    bool listed = dir_names(serving->worker.queue.waiting, &serving->ids);
+    for (uint32_t i = 0; i < serving->ids.count; i++) {
+        json_t *at = json_object_get(serving->retry_at, serving->ids.list[i].value);
+        if (at)
+            json_object_set(kept, serving->ids.list[i].value, at);
+    }
+    json_decref(serving->retry_at);
+    serving->retry_at = kept;
+    return listed;
+}
+
+/* A pass goes on where it stopped, so the directory is listed once for all jobs in it. False: the
+ * queue cannot be read. */
+static bool take_jobs(struct serving *serving)
+{
+    if (serving->running < serving->worker.slots && serving->next == serving->ids.count &&
+        !begin_pass(serving))
+        return false;
+    /* The more jobs wait, the rarer each is looked at, so that the load stays the same. */
+    uint64_t begun = monotonic_ms(), retry = RETRY_MS + 5 * (uint64_t)serving->ids.count;
+    while (serving->running < serving->worker.slots && serving->next < serving->ids.count &&
+           monotonic_ms() - begun < LOOK_MS) {
+        const char *id = serving->ids.list[serving->next++].value;
+        if (!job_id_valid(id) || (uint64_t)json_get_integer(serving->retry_at, id) > begun)
+            continue;
+        json_object_set_new(serving->retry_at, id, json_number(begun + retry));
+        try_job(serving, id);
+    }
+    return true;
+}
+
+/* --- the loop --- */
+
+static void set_paused(struct serving *serving, const char *why)
+{
+    if (why == serving->paused)
+        return;
+    worker_log("%s%s", why ? "takes no jobs: " : "takes jobs again", why ? why : "");
+    serving->paused = why;
+    advertise(serving);
+}
+
+static void look_around(struct serving *serving)
+{
+    struct text before = {0}, after = {0};
+    fields_encode(&serving->worker.machine, &before);
+    machine_look(&serving->worker);
+    fields_encode(&serving->worker.machine, &after);
+    serving->changed |= strcmp(text_string(&before), text_string(&after)) != 0;
+    text_free(&before);
+    text_free(&after);
+    set_paused(serving, machine_in_use(&serving->worker));
+    if (serving->paused)
+        signal_attempts(serving, SIGNAL_VACATE);
+    serving->looked_ms = monotonic_ms();
+    if (serving->looked_ms - serving->swept_ms < 6 * (uint64_t)RENEW_MS && serving->swept_ms)
+        return;
+    struct queue_workers workers;
+    queue_workers(&serving->worker.queue, true, &workers);
+    queue_workers_free(&workers);
+    sandbox_sweep(&serving->worker);
+    if (serving->worker.criu)
+        criu_prune(&serving->worker.queue, NULL, 0);
+    serving->swept_ms = serving->looked_ms;
+}
+
+static void await_signal(struct serving *serving)
+{
+    struct signalfd_siginfo info;
+    poll(&(struct pollfd){serving->worker.signals, POLLIN, 0}, 1, POLL_MS);
+    while (read(serving->worker.signals, &info, sizeof info) == sizeof info) {
+        if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGNAL_VACATE)
+            continue;
+        set_paused(serving, "it is ending");
+        signal_attempts(serving, serving->stops++ ? SIGNAL_ABORT : SIGNAL_STOP);
+    }
+    reap(serving);
+}
+
+static int serve(struct serving *serving)
+{
+    while (!serving->stops || serving->running) {
+        uint64_t now = monotonic_ms();
+        if (!serving->stops && now - serving->looked_ms >= LOOK_MS)
+            look_around(serving);
+        bool rests = serving->troubled_ms && now - serving->troubled_ms < TROUBLE_MS;
+        /* Other errors pass, as when the volume has too few replicas for a while. */
+        if (!serving->paused && !rests && !take_jobs(serving) &&
+            (errno == ENOTCONN || errno == ENOENT || errno == ESTALE))
+            return complain("the queue %s is gone: %s", serving->worker.queue.name,
+                            strerror(errno));
+        if (monotonic_ms() - serving->advertised_ms >= (serving->changed ? ADVERTISE_MS : RENEW_MS))
+            advertise(serving);
+        await_signal(serving);
+    }
+    unlinkat(serving->worker.queue.workers, serving->worker.id, 0);
+    return EXIT_DONE;
+}
+
+static int prepare(struct serving *serving)
+{
+    static const int caught[] = {SIGCHLD, SIGHUP, SIGNAL_VACATE, SIGNAL_STOP, SIGNAL_ABORT};
+    struct worker *worker = &serving->worker;
+    struct store_error error = {""};
+    struct sigaction hangup;
+    sigset_t signals;
+    int alive[2];
+    sigemptyset(&signals);
+    sigaction(SIGHUP, NULL, &hangup);
+    for (size_t i = 0; i < sizeof caught / sizeof *caught; i++)
+        if (caught[i] != SIGHUP || hangup.sa_handler != SIG_IGN) /* nohup */
+            sigaddset(&signals, caught[i]);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGCHLD, SIG_DFL);
+    if (sandbox_probe(worker, &error) != OK)
+        return complain("this machine cannot run jobs: %s", error.text);
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    worker->signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (worker->signals < 0 || pipe2(alive, O_CLOEXEC) != 0)
+        return complain("the worker cannot start: %s", strerror(errno));
+    worker->alive = alive[0];
+    serving->alive = alive[1];
+    look_around(serving);
+    if (!advertise(serving))
+        return complain("the worker cannot write to %s: %s", worker->queue.name, strerror(errno));
+    worker_log("worker %s serves %s", worker->id, worker->queue.path);
+    return EXIT_DONE;
+}
+
+int worker_serve(const struct arguments *arguments)
+{
+    static struct serving serving = {.advertised = -1, .noted = -1};
+    int code = machine_configure(&serving.worker, arguments);
+    if (code != EXIT_DONE)
+        return code;
+    serving.attempts = zarray(serving.worker.slots, sizeof *serving.attempts);
+    code = prepare(&serving);
+    return code == EXIT_DONE ? serve(&serving) : code;
+}
