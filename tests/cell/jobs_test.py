@@ -139,10 +139,10 @@ class Use(Case):
             if command.endswith(' &'):
                 self.start(['bash', '-c', 'exec ' + command[:-2]], **options)
                 continue
-            if command == 'cat steps.sh':
-                write(f'{home}/steps.sh', '\n'.join(expected) + '\n')
+            if command == 'cat starts.sh':
+                write(f'{home}/starts.sh', '\n'.join(expected) + '\n')
             if '--move' in command:
-                self.printed(JOB_ID.search(command)[0], 'step 1')
+                self.printed(JOB_ID.search(command)[0], 'start 1')
             done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
                                   timeout=cell.PATIENCE_S, **options)
             self.assertEqual((done.returncode, plain(done.stdout.splitlines())), (0, plain(expected)), command)

@@ -80,10 +80,12 @@ static void lose(struct attempt *attempt, const char *what)
     give_back(attempt, ENTRY_LOST, error.text);
 }
 
+/* Or it will be: a mount that has died holds no lock. */
 static bool is_superseded(const struct attempt *attempt)
 {
     return file_exists(attempt->job->dir, JOB_RESULT) ||
-           (!file_exists(attempt->job->dir, attempt->name) && (errno == ENOENT || errno == ESTALE));
+           (!file_exists(attempt->job->dir, attempt->name) &&
+            (errno == ENOENT || errno == ESTALE || errno == ENOTCONN));
 }
 
 static void abandon(struct attempt *attempt, const char *why)

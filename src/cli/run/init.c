@@ -19,8 +19,11 @@
 #include "cli/cli.h"
 #include "cli/run/worker.h"
 #include "core/base/assert.h"
+#include "io/os/clock.h"
 #include "io/os/process.h"
+#include "io/whole_file.h"
 
+#define HANDLER_MS  3000u
 #define JOB_PATH    "/usr/local/bin:/usr/bin:/bin"
 #define CRIU_PATH   "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #define CRIU_HOOK   INIT_CRIU_DIR "/hook"
@@ -40,6 +43,7 @@ struct init {
     gid_t group;
     const char *id;
     pid_t command;
+    uint64_t started_ms;
 };
 
 bool init_read_line(int fd, char line[INIT_LINE_MAX])
@@ -116,10 +120,31 @@ static void start_command(struct init *init)
             _exit(0);
         process_wait(pid);
     }
+    init->started_ms = monotonic_ms();
     if ((init->command = fork()) == 0)
         exec_command(init);
     if (init->command < 0)
         fail_to_start("the job cannot start", EXIT_FAILED);
+}
+
+static bool has_handler(pid_t pid, int number)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/status", pid);
+    char *status = whole_file_read(path, NULL);
+    const char *caught = status ? strstr(status, "\nSigCgt:") : NULL;
+    bool has = caught && (strtoull(caught + strlen("\nSigCgt:"), NULL, 16) >> (number - 1) & 1);
+    free(status);
+    return has;
+}
+
+/* A program that has just started gets time to install its handler. One that uses sigwait never
+ * does. */
+static void signal_command(const struct init *init, int number)
+{
+    while (monotonic_ms() - init->started_ms < HANDLER_MS && !has_handler(init->command, number))
+        poll(NULL, 0, 10);
+    kill(init->command, number);
 }
 
 /* --- CRIU --- */
@@ -207,7 +232,7 @@ static void obey(struct init *init, const char *order)
     else if (strncmp(order, "restore ", 8) == 0)
         restore(init, order + 8);
     else if (strncmp(order, "signal ", 7) == 0 && init->command > 0)
-        kill(init->command, (int)strtol(order + 7, NULL, 10));
+        signal_command(init, (int)strtol(order + 7, NULL, 10));
     else if (strcmp(order, "dump") == 0)
         dump(init);
     else if (strcmp(order, "check") == 0)

@@ -180,13 +180,16 @@ static int print_log(struct job *job, bool json)
 {
     char name[JOB_NAME_MAX];
     const char *entry = job_latest(job, name);
-    if (!json)
-        return entry ? job_print_output(job, entry) : EXIT_DONE;
-    int dir = entry ? dir_open(job->dir, entry) : -1;
-    print_json(json_pack("{s:b, s:s, s:o, s:o}", "ok", 1, "job", job->id, "stdout",
-                         read_output(dir, "stdout"), "stderr", read_output(dir, "stderr")));
+    int dir = entry ? dir_open(job->dir, entry) : -1, code = EXIT_DONE;
+    if (entry && dir < 0 && job_look(job) && (entry = job_latest(job, name))) /* it was renamed */
+        dir = dir_open(job->dir, entry);
+    if (json)
+        print_json(json_pack("{s:b, s:s, s:o, s:o}", "ok", 1, "job", job->id, "stdout",
+                             read_output(dir, "stdout"), "stderr", read_output(dir, "stderr")));
+    else if (entry)
+        code = job_print_output(job, dir);
     file_close(&dir);
-    return EXIT_DONE;
+    return code;
 }
 
 static int cancel(struct job *job, bool json)

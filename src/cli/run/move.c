@@ -13,13 +13,27 @@
 #include "cli/run/queue.h"
 
 #define POLL_MS  20
-#define START_MS 3000 /* for a free worker to take the checkpoint */
+#define START_MS 3000 /* for a free worker to take the job */
 
 void add_machine_name(struct fields *fields, const char *key, const char *name)
 {
     fields_add(fields, key, name);
     for (char *at = fields->list[fields->count - 1].value; *at; at++)
         *at = (char)tolower((unsigned char)*at);
+}
+
+/* For a job that was submitted or moved a moment ago. */
+static void await_start(struct job *job, struct fields *status)
+{
+    char name[JOB_NAME_MAX];
+    for (int waited = 0; job_look(job); waited += POLL_MS) {
+        bool runs = job_runs(job);
+        job_status(job, job_latest(job, name), status);
+        if (job->state.finished || (runs && status->count) || waited >= START_MS)
+            return;
+        fields_free(status);
+        poll(NULL, 0, POLL_MS);
+    }
 }
 
 static int check_movable(const struct job *job, const struct fields *wish)
@@ -92,10 +106,10 @@ static int report(struct job *job, bool as_json)
 int job_move(struct job *job, const char *to, bool json)
 {
     char name[JOB_NAME_MAX];
-    struct fields status, wish = {0};
+    struct fields status = {0}, wish = {0};
+    await_start(job, &status);
     uint32_t number = job->state.newest[ENTRY_ATTEMPT];
     int attempt = number ? dir_open(job->dir, job_entry_name(ENTRY_ATTEMPT, number, name)) : -1;
-    fields_load(attempt, "status", &status);
     fields_add(&wish, "from", fields_get(&status, "worker"));
     if (to)
         add_machine_name(&wish, "to", to);

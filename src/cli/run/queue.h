@@ -98,8 +98,8 @@ void print_why(FILE *stream, const json_t *job);
 /* wait.c: passes on the job's output and exit code, or with `json` prints job_json. `attached`:
  * SIGINT and SIGTERM cancel it. */
 int job_wait(struct job *job, bool json, bool attached);
-/* Copies an entry's stdout and stderr to ours. An exit code. */
-int job_print_output(const struct job *job, const char *entry);
+/* Copies stdout and stderr in an attempt's directory to ours. An exit code. */
+int job_print_output(const struct job *job, int dir);
 
 /* move.c: `jobs --move`; `to` may be NULL. */
 int job_move(struct job *job, const char *to, bool json);

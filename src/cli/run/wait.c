@@ -26,12 +26,10 @@ static bool print_file(int dir, const char *name, int to)
     return good;
 }
 
-int job_print_output(const struct job *job, const char *entry)
+int job_print_output(const struct job *job, int dir)
 {
-    int dir = dir_open(job->dir, entry);
     bool good = dir >= 0 && print_file(dir, "stdout", STDOUT_FILENO) &&
                 print_file(dir, "stderr", STDERR_FILENO);
-    file_close(&dir);
     return good
                ? EXIT_DONE
                : complain("the output of job %s cannot be passed on: %s", job->id, strerror(errno));
@@ -74,14 +72,6 @@ static int await_result(struct job *job, const sigset_t *signals)
     return 0;
 }
 
-static void mention_files(const struct job *job, const json_t *json)
-{
-    int result = dir_open(job->dir, JOB_RESULT);
-    if (file_exists(result, "out"))
-        fprintf(stderr, "pactfs: the job's files are in %s/out\n", answer_text(json, "result"));
-    file_close(&result);
-}
-
 static int report(const struct job *job, bool as_json)
 {
     json_t *json = job_json(job, NULL);
@@ -92,13 +82,15 @@ static int report(const struct job *job, bool as_json)
         print_json(json);
         return code;
     }
-    if (job_print_output(job, JOB_RESULT) != EXIT_DONE)
+    int result = dir_open(job->dir, JOB_RESULT);
+    if (job_print_output(job, result) != EXIT_DONE)
         code = EXIT_NO_RESULT;
-    if (ran)
-        mention_files(job, json);
-    else if (json_object_get(json, "error"))
+    if (file_exists(result, "out"))
+        fprintf(stderr, "pactfs: the job's files are in %s/out\n", answer_text(json, "result"));
+    file_close(&result);
+    if (json_object_get(json, "error"))
         complain("job %s has failed: %s", job->id, answer_text(json, "error"));
-    else
+    else if (!ran)
         complain("job %s was cancelled", job->id);
     json_decref(json);
     return code;
