@@ -3,6 +3,7 @@
 """A program that locks what it is told to. One line of JSON on stdin for each call, one on stdout for its outcome.
 
   ["open", PATH]  ["close", FD]  ["dup", FD]  ["fcntl", FD, CMD, TYPE, START, LENGTH]  ["flock", FD, OPERATION]  ["write", FD, TEXT]
+  ["posix_fallocate" | "ftruncate" | "copy_file_range", ...]: as in the module os
   ["alarm", SECONDS]: whatever waits then is interrupted
 """
 import errno
@@ -35,6 +36,8 @@ def call(name, *words):
         return fcntl.flock(*words)
     if name == 'write':
         return os.pwrite(words[0], words[1].encode(), 0)
+    if name in ('posix_fallocate', 'ftruncate', 'copy_file_range'):
+        return getattr(os, name)(*words)
     return signal.setitimer(signal.ITIMER_REAL, words[0])
 
 

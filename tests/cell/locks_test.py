@@ -187,6 +187,9 @@ class Locks(Mounting):
         print(f'the lock of a machine that is silent was given to another after {time.monotonic() - began:.1f} s', end=' ')
         self.mounts[1].process.send_signal(signal.SIGCONT)
         self.assertEqual(b.ask('write', b.fd, 'late'), 'EIO')
+        self.assertEqual(a.ask('write', a.fd, 'mine'), 4)
+        for change in (('posix_fallocate', b.fd, 0, 100), ('ftruncate', b.fd, 1), ('copy_file_range', b.fd, b.fd, 2, 0, 2)):
+            self.assertEqual(b.ask(*change), 'EIO', change)
         self.assertEqual(b.lock(fcntl.F_RDLCK), 'EIO')
         self.assertEqual(b.lock(fcntl.F_UNLCK), 'EIO')
         self.assertEqual(b.lock(), 'EAGAIN')

@@ -95,10 +95,8 @@ static uint32_t set_from_fuse(int to_set)
 void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
                 struct fuse_file_info *fi)
 {
-    if ((to_set & FUSE_SET_ATTR_SIZE) && making_refuses(fuse_req_userdata(req), fi)) {
-        fuse_reply_err(req, EPERM);
+    if ((to_set & FUSE_SET_ATTR_SIZE) && refuse_change(req, ino, fi))
         return;
-    }
     struct call *call = call_new(req, FS_SETATTR, ino);
     struct fs_op *op = &call->request.op;
     const struct fuse_setattr_in *in = wire_arguments(call->mount);

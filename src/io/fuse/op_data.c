@@ -60,17 +60,23 @@ static void reply_written(struct call *call)
     reply_count(call);
 }
 
+bool refuse_change(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
+{
+    struct mount *mount = fuse_req_userdata(req);
+    if (fi && lock_refuses(mount, ino, fi))
+        fuse_reply_err(req, err_errno(ERR_LOCK_LOST));
+    else if (making_refuses(mount, fi))
+        fuse_reply_err(req, EPERM);
+    else
+        return false;
+    return true;
+}
+
 void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off_t offset,
               struct fuse_file_info *fi) /* lint: parameters-ok: libfuse calls it */
 {
-    if (lock_refuses(fuse_req_userdata(req), ino, fi)) {
-        fuse_reply_err(req, err_errno(ERR_LOCK_LOST));
+    if (refuse_change(req, ino, fi))
         return;
-    }
-    if (making_refuses(fuse_req_userdata(req), fi)) {
-        fuse_reply_err(req, EPERM);
-        return;
-    }
     struct call *call = call_new(req, FS_WRITE, ino);
     struct mount *mount = call->mount;
     struct fs_op *op = &call->request.op;
@@ -114,10 +120,8 @@ void op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_in
 void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,
                   struct fuse_file_info *fi) /* lint: parameters-ok: libfuse calls it */
 {
-    if (making_refuses(fuse_req_userdata(req), fi)) {
-        fuse_reply_err(req, EPERM);
+    if (refuse_change(req, ino, fi))
         return;
-    }
     struct call *call = call_new(req, FS_FALLOCATE, ino);
     struct fs_op *op = &call->request.op;
     op->offset = (uint64_t)offset;
@@ -177,10 +181,8 @@ void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_fil
         fuse_reply_err(req, ENOSYS); /* two editions: the kernel reads one and writes the other */
         return;
     }
-    if (making_refuses(fuse_req_userdata(req), to_fi)) {
-        fuse_reply_err(req, EPERM);
+    if (refuse_change(req, to, to_fi))
         return;
-    }
     struct call *call = call_new(req, FS_COPY, from);
     struct fs_op *op = &call->request.op;
     op->offset = (uint64_t)from_offset;

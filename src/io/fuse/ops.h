@@ -7,8 +7,13 @@
 
 #define FUSE_USE_VERSION 314
 #include <fuse_lowlevel.h>
+#include <stdbool.h>
 
 extern const struct fuse_lowlevel_ops mount_ops;
+
+/* op_data.c. True: the request was answered with an error, because the contents may not be changed
+ * through this open file (NULL: by name). It has lost a lock, or the file is immutable. */
+bool refuse_change(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi);
 
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count);
