@@ -34,7 +34,7 @@ class Moves(Mounting):
         self.env = dict(os.environ, PACTFS_HOME=self.gamma.home, PATH=os.path.dirname(PACTFS) + os.pathsep + os.environ['PATH'])
 
     def ready(self):
-        rows = self.good(self.nodes[-1], 'nodes')['nodes']
+        rows = self.good(self.gamma, 'nodes')['nodes']
         return sum(row['alive'] and row['wire_version'] == rows[0]['wire_version'] for row in rows)
 
     def start(self, *words, **options):
@@ -140,6 +140,19 @@ class Moves(Mounting):
             os.fsync(file.fileno())
         return first, second
 
+    def move_to_new_node(self, name):
+        self.join('epsilon')
+        self.wait_for('five nodes', lambda: self.ready() == 5)
+        return self.start('volume', 'move', name, 'epsilon')
+
+    @cell.unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
+    def test_new_node(self):
+        self.create('work')
+        with Writers(self, *self.loaded('work')) as writers:
+            self.finish(self.move_to_new_node('work'), says='announcing')
+            writers.go_on()
+        print(f'longest pause {writers.longest:.2f} s', end=' ')
+
     def test_under_load(self):
         self.create('work')
         mounts = self.loaded('work')
@@ -147,6 +160,12 @@ class Moves(Mounting):
             self.pactfs('volume', 'move', 'work', 'delta')
             self.assertEqual(self.holders(), {'beta': 'backup', 'gamma': 'backup', 'delta': 'primary'})
             writers.go_on()
+
+            # The mounts do not know a node that joins now, so its complete replica does not become the primary yet.
+            move = self.move_to_new_node('work')
+            self.wait_for('the move waits for the mounts', lambda: self.show().get('move', {}).get('phase') == 'announcing')
+            self.pactfs('volume', 'move', 'work', '--cancel', says='are on beta, gamma, delta (primary)')
+            self.finish(move, 1)
 
             # The next move loses its command, and then its source, which is the primary.
             self.stall(self.alpha).kill()

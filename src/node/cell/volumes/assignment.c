@@ -11,6 +11,7 @@
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/relocate.h"
 
 /* --- who is away, since when --- */
 
@@ -197,7 +198,8 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
     enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
     if (next == PLACEMENT_CHANGE)
         change(cell, volume, &p, &move);
-    else if (next == PLACEMENT_HAND_OVER)
+    else if (next == PLACEMENT_HAND_OVER &&
+             (p.to != move.to || !relocate_unannounced_ns(cell, there)))
         hand_over(cell, volume, p.to);
 }
 

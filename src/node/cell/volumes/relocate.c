@@ -17,7 +17,8 @@
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 
-#define MOVE_SINCE 3u /* the first wire version whose nodes carry out a move */
+#define MOVE_SINCE  3u                   /* the first wire version whose nodes carry out a move */
+#define ANNOUNCE_NS INT64_C(70000000000) /* FOLLOW_NS of node/client/location.c, and a margin */
 
 static const char *name_of(struct cell *cell, uint32_t node)
 {
@@ -25,15 +26,41 @@ static const char *name_of(struct cell *cell, uint32_t node)
     return row ? row->record.name : "a node that has left";
 }
 
+uint64_t relocate_unannounced_ns(struct cell *cell, const struct places_view *view)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct replica_move *move = &volume->record.move;
+    const struct cell_node *to = cell_node(cell, move->to);
+    bool unused = places_knows(view) && volume->contract.server == SERVER_STATEFUL &&
+                  view->status.sessions == 0;
+    bool leads =
+        volume->view.primary != move->to && (move->primary || volume->view.primary == move->from);
+    if (!to || !leads || unused || to->record.joined < volume->record.created)
+        return 0;
+    int64_t age = cell_wall(cell) - to->record.joined; /* negative if the clocks differ */
+    return age > -ANNOUNCE_NS && age < ANNOUNCE_NS ? (uint64_t)(ANNOUNCE_NS - age) : 0;
+}
+
 /* --- the report --- */
+
+static bool is_full(const struct places_view *view, uint32_t node)
+{
+    for (uint32_t i = 0; i < view->status.full_count; i++)
+        if (view->status.full[i] == node)
+            return true;
+    return false;
+}
 
 /* The node without which the move cannot go on; 0: none. */
 static uint32_t awaited(const struct cell *cell, const struct places_view *view)
 {
     const struct record_volume *record = &view->volume->record;
     uint32_t complete = 0, absent = 0;
-    if (!places_there(view, record->move.to))
-        return cell->alive_known && !node_alive(cell, record->move.to) ? record->move.to : 0;
+    uint32_t primary = view->volume->view.primary, to = record->move.to;
+    if (cell->alive_known && !node_alive(cell, primary))
+        return primary;
+    if (!places_there(view, to))
+        return (cell->alive_known && !node_alive(cell, to)) || is_full(view, to) ? to : 0;
     for (uint32_t i = 0; i < record->replica_count; i++) {
         uint32_t node = record->replicas[i];
         if (node == record->move.from)
@@ -74,13 +101,18 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
     if (!move->to || volume->record.deleted)
         return;
     uint32_t waits_for = move->cancelled ? 0 : awaited(cell, view);
+    uint64_t unannounced =
+        places_there(view, move->to) && !move->cancelled ? relocate_unannounced_ns(cell, view) : 0;
     json_t *json = move_json(cell, move,
                              waits_for                         ? "waiting"
                              : !volume_names(volume, move->to) ? "starting"
+                             : unannounced                     ? "announcing"
                              : places_there(view, move->to)    ? "switching"
                                                                : "copying");
     if (waits_for)
         json_object_set_new(json, "waits_for", json_string(name_of(cell, waits_for)));
+    else if (unannounced)
+        json_object_set_new(json, "left_ms", json_number(unannounced / CELL_MS));
     else if (!move->cancelled)
         add_progress(view, json);
     json_object_set_new(report, "move", json);
