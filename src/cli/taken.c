@@ -132,6 +132,10 @@ static const char *state_words(const json_t *taken, char *buf, size_t size)
     char time[32], changes[64], bytes[32];
     if (answer_text(taken, "trouble")[0])
         snprintf(buf, size, "TROUBLE: %s", hint_sentence(answer_text(taken, "trouble")));
+    else if (json_get_true(taken, "stranded"))
+        snprintf(buf, size,
+                 "DISCONNECTED before the hoard had caught up: programs WAIT until the cell is in "
+                 "reach");
     else if (strcmp(state, "copying") == 0 && json_get_true(taken, "full"))
         snprintf(buf, size,
                  "NOT yet to be unplugged: this machine's disk is nearly full. Free some space "

@@ -446,6 +446,8 @@ static int spoil(struct demo *demo, unsigned node, const struct demo_cable *cabl
     if (demo->alone)
         return complain("node 1 is alone: it has no cable to others");
     bad.nodes_only = copies_go_on(demo);
+    if (!cable->late_ms)
+        demo_await_hoard(demo, node);
     int code = demo_rewire(demo, node, &bad);
     if (code != EXIT_DONE)
         return code;

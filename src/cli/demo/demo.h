@@ -102,6 +102,9 @@ int demo_make(struct demo *demo, const struct contract *contract);
 int demo_gather(const struct demo *demo);
 /* Mounts the volume where it is not. */
 int demo_mount(struct demo *demo);
+/* Before a partition: waits a while until the hoard on the node's machine, if any, can take over.
+ * Says so if it waits, and if that was in vain. */
+void demo_await_hoard(const struct demo *demo, unsigned node);
 /* Stops everything; nothing of it runs afterwards. */
 void demo_stop(struct demo *demo);
 

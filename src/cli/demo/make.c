@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
 #include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/demo/demo.h"
@@ -33,6 +34,7 @@
 #define PORTS       3u
 #define STOP_MS     10000
 #define WAIT_MS     30000
+#define HOARD_MS    10000
 
 static volatile sig_atomic_t interrupted;
 
@@ -351,6 +353,33 @@ int demo_mount(struct demo *demo)
     for (unsigned i = 0; i < demo->mount_count && code == EXIT_DONE; i++)
         code = mount_one(demo, i);
     return code;
+}
+
+static bool hoard_lags(const struct demo *demo, unsigned node)
+{
+    const char *home = demo->nodes[node].home;
+    struct mount_entry entry;
+    if (node >= demo->mount_count || !mounts_find(home, demo->mounts[node].dir, &entry))
+        return false;
+    json_t *taken = taken_ask(home, &entry);
+    bool lags = strcmp(answer_text(taken, "state"), "copying") == 0;
+    json_decref(taken);
+    return lags;
+}
+
+void demo_await_hoard(const struct demo *demo, unsigned node)
+{
+    if (!hoard_lags(demo, node))
+        return;
+    printf("waiting until the hoard of '%s' has caught up\n", demo_name(node));
+    fflush(stdout);
+    for (uint64_t end = monotonic_ms() + HOARD_MS; hoard_lags(demo, node); poll(NULL, 0, STEP_MS)) {
+        if (monotonic_ms() > end) {
+            say_hint("it still lags: programs in %s will wait until pactfs demo heal\n",
+                     demo->mounts[node].dir);
+            return;
+        }
+    }
 }
 
 /* The mount gets a whole copy of the volume, with which it works when it is cut off. */

@@ -83,6 +83,8 @@ json_t *copy_host_json(const struct mounting *mounting)
                   "seconds", json_number(apart.since_ns / SECOND_NS));
     if (host->agent && follower_has_part(host->follower))
         json_object_set(json, "paths", json_object_get(host->home.known, "paths"));
+    if (apart.stranded)
+        json_object_set_new(json, "stranded", json_true());
     if (host->trouble[0])
         json_object_set_new(json, "trouble", json_string(host->trouble));
     else if (apart.err != OK)

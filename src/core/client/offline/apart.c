@@ -523,5 +523,6 @@ void apart_status(const struct apart_agent *a, struct apart_status *out)
                                  .err = a->round.err,
                                  .machine = a->kept.number,
                                  .lost_locks = a->lost_locks};
+    out->stranded = !out->ready && is_cut_off(a);
     memcpy(out->fates, a->fates, sizeof out->fates);
 }

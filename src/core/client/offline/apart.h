@@ -86,6 +86,7 @@ struct executor *apart_executor(struct apart_agent *a);
 struct apart_status {
     enum apart_state state;
     bool ready;         /* TOGETHER: were the machine cut off now, programs would go on */
+    bool stranded;      /* it is cut off, and not ready: programs wait */
     uint64_t tentative; /* changes that the primary has not taken, at most */
     uint64_t since_ns;  /* for so long it has been in this state */
     enum err err;       /* why the primary does not take them, though it is in reach; or OK */
