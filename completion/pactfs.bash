@@ -35,7 +35,7 @@ _pactfs() {
     umount) options='--force --home --help' ;;
     init) options='--listen --name --cell --etcd --etcd-tls --no-start --json --help' ;;
     join) options='--listen --name --no-start --json --help' ;;
-    invite) options='--client --administrator --guest --minutes --days --name --uid --home --json --help' ;;
+    invite) options='--client --administrator --guest --volume --minutes --days --name --uid --home --json --help' ;;
     nodes) options='--where --zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
@@ -48,7 +48,7 @@ _pactfs() {
     versions) options='--show --restore --all --home --json --help' ;;
     certificates) options='--revoke --guests --home --json --help' ;;
     web) options='--listen --certificate --token --revoke --foreground --home --json --help' ;;
-    volume) options='--contract --on --where --ldif --map --node --from --cancel --yes --watch --home --json --help' ;;
+    volume) options='--contract --on --where --ldif --map --node --from --to --force --cancel --yes --watch --home --json --help' ;;
     quota) options='--user --group --files --home --json --help' ;;
     demo) options='--contract --nodes --mounts --deaf --mute --dir --mount --keep --json --help' ;;
     check) options='--promise --all --svg --steps --promises --json --help' ;;
@@ -63,7 +63,7 @@ _pactfs() {
     local before=${COMP_WORDS[COMP_CWORD - 1]} plain=() i
     for ((i = 2; i < COMP_CWORD; i++)); do
         case ${COMP_WORDS[i]} in
-        --home | --on | --where | --map | --node | --from | --contract | --at | --retry | --timeout | --keep | --key | --state | --only | --volume | --log | --slow | --sort) ((i++)) ;;
+        --home | --on | --where | --map | --node | --from | --to | --contract | --at | --retry | --timeout | --keep | --key | --state | --only | --volume | --log | --slow | --sort) ((i++)) ;;
         -*) ;;
         *) plain+=("${COMP_WORDS[i]}") ;;
         esac

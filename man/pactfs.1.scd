@@ -24,6 +24,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *init* [_HOME_] *--listen* _ADDR_[:_PORT_] [*--name* _NODE_] [*--cell* _NAME_] [*--etcd* _URL_[,_URL_]... [*--etcd-tls* _DIR_]] [*--no-start*] [*--json*]++
 *pactfs* *invite* [*--client*|*--administrator*] [*--minutes* _N_|*--days* _N_] [*--uid* _N_] [*--home* _HOME_] [*--json*]++
 *pactfs* *invite* *--guest* [*--days* _N_] [*--name* _NAME_] [*--home* _HOME_] [*--json*]++
+*pactfs* *invite* *--volume* [*--minutes* _N_|*--days* _N_] [*--home* _HOME_] [*--json*]++
 *pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--no-start*] [*--json*]++
 *pactfs* *nodes* [_HOST_[:_PORT_]] [*--where* _SELECTOR_] [*--zone*] [*--home* _HOME_] [*--json*]++
 *pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
@@ -34,7 +35,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
 *pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_++
-*pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--cancel*++
+*pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--to* _CODE_|*-* [*--force*] [*--yes*]|_NAME_ *--cancel*++
 *pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_] [*--yes*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
@@ -144,6 +145,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	A *--guest* code admits any number of read-only guests, for a year unless *--days* is given. *--name* labels it. See
 	_docs/guides/guests.md_.
 
+	A *--volume* code admits no machine, but one volume of another cell; see *volume move*.
+
 *join*
 	Join the cell that printed _CODE_; *-* reads the code from standard input. The code locates and authenticates the cell. After
 	a failure, repeat the command with the same home.
@@ -188,6 +191,9 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *volume move*
 	Make _NODE_ the primary. If _NODE_ has no replica, move the primary's replica there, or that of *--from*. Programs get no error.
 	The move continues if the command ends; *--cancel* stops it. See _docs/guides/moving.md_.
+
+	With *--to*, move the volume to the cell in which *invite --volume* printed _CODE_. Mounts follow if their machines have joined
+	that cell too; *--force* moves it although some have not. See _docs/guides/moving-cells.md_.
 
 *volume rescue*
 	Promote a stale replica after all current ones are lost: the newest, or that of _NODE_. It shows what will be lost, and asks.

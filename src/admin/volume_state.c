@@ -142,6 +142,8 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
         snprintf(buf, size, "FULL: remove files or snapshots, or raise its size");
     else if (json_object_get(volume, "move"))
         snprintf(buf, size, "moving to %s", answer_text(json_object_get(volume, "move"), "to"));
+    else if (json_object_get(volume, "migration"))
+        snprintf(buf, size, "%s", answer_text(json_object_get(volume, "migration"), "text"));
     else
         snprintf(buf, size, "healthy");
 }
@@ -150,7 +152,9 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
 {
     struct contract c;
     uint32_t there = volume_members(volume);
-    if (!volume_contract(volume, &c))
+    if (json_get_true(volume, "elsewhere"))
+        snprintf(buf, size, "%s", answer_text(json_object_get(volume, "migration"), "text"));
+    else if (!volume_contract(volume, &c))
         snprintf(buf, size, "its contract is not understood");
     else if (there == 0)
         snprintf(buf, size, "NO VIEW: nothing is answered yet");

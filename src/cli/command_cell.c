@@ -16,6 +16,7 @@
 #include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
+#include "cli/volume_migrate.h"
 #include "core/base/assert.h"
 #include "core/base/settings.h"
 #include "core/discovery/srv.h"
@@ -172,6 +173,9 @@ static int check_code(const struct arguments *arguments, const char *code)
     struct invitation_fault fault = {""};
     struct invitation invitation;
     const char *listen = option_value(arguments, "--listen");
+    if (volume_is_code(code))
+        return complain("this code lets a volume move into a cell, and no machine join it: pactfs "
+                        "volume move NAME --to CODE");
     if (invitation_parse(bytes_from(code), &invitation, &fault) != OK)
         return complain("%s", fault.text);
     if (invitation.role == ROLE_NODE && !listen) {
@@ -372,7 +376,8 @@ static bool invited_role(const struct arguments *arguments, enum node_role *role
         enum node_role role;
     } roles[] = {{"--client", ROLE_CLIENT},
                  {"--administrator", ROLE_ADMINISTRATOR},
-                 {"--guest", ROLE_GUEST}};
+                 {"--guest", ROLE_GUEST},
+                 {"--volume", ROLE_CLIENT}};
     const char *first = NULL;
     *role = ROLE_NODE;
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
@@ -392,7 +397,8 @@ static bool invited_role(const struct arguments *arguments, enum node_role *role
 /* What only some invitations have. */
 static bool check_invitation(const struct arguments *arguments, enum node_role role)
 {
-    if (option_given(arguments, "--uid") && role != ROLE_CLIENT)
+    if (option_given(arguments, "--uid") &&
+        (role != ROLE_CLIENT || option_given(arguments, "--volume")))
         complain("--uid is for clients: it says as which user they act; add --client");
     else if (option_given(arguments, "--name") && role != ROLE_GUEST)
         complain("--name is for the code of guests, to find it in pactfs certificates; a machine "
@@ -435,8 +441,12 @@ int command_invite(const struct arguments *arguments)
                   option_given(arguments, "--uid") ? (json_int_t)uid : (json_int_t)-1);
     if (name)
         json_object_set_new(request, "name", json_string(name));
+    if (option_given(arguments, "--volume"))
+        json_object_set_new(request, "volume", json_true());
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
     free(home);
+    if (option_given(arguments, "--volume"))
+        return volume_print_code(arguments, answer);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     if (role == ROLE_GUEST)

@@ -16,7 +16,7 @@
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
-#include "cli/volume_move.h"
+#include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
@@ -573,7 +573,7 @@ static int do_restore(const struct arguments *arguments, const struct cell_home 
 static const struct verb {
     const char *name, *form;
     unsigned least, most;
-    const char *options[4]; /* beside --home, --json and --help */
+    const char *options[5]; /* beside --home, --json and --help */
     int (*run)(const struct arguments *arguments, const struct cell_home *home);
 } verbs[] = {
     {"create",
@@ -599,11 +599,11 @@ static const struct verb {
     {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes"}, do_delete},
     {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
     {"move",
-     "volume move NAME NODE [--from NODE] [--yes], or NAME --cancel",
+     "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",
      2,
      3,
-     {"--from", "--cancel", "--yes"},
-     volume_move},
+     {"--from", "--cancel", "--yes", "--to", "--force"},
+     volume_migrate},
     {"rescue",
      "volume rescue NAME [--node NODE] [--yes]",
      2,
@@ -631,7 +631,7 @@ static bool options_fit(const struct arguments *arguments, const struct verb *ve
     for (unsigned i = 0; i < arguments->given_count; i++) {
         const char *name = arguments->given[i].option->name;
         bool fits = strcmp(name, "--home") == 0 || strcmp(name, "--json") == 0;
-        for (unsigned j = 0; j < 4 && verb->options[j]; j++)
+        for (unsigned j = 0; j < 5 && verb->options[j]; j++)
             fits = fits || strcmp(name, verb->options[j]) == 0;
         if (!fits) {
             complain("%s has no meaning for 'volume %s': pactfs %s", name, verb->name, verb->form);

@@ -13,9 +13,11 @@
 #include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "core/migration/migration.h"
 #include "io/json.h"
 #include "io/os/clock.h"
 #include "node/discovery/homes.h"
+#include "node/discovery/pointer.h"
 
 #define QUICK_MS 700 /* for a cell that is well, when there are others to ask */
 
@@ -26,7 +28,9 @@ struct looking {
     const char *cell;            /* of the steps */
     uint64_t begun_ms, asked_ms; /* asked_ms: since then, the cell */
     struct text hints;
-    int patience_ms; /* with one cell */
+    int patience_ms;   /* with one cell */
+    json_t *chain;     /* the cells that the volume has left, by their forwarding pointers */
+    uint64_t followed; /* the number of the last of those */
 };
 
 /* --- the steps --- */
@@ -143,6 +147,8 @@ static int print_volume(const struct looking *looking, const struct cell_home *h
             json_pack("{s:b, s:s, s:s, s:{s:s, s:s}, s:s, s:o}", "ok", 1, "volume",
                       answer_text(answer, "name"), "uuid", answer_text(answer, "uuid"), "cell",
                       "name", home->file.name, "uuid", uuid, "home", home->path, "nodes", nodes);
+        if (json_array_size(looking->chain))
+            json_object_set(json, "moved", looking->chain);
         if (trace)
             json_object_set(json, "trace", looking->steps);
         print_json(json);
@@ -150,8 +156,13 @@ static int print_volume(const struct looking *looking, const struct cell_home *h
     }
     if (trace)
         print_steps(looking->steps);
-    printf("volume  %s  %s\ncell    %s  %s\nhome    %s\n\n", answer_text(answer, "name"),
-           answer_text(answer, "uuid"), home->file.name, uuid, home->path);
+    printf("volume  %s  %s\n", answer_text(answer, "name"), answer_text(answer, "uuid"));
+    for (i = 0; i < json_array_size(looking->chain); i++)
+        printf("%s%s -> ", i ? "" : "moved   ",
+               answer_text(json_array_get(looking->chain, i), "from"));
+    if (i)
+        printf("%s\n", home->file.name);
+    printf("cell    %s  %s\nhome    %s\n\n", home->file.name, uuid, home->path);
     json_array_foreach(nodes, i, node)
     {
         table_cell(&table, "%llu", answer_number(node, "node"));
@@ -183,6 +194,8 @@ static json_t *ask(struct looking *looking, const struct cell_home *home)
     json_t *answer =
         cell_ask_work(home, cell_request("resolve", "volume", looking->place.volume), &work);
     bool here = json_array_size(looking->steps) == before; /* no node had to be found */
+    if (json_object_get(answer, "moved"))
+        return answer; /* follow() notes the step */
     snprintf(whom, sizeof whom, "%s%s", looking->place.volume,
              here ? ", of this machine's node" : "");
     add_step(looking, &(struct step){.way = "registry",
@@ -206,12 +219,69 @@ static int refused(const struct looking *looking, json_t *answer)
     return code;
 }
 
+/* The home in the cell to which the volume has moved from `home`, which gave *answer or was not
+ * reached. NULL: it has not moved, or *answer is replaced by why it cannot be followed. */
+static struct cell_home *follow(struct looking *looking, const struct cell_home *home,
+                                json_t **answer)
+{
+    struct ring_location pointer;
+    struct store_error why, whole;
+    char path[HOME_PATH_MAX], said[RECORD_NAME_MAX + 32];
+    uint64_t begun = looking->begun_ms + looking->asked_ms;
+    const char *way = pointer_read(json_object_get(*answer, "moved"), &pointer) ? "registry" : NULL;
+    if (!way && !answer_ok(*answer) && !json_object_get(*answer, "migration") &&
+        !is_elsewhere(*answer)) {
+        begun = monotonic_ms();
+        way = pointer_recall(home->path, looking->place.volume, 0, &pointer);
+    }
+    if (!way || !migration_follows(looking->followed, &pointer))
+        return NULL;
+    snprintf(said, sizeof said, "moved to the cell %s", pointer.name);
+    add_step(looking, &(struct step){.way = way,
+                                     .asked = looking->place.volume,
+                                     .answer = said,
+                                     .belief = "a forwarding pointer, to be tried",
+                                     .at_ms = monotonic_ms() - looking->begun_ms,
+                                     .took_ms = monotonic_ms() - begun});
+    json_array_append_new(looking->chain, json_pack("{s:s, s:s, s:s}", "from", home->file.name,
+                                                    "to", pointer.name, "by", way));
+    looking->followed = pointer.number;
+    if (pointer_home(&pointer, NULL, path, &why) == OK) {
+        pointer_volume(&pointer, looking->place.volume, looking->place.volume);
+        return cell_home_at(path);
+    }
+    err_say(&whole, ERR_MOVED, "the volume has moved to the cell '%s', but %.380s", pointer.name,
+            why.text);
+    json_decref(*answer);
+    *answer = json_refusal(ERR_MOVED, whole.text);
+    return NULL;
+}
+
+/* Asks the cell, and those that pointers lead to. Returns the last answer; if that has the volume,
+ * *code says what came of printing it. */
+static json_t *look_from(struct looking *looking, const struct cell_home *first, int *code)
+{
+    struct cell_home *home = NULL, *next;
+    json_t *answer = ask(looking, first);
+    while ((next = follow(looking, home ? home : first, &answer))) {
+        free(home);
+        home = next;
+        json_decref(answer);
+        answer = ask(looking, home);
+    }
+    if (answer_ok(answer))
+        *code = print_volume(looking, home ? home : first, answer);
+    looking->cell = "";
+    free(home);
+    return answer;
+}
+
 static int look_in(struct looking *looking, const struct cell_home *home)
 {
-    json_t *answer = ask(looking, home);
+    int code = EXIT_FAILED;
+    json_t *answer = look_from(looking, home, &code);
     if (!answer_ok(answer))
         return refused(looking, answer);
-    int code = print_volume(looking, home, answer);
     json_decref(answer);
     return code;
 }
@@ -220,10 +290,10 @@ static int look_in(struct looking *looking, const struct cell_home *home)
 static bool is_in(struct looking *looking, const struct joined_cell *cell, json_t **last, int *code)
 {
     struct cell_home *home = cell_home_at(cell->home);
-    json_t *answer = home ? ask(looking, home) : NULL;
+    json_array_clear(looking->chain);
+    looking->followed = 0;
+    json_t *answer = home ? look_from(looking, home, code) : NULL;
     bool found = answer_ok(answer);
-    if (found)
-        *code = print_volume(looking, home, answer);
     free(home);
     json_decref(*last);
     *last = answer;
@@ -318,11 +388,13 @@ int command_where(const struct arguments *arguments)
 {
     struct looking looking = {.arguments = arguments,
                               .steps = json_array(),
+                              .chain = json_array(),
                               .cell = "",
                               .begun_ms = monotonic_ms(),
                               .patience_ms = CELL_ASK_MS};
     int code = look(&looking);
     json_decref(looking.steps);
+    json_decref(looking.chain);
     text_free(&looking.hints);
     return code;
 }

@@ -41,6 +41,7 @@ cli_sources += files(
   'take_paths.c',
   'taken.c',
   'travellers.c',
+  'volume_migrate.c',
   'volume_move.c',
   'volume_owner.c',
   'volume_print.c',

@@ -299,6 +299,8 @@ void volume_print(const json_t *volume)
     if (answer_text(volume, "cause")[0])
         printf("cause     %s\n", answer_text(volume, "cause"));
     print_move(json_object_get(volume, "move"));
+    if (json_object_get(volume, "migration"))
+        printf("move      %s\n", answer_text(json_object_get(volume, "migration"), "text"));
     if (!json_object_get(volume, "away"))
         printf("view      %llu\n", answer_number(json_object_get(volume, "view"), "number"));
     print_alone(volume);
@@ -428,8 +430,9 @@ void volume_print_list(const json_t *volumes)
             table_cell(&table, "%s", "");
         table_cell(&table, "%s", known ? contract_name(&c) : "newer");
         table_cell(&table, "%s",
-                   answer_number(one, "deleted") ? "deleted; pactfs volume restore brings it back"
-                                                 : volume_health(one, health, sizeof health));
+                   answer_number(one, "deleted") && !json_get_true(one, "elsewhere")
+                       ? "deleted; pactfs volume restore brings it back"
+                       : volume_health(one, health, sizeof health));
         if (labelled)
             table_cell(&table, "%s", labels_text(one, &labels));
     }

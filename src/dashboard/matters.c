@@ -493,6 +493,26 @@ static void judge_moves(struct judge *judge)
     }
 }
 
+/* Moves between cells, of the volumes in this list of the overview. */
+static void judge_migrations(struct judge *judge, const char *list)
+{
+    const json_t *volumes = json_object_get(judge->overview, list), *volume;
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *migration = json_object_get(volume, "migration");
+        const char *name = answer_text(volume, "name"), *phase = answer_text(migration, "phase");
+        if (!migration || strcmp(phase, "done") == 0 || strcmp(phase, "cancelled") == 0)
+            continue;
+        bool arrives = strcmp(phase, "arriving") == 0, left = strcmp(phase, "decided") == 0;
+        json_t *json = matter(judge, left ? LEVEL_WAITS : LEVEL_LESS, "%s is moving %s the cell %s",
+                              name, arrives ? "here from" : "to", answer_text(migration, "cell"));
+        say(json, 0, "State: %s", answer_text(migration, "text"));
+        if (!arrives && !left)
+            step_on(json, "To stop it:", "volume move --cancel", name);
+    }
+}
+
 json_t *matters_of(const json_t *overview)
 {
     struct judge judge = {.overview = overview,
@@ -516,6 +536,8 @@ json_t *matters_of(const json_t *overview)
     judge_space(&judge);
     judge_troubles(&judge);
     judge_moves(&judge);
+    judge_migrations(&judge, "volumes");
+    judge_migrations(&judge, "elsewhere");
     judge_missing(&judge);
     judge_damage(&judge);
     json_array_extend(judge.worst, judge.others);

@@ -21,6 +21,8 @@ sim_sources += files('cluster/cluster_away.c', 'cluster/cluster_client.c', 'clus
   'cluster/cluster_view.c', 'cluster/system_primary.c')
 # several replicated volumes
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
+# a volume that moves between cells
+sim_sources += files('cells/cells_moves.c', 'cells/cells_node.c', 'cells/system_cells.c')
 # replicas that may lie
 sim_sources += files('pbft/bft_client.c', 'pbft/bft_node.c', 'pbft/system_byzantine.c')
 # a group whose members tell each other of every change

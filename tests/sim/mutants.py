@@ -41,6 +41,12 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
+    'move_ignores_view',
+    'move_ignores_cancel',
+    'move_thaws_in_doubt',
+    'move_serves_on_vote',
+    'move_without_votes',
+    'move_within_leases',
     'unsettled_shown',
     'primary_serves_without_lease',
     'two_phase_read_beside_writer',

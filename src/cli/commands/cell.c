@@ -43,6 +43,7 @@ static const struct option for_join[] = {{"--listen", "10.0.0.2:4700"},
 static const struct option for_invite[] = {{"--client", NULL},
                                            {"--administrator", NULL},
                                            {"--guest", NULL},
+                                           {"--volume", NULL},
                                            {"--minutes", "30"},
                                            {"--days", "90"},
                                            {"--name", "course"},
@@ -58,6 +59,8 @@ static const struct option for_volume[] = {{"--contract", "strong"},
                                            {"--map", "ou=auto.pactfs,dc=example,dc=org"},
                                            {"--node", "beta"},
                                            {"--from", "alpha"},
+                                           {"--to", "CODE"},
+                                           {"--force", NULL},
                                            {"--cancel", NULL},
                                            {"--yes", NULL},
                                            {"--watch", NULL},
@@ -108,15 +111,17 @@ const struct command cell_commands[] = {
      for_init, 0, 1, command_init},
     {"invite",
      "invite [--client|--administrator] [--minutes N|--days N] [--uid N] [--home HOME] [--json]\n"
-     "       invite --guest [--days N] [--name NAME] [--home HOME] [--json]",
-     "print a code that lets a machine join",
+     "       invite --guest [--days N] [--name NAME] [--home HOME] [--json]\n"
+     "       invite --volume [--minutes N|--days N] [--home HOME] [--json]",
+     "print a code that lets a machine join, or a volume move in",
      "The code works once, for 30 minutes by default. Without an option the machine becomes a\n"
      "node. --client: it may mount volumes; --uid: and act as that user only (otherwise the\n"
      "cell trusts its kernel's user IDs); --administrator: it may mount and administer.\n"
      "--guest: a code that may be published, valid for any number of machines and by default\n"
      "for a year. Guests can only read, and only volumes with guests = read in their contract.\n"
      "NAME is the code's name in pactfs certificates; revoking it there locks out all of its\n"
-     "guests.\n" CELL_HOME "\n"
+     "guests. --volume: a code with which one volume of another cell moves into this one; see\n"
+     "pactfs volume --help.\n" CELL_HOME "\n"
      "\n"
      "  pactfs invite\n"
      "  pactfs invite --client --uid 1000\n"
@@ -182,6 +187,7 @@ const struct command cell_commands[] = {
      "       volume delete NAME [--yes]\n"
      "       volume restore NAME\n"
      "       volume move NAME NODE [--from NODE] [--yes]\n"
+     "       volume move NAME --to CODE|- [--force] [--yes]\n"
      "       volume move NAME --cancel\n"
      "       volume rescue NAME [--node NODE] [--yes]",
      "create, list, show, change and delete volumes of the cell",
@@ -194,6 +200,10 @@ const struct command cell_commands[] = {
      "works with all of them.\n"
      "move: makes NODE the primary. If NODE has no replica, the primary's replica moves there, or\n"
      "that of --from. The move continues if the command ends; --cancel stops it.\n"
+     "move --to: moves the volume to the cell in which pactfs invite --volume printed CODE, while\n"
+     "programs use it. Mounts follow if their machines have joined that cell too; --force moves "
+     "it\n"
+     "although some have not.\n"
      "label: sets labels, removes them (KEY-), and prints them. A SELECTOR matches labels: the\n"
      "conditions KEY=VALUE, KEY!=VALUE, KEY and !KEY, separated by commas, must all hold. --where\n"
      "selects volumes, and --on nodes; there a selector needs = or !. --ldif: prints an automount\n"

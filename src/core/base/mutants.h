@@ -8,6 +8,7 @@
 #include "core/base/mutants_apart.h"
 #include "core/base/mutants_cast.h"
 #include "core/base/mutants_client.h"
+#include "core/base/mutants_migration.h"
 
 #define MUTANT_TABLE(X)                                                                            \
     /* the log */                                                                                  \
@@ -241,6 +242,7 @@
     X(timestamp_late_write, "a transaction writes what a later one has read")                      \
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
     MUTANT_TABLE_CLIENT(X)                                                                         \
+    MUTANT_TABLE_MIGRATION(X)                                                                      \
     MUTANT_TABLE_APART(X)
 
 #endif

@@ -82,6 +82,7 @@ struct group {
     bool whole;            /* the store is the volume as it was at its last stamp */
     bool yields, yielded;  /* another replica is to lead; it has been proposed */
     bool stopping;
+    bool exports; /* the volume is being copied to another cell */
 };
 
 /* A line for the log of the node. */

@@ -3,6 +3,7 @@
  * kind.c: the kinds of messages: what each has beside the fields that all have, the version that
  * it came with, and who may send it.
  */
+#include "core/wire/migration.h"
 #include "core/wire/multicast.h"
 #include "core/wire/private.h"
 
@@ -48,6 +49,7 @@ static const struct wire_kind kinds[] = {
     [MESSAGE_ANSWER] = {"answer", WIRE_TEXT, 1, SENDER_NODE},
     [MESSAGE_GREETING] = {"greeting", 0, WIRE_CURRENT + 1, SENDER_NODE},
     [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, 2, SENDER_NODE},
+    [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, 3, SENDER_NODE},
 };
 
 /* The kinds of a scheme: it numbers and names them; the wire knows only which are its. */

@@ -8,6 +8,7 @@
 
 #include "core/registry/records.h"
 #include "core/wire/message.h"
+#include "core/wire/migration.h"
 #include "core/wire/multicast.h"
 
 /* --- what was said --- */
@@ -96,7 +97,7 @@ static bool speaks(const struct versions *versions, uint32_t node, uint32_t sinc
 static bool may_hear(const struct versions *versions, uint32_t node, uint32_t kind)
 {
     uint32_t since = message_kind_since(kind);
-    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST)
+    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST || kind == MESSAGE_MIGRATION)
         return speaks(versions, node, since);
     return versions_may(versions, node, since);
 }

@@ -13,6 +13,7 @@
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 #include "node/cell/ring/ring.h"
 
@@ -127,6 +128,8 @@ struct cell_volume *ask_volume(struct ask *ask)
     struct cell *cell = ask->cell;
     const char *name = ask_text(ask, "volume", RECORD_NAME_MAX);
     struct cell_volume *volume = name ? volume_named(cell, name) : NULL;
+    if (name && migration_intercepts(ask, name, volume))
+        return NULL;
     if (!name || (volume && volume_shown(volume, ask->role)))
         return volume;
     const char *near = nearest_volume(ask, name);

@@ -115,14 +115,15 @@ struct cell {
     struct registry *registry;
     struct registry_manager *registry_manager;
     struct maintenance *maintenance;
-    struct overview *overview;  /* overview.h */
-    struct lost *lost;          /* lost.h */
-    struct announce *announce;  /* announce.h */
-    struct located *located;    /* locate.c: where other cells are */
-    struct cell_groups *groups; /* groups.h; NULL: never used */
-    struct cell_labels *labels; /* labels/labels.h */
-    struct ldap_sync *ldap;     /* labels/ldap.h */
-    struct cell_ring *ring;     /* ring/ring.h */
+    struct overview *overview;        /* overview.h */
+    struct lost *lost;                /* lost.h */
+    struct announce *announce;        /* announce.h */
+    struct located *located;          /* locate.c: where other cells are */
+    struct cell_groups *groups;       /* groups.h; NULL: never used */
+    struct cell_labels *labels;       /* labels/labels.h */
+    struct ldap_sync *ldap;           /* labels/ldap.h */
+    struct cell_ring *ring;           /* ring/ring.h */
+    struct cell_migration *migration; /* migration/migration.h */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

@@ -10,6 +10,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/groups.h"
+#include "node/cell/migration/migration.h"
 
 void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 {
@@ -104,7 +105,10 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
             transport_drop(cell->transport, from);
         return;
     }
-    struct gate_peer peer = peer_of(cell, from, transport_who(cell->transport, from));
+    const struct identity *identity = transport_who(cell->transport, from);
+    if (migration_inbox(cell, from, identity, &message))
+        return;
+    struct gate_peer peer = peer_of(cell, from, identity);
     enum gate_verdict verdict = gate_message(&peer, &message);
     if (verdict == GATE_PASS && peer.role == GATE_GUEST && !is_open(cell, &message))
         verdict = GATE_USER;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/membership/away.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
@@ -119,7 +120,8 @@ static enum err purge_make(struct edit *edit)
     record_key_uuid(key, "volume", purge->uuid);
     edit_expect(edit, key, volume->revision);
     edit_delete(edit, key);
-    edit_delete(edit, record_key_uuid(key, "view", purge->uuid));
+    if (!view_is_away(&volume->view)) /* else transactions in doubt may still ask for it */
+        edit_delete(edit, record_key_uuid(key, "view", purge->uuid));
     edit_delete(edit, record_key_uuid(key, "on", purge->uuid));
     return OK;
 }

@@ -13,6 +13,7 @@
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/departed.h"
 #include "node/cell/machines/lost.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
@@ -112,6 +113,7 @@ static void tick(struct env_timer *timer)
     announce_tick(cell->announce);
     ldap_sync_tick(cell->ldap);
     assignment_tick(cell);
+    migration_tick(cell);
     hosts_tidy(cell);
     overview_tick(cell->overview);
     if (leads_cell(cell)) {
@@ -136,6 +138,7 @@ void maintenance_begin(struct cell *cell)
     cell->ldap = ldap_sync_new(cell);
     labels_begin(cell);
     cell_ring_begin(cell);
+    migration_begin(cell);
     cell->maintenance->timer.fire = tick;
     cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, TICK_NS / 10);
 }
@@ -147,4 +150,5 @@ void maintenance_end(struct cell *cell)
     ldap_sync_end(cell->ldap);
     labels_end(cell);
     cell_ring_end(cell);
+    migration_end(cell);
 }

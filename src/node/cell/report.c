@@ -18,6 +18,7 @@
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/maintenance.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/report.h"
@@ -202,6 +203,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
         json_object_set_new(line, "on", places(cell, &volume->on));
     place_report(cell, volume, line);
     relocate_report(cell, view, line);
+    migration_report(cell, volume, line);
     if (votes)
         json_object_set_new(line, "votes", votes);
     if (is_lazy(volume))
@@ -282,10 +284,12 @@ void request_names(struct ask *ask)
 {
     json_t *volumes = json_object();
     for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next)
-        if (v->text && v->sound && !v->gone && !v->record.deleted &&
+        if (v->text && v->sound && !v->gone && !v->record.deleted && !view_is_away(&v->view) &&
             v->contract.mount != MOUNT_EXPLICIT && volume_shown(v, ask->role))
             json_object_set_new(volumes, v->record.name,
                                 json_string(contract_mount_name(v->contract.mount)));
+    if (ask->role != GATE_GUEST)
+        migration_names(ask->cell, volumes);
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "volumes", volumes));
 }
 
@@ -324,6 +328,8 @@ void request_resolve(struct ask *ask)
     struct cell *cell = ask->cell;
     const char *name = json_get_string(ask->json, "volume");
     struct cell_volume *volume = name ? volume_to_mount(cell, name) : NULL;
+    if (name && migration_intercepts(ask, name, volume))
+        return;
     if (!volume || !volume_shown(volume, ask->role))
         volume = ask_volume(ask); /* says what is wrong */
     if (!volume)

@@ -7,6 +7,7 @@
  *   anybody who has a code
  *     enrol {secret, role, name, address, requests}     certificates for a new machine
  *     ring-admit {ticket}, ring-call {token, body}      among the cells of a ring: see ring/ring.h
+ *     volume-admit {secret, offer, check | ...}         a volume from another cell: migration/
  *   guests; of volumes they see those that are open to guests
  *     nodes {where?}                                    the cell's; `where` is a label selector
  *     resolve {volume}                                  what an agent needs to mount it
@@ -21,11 +22,12 @@
  *   clients
  *     overview                                          the whole cell, as its nodes see it
  *     ring-show                                         the cell's place in its ring
+ *     migration-state {volume}, migration-follows {poll, can, why}
  *     history                                           its last hour
  *     figures {node, after?}                            what that node answers to `metrics`; with
  *                                                       "after", its mounts too: see figures.h
  *   administrators
- *     invite {role, minutes, uid}, certificates, revoke {serial}, leave {node}
+ *     invite {role, minutes, uid, volume?}, certificates, revoke {serial}, leave {node}
  *     guests                                            that are connected, to any node
  *     volume-create {name, contract, replicas?}, volume-set {volume, contract, was?, on?},
  *                                                       nodes by number, or one label selector
@@ -35,6 +37,7 @@
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
  *     ring-invite, ring-join {code}, ring-leave
+ *     migration-offer, -poll, -begin, -cancel {volume}  a volume to another cell: migration/
  *     scrub {volume, node?}, clean {volume}, agree {volume}
  *     top {volume?}                                     who uses it: see node/metrics/top.h
  *   nodes, and who may use the control socket
@@ -63,6 +66,7 @@
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
@@ -141,6 +145,7 @@ static const struct row rows[] = {
     {"enrol", GATE_STRANGER, true, request_enrol},
     {"ring-admit", GATE_STRANGER, true, request_ring_admit},
     {"ring-call", GATE_STRANGER, false, request_ring_call},
+    {"volume-admit", GATE_STRANGER, true, request_volume_admit},
     {"status", GATE_GUEST, false, request_status},
     {"nodes", GATE_GUEST, false, request_nodes},
     {"resolve", GATE_GUEST, true, request_resolve},
@@ -152,6 +157,8 @@ static const struct row rows[] = {
     {"renew", GATE_GUEST, true, request_renew},
     {"overview", GATE_CLIENT, true, request_overview},
     {"ring-show", GATE_CLIENT, true, request_ring_show},
+    {"migration-state", GATE_CLIENT, true, request_migration_state},
+    {"migration-follows", GATE_CLIENT, false, request_migration_follows},
     {"history", GATE_CLIENT, false, request_history},
     {"figures", GATE_CLIENT, false, request_figures},
     {"invite", GATE_ADMINISTRATOR, true, request_invite},
@@ -171,6 +178,10 @@ static const struct row rows[] = {
     {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},
     {"ring-join", GATE_ADMINISTRATOR, true, request_ring_join},
     {"ring-leave", GATE_ADMINISTRATOR, true, request_ring_leave},
+    {"migration-offer", GATE_ADMINISTRATOR, true, request_migration_offer},
+    {"migration-poll", GATE_ADMINISTRATOR, true, request_migration_poll},
+    {"migration-begin", GATE_ADMINISTRATOR, true, request_migration_begin},
+    {"migration-cancel", GATE_ADMINISTRATOR, true, request_migration_cancel},
     {"scrub", GATE_ADMINISTRATOR, true, request_scrub},
     {"clean", GATE_ADMINISTRATOR, true, request_clean},
     {"agree", GATE_ADMINISTRATOR, true, request_agree},

@@ -49,11 +49,11 @@ static enum err refresh(struct connection *connection)
 {
     struct env *env = connection->env;
     uint64_t begun = env->ops->mono_ns(env);
-    enum err err = setup_refresh(connection->home, &connection->error);
+    enum err err = setup_refresh(connection->forward.home, &connection->error);
     while (passes(err) && env->ops->mono_ns(env) - begun < connection->patience_ns) {
         connection->waits(connection->events.ctx, connection->error.text);
         poll(NULL, 0, AGAIN_MS);
-        err = setup_refresh(connection->home, &connection->error);
+        err = setup_refresh(connection->forward.home, &connection->error);
     }
     if (err == OK)
         connection->error.text[0] = 0;
@@ -65,7 +65,7 @@ enum err certificate_choose(struct connection *connection)
     static const char *const names[] = {"client", "admin"};
     char path[HOME_PATH_MAX + 32], day[32];
     struct identity identity;
-    snprintf(connection->tls, sizeof connection->tls, "%s/tls", connection->home);
+    snprintf(connection->tls, sizeof connection->tls, "%s/tls", connection->forward.home);
     for (size_t i = 0; i < 2 && !connection->certificate; i++) {
         print_path(connection, names[i], path, sizeof path);
         if (access(path, F_OK) == 0)
@@ -138,7 +138,8 @@ static bool ask_anew(struct connection *connection, uint64_t now)
     if (now < connection->anew_ns)
         return false;
     connection->anew_ns = now + ANEW_NS;
-    return !passes(setup_refresh(connection->home, &error)); /* nodes answer, so this is quick */
+    return !passes(
+        setup_refresh(connection->forward.home, &error)); /* nodes answer, so this is quick */
 }
 
 /* Waiting would change nothing: a certificate that was revoked, or has expired, stays so. Programs

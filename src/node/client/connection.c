@@ -57,6 +57,8 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     arena_init(&connection->arena);
     if (message.kind == MESSAGE_ANSWER)
         location_answered(connection, &message);
+    else if (message.kind == MESSAGE_CALL)
+        forward_asked(connection, from, &message);
     else if (!connection->remote || memcmp(message.volume, connection->uuid, 16) != 0)
         ; /* it is about none of ours */
     else if (connection->jury)
@@ -192,9 +194,10 @@ static void found(struct connection *connection, const json_t *answer);
 
 static void find(struct connection *connection)
 {
-    location_ask(connection,
-                 json_pack("{s:s, s:s}", "request", "resolve", "volume", connection->volume),
-                 CONNECTION_FIND_MS, found);
+    location_ask(
+        connection,
+        json_pack("{s:s, s:s}", "request", "resolve", "volume", forward_volume(connection)),
+        CONNECTION_FIND_MS, found);
 }
 
 void connection_retry(struct connection *connection, uint64_t now)
@@ -259,28 +262,77 @@ enum err connection_open(struct connection *connection)
 {
     arena_init(&connection->arena);
     connection->file = zalloc(sizeof *connection->file);
+    snprintf(connection->forward.home, sizeof connection->forward.home, "%s", connection->home);
     enum err err = cell_file_load(connection->home, connection->file, &connection->error);
+    memcpy(connection->forward.cell, connection->file->uuid, sizeof connection->forward.cell);
     if (err == OK && connection->file->node_count == 0)
         err = err_say(&connection->error, ERR_UNREACHABLE,
                       "%.300s/cell.json names no node of the cell.", connection->home);
     return err == OK ? certificate_choose(connection) : err;
 }
 
-enum err connection_begin(struct connection *connection)
+static void transport_ended(void *ctx)
 {
+    struct connection *connection = ctx;
+    if (--connection->transports > 0)
+        return;
+    connection->transport = NULL;
+    connection->closed(connection->closed_ctx);
+}
+
+/* To the cell whose files `opened` has read. */
+static enum err open_transport(struct connection *connection, const struct connection *opened,
+                               struct store_error *error)
+{
+    struct transport *transport = NULL;
     struct transport_options options = {.loop = connection->loop,
-                                        .dir = connection->tls,
-                                        .name = connection->certificate,
+                                        .dir = opened->tls,
+                                        .name = opened->certificate,
                                         .lost = lost,
                                         .ctx = connection};
-    enum err err = transport_open(&options, &connection->transport, &connection->error);
+    enum err err = transport_open(&options, &transport, error);
     if (err != OK)
         return err;
-    connection->net = transport_net(connection->transport);
+    connection->transports++;
+    if (connection->transport) {
+        connection->net->ops->listen(connection->net, NULL, NULL);
+        transport_close(connection->transport, 0, transport_ended, connection);
+    }
+    connection->transport = transport;
+    connection->net = transport_net(transport);
     connection->net->ops->listen(connection->net, deliver, connection);
-    for (uint32_t i = 0; i < connection->file->node_count; i++)
-        transport_place(connection->transport, connection->file->nodes[i].number,
-                        connection->file->nodes[i].address);
+    for (uint32_t i = 0; i < opened->file->node_count; i++)
+        transport_place(transport, opened->file->nodes[i].number, opened->file->nodes[i].address);
+    return OK;
+}
+
+enum err connection_switch(struct connection *connection, struct connection *other,
+                           struct store_error *error)
+{
+    enum err err = open_transport(connection, other, error);
+    if (err != OK)
+        return err;
+    discovery_end(connection->seeking.discovery);
+    connection->seeking = (struct seeking){.discovery = NULL};
+    free(connection->file);
+    connection->file = other->file;
+    other->file = NULL;
+    memcpy(connection->tls, other->tls, sizeof connection->tls);
+    memcpy(connection->forward.home, other->forward.home, sizeof connection->forward.home);
+    memcpy(connection->forward.cell, other->forward.cell, sizeof connection->forward.cell);
+    connection->certificate = other->certificate;
+    connection->certificate_read = other->certificate_read;
+    connection->guest = other->guest;
+    connection->judged = other->judged;
+    connection->renew_ns = connection->found_ns = 0;
+    return OK;
+}
+
+enum err connection_begin(struct connection *connection)
+{
+    enum err err = open_transport(connection, connection, &connection->error);
+    if (err != OK)
+        return err;
     connection->begun_ns = connection->env->ops->mono_ns(connection->env);
     connection->awaited = !connection->known || !location_remember(connection, connection->known) ||
                           contract_traits(&connection->contract)->byzantine;
@@ -304,6 +356,7 @@ struct joint_part *connection_join(const struct connection *connection, struct j
     struct joint_part *part =
         joint_add(joint, remote_executor(connection->remote), connection->uuid);
     part->isolated.seals = connection_options(connection).seals;
+    part->cell = connection->forward.cell;
     joint->three_phase &= connection->contract.commit == COMMIT_3PC;
     return part;
 }
@@ -326,13 +379,6 @@ bool connection_stalled(const struct connection *connection)
 {
     return !connection->remote ||
            remote_silent(connection->remote) > connection->contract.failover_ns + STALLED_NS;
-}
-
-static void transport_ended(void *ctx)
-{
-    struct connection *connection = ctx;
-    connection->transport = NULL;
-    connection->closed(connection->closed_ctx);
 }
 
 void connection_close(struct connection *connection, void (*closed)(void *ctx), void *ctx)

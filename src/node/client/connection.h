@@ -9,6 +9,7 @@
  *   certificate.c   which, and its renewal
  *   trust.h         what of it is believed, where replicas may lie
  *   deletion.c      the volume is deleted, and restored
+ *   forward.h       it has moved to another cell
  *   seen_file.c     what was seen of volumes whose replicas answer alone
  */
 #ifndef PACTFS_NODE_CLIENT_CONNECTION_H
@@ -27,6 +28,7 @@
 #include "io/tls/transport.h"
 #include "node/cell_file.h"
 #include "node/client/deletion.h"
+#include "node/client/forward.h"
 #include "node/home.h"
 
 #define CONNECTION_FIND_MS 1800u /* the nodes are given to say where the volume is */
@@ -48,7 +50,9 @@ struct question {
     char *text; /* NULL: nothing is asked */
     uint64_t serial, begun_ns, within_ns, deadline_ns, wave_ns;
     uint32_t first, asked, refused;
-    json_t *refusal; /* of a node that cannot answer */
+    json_t *refusal;              /* of a node that cannot answer */
+    char volume[RECORD_NAME_MAX]; /* that it resolves; "": it is another question */
+    bool held;                    /* by forward.c */
     /* The answer with "ok", or a refusal, or NULL: nobody answered. Borrowed. */
     void (*done)(struct connection *connection, const json_t *answer);
 };
@@ -104,6 +108,8 @@ struct connection {
     struct seeking seeking;
     struct store_error error;
     struct deletion deletion;
+    struct forward forward;
+    uint32_t transports; /* that have not ended: the current one, and those of earlier cells */
     uint64_t seen_sum, seen_ns; /* of seen_file.c: what was written last; not before: the next */
     bool vanished, refused, closing;
     bool awaited; /* `ready` comes with the session */
@@ -144,6 +150,10 @@ __attribute__((format(printf, 2, 3))) void connection_say(const struct connectio
 
 /* A refusal that no waiting changes: the volume is not there, or not for this machine. */
 bool location_refused(const json_t *answer);
+/* Leaves the cell for that of `other`, on which only connection_open was called, and takes over its
+ * files. After an error nothing has changed. */
+enum err connection_switch(struct connection *connection, struct connection *other,
+                           struct store_error *error);
 /* From time to time, while it has patience. */
 void connection_retry(struct connection *connection, uint64_t now);
 

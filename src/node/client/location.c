@@ -10,6 +10,7 @@
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/cell/machines/discovery.h"
 #include "node/client/connection.h"
 #include "node/discovery/network.h"
@@ -29,13 +30,22 @@
 
 /* --- one question --- */
 
-static void finish(struct connection *connection, const json_t *answer)
+static void end_question(struct connection *connection, const json_t *answer)
 {
     struct question question = connection->question;
     connection->question = (struct question){0};
     question.done(connection, answer);
     free(question.text);
     json_decref(question.refusal);
+}
+
+/* The volume may be in another cell by now. */
+static void finish(struct connection *connection, const json_t *answer)
+{
+    struct question *question = &connection->question;
+    question->held = question->volume[0] && forward_holds(connection, question->volume, answer);
+    if (!question->held)
+        end_question(connection, answer);
 }
 
 static void ask_wave(struct connection *connection, uint64_t now)
@@ -66,6 +76,9 @@ void location_ask(struct connection *connection, json_t *request, uint32_t withi
     question->deadline_ns = now + question->within_ns;
     question->first = (uint32_t)(question->serial % connection->file->node_count);
     question->done = done;
+    if (strcmp(json_get_string(request, "request"), "resolve") == 0)
+        snprintf(question->volume, sizeof question->volume, "%s",
+                 json_get_string(request, "volume"));
     json_decref(request);
     ask_wave(connection, now);
 }
@@ -79,11 +92,12 @@ bool location_refused(const json_t *answer)
 void location_answered(struct connection *connection, const struct message *message)
 {
     struct question *question = &connection->question;
-    if (!question->text || message->serial != question->serial)
+    if (!question->text || question->held || message->serial != question->serial)
         return;
     json_t *answer = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
     connection->seeking.wait_ns = 0; /* somebody is there */
-    if (json_get_true(answer, "ok") || location_refused(answer)) {
+    if (json_get_true(answer, "ok") || location_refused(answer) ||
+        json_object_get(answer, "migration")) {
         finish(connection, answer);
     } else {
         json_decref(question->refusal);
@@ -109,6 +123,7 @@ static bool hopeless(const struct connection *connection)
 
 void location_stop(struct connection *connection)
 {
+    forward_stop(connection);
     free(connection->question.text);
     json_decref(connection->question.refusal);
     connection->question = (struct question){0};
@@ -188,7 +203,7 @@ static void take_places(struct connection *connection, const json_t *answer)
     }
     /* A node looks after its own file; here nobody else does. */
     if (fresh->node == 0 && !same_places(fresh, connection->file) &&
-        cell_file_save(connection->home, fresh, &error) != OK)
+        cell_file_save(connection->forward.home, fresh, &error) != OK)
         connection_say(connection, "%s", error.text);
     use_places(connection, fresh);
 }
@@ -201,8 +216,8 @@ static bool read_places(struct connection *connection)
 {
     struct store_error error = {""};
     struct cell_file *fresh = zalloc(sizeof *fresh);
-    bool news = cell_file_load(connection->home, fresh, &error) == OK && fresh->node_count > 0 &&
-                !same_places(fresh, connection->file);
+    bool news = cell_file_load(connection->forward.home, fresh, &error) == OK &&
+                fresh->node_count > 0 && !same_places(fresh, connection->file);
     if (news)
         use_places(connection, fresh);
     else
@@ -257,7 +272,7 @@ static bool seek(struct connection *connection, uint64_t now, bool lost)
         return false;
     if (read_places(connection))
         return true;
-    seeking->discovery = discovery_begin(connection->home, connection->quiet);
+    seeking->discovery = discovery_begin(connection->forward.home, connection->quiet);
     return false;
 }
 
@@ -272,11 +287,39 @@ static void ask_anew(struct connection *connection, uint64_t now)
     ask_wave(connection, now);
 }
 
+/* A question that forward.c has held is put to the next cell, or ends. */
+static void forward_question(struct connection *connection, uint64_t now)
+{
+    struct question *question = &connection->question;
+    enum forward_step step = forward_tick(connection);
+    const char *trouble = connection->forward.trouble;
+    if (step == FORWARD_FOLLOWED) {
+        snprintf(question->volume, sizeof question->volume, "%s", forward_volume(connection));
+        json_t *request = json_pack("{s:s, s:s}", "request", "resolve", "volume", question->volume);
+        free(question->text);
+        question->text = allocated(json_dumps(request, JSON_COMPACT));
+        json_decref(request);
+        question->held = false;
+        question->serial++;
+        question->begun_ns = now;
+        ask_anew(connection, now);
+    } else if (step != FORWARD_WAITS) {
+        json_t *refusal =
+            trouble[0] ? json_pack("{s:b, s:o}", "ok", 0, "error", json_name(trouble)) : NULL;
+        end_question(connection, refusal);
+        json_decref(refusal);
+    }
+}
+
 void location_tick(struct connection *connection, uint64_t now)
 {
     struct question *question = &connection->question;
     if (!question->text) {
         connection_retry(connection, now);
+        return;
+    }
+    if (question->held) {
+        forward_question(connection, now);
         return;
     }
     bool lost = hopeless(connection);
@@ -339,7 +382,7 @@ static void took_nodes(struct connection *connection, const json_t *answer)
     }
     if (space.total != UINT64_MAX)
         connection->space = space;
-    ring_file_take(connection->home, answer);
+    ring_file_take(connection->forward.home, answer);
 }
 
 static void found_again(struct connection *connection, const json_t *answer)
@@ -348,7 +391,7 @@ static void found_again(struct connection *connection, const json_t *answer)
     memcpy(uuid, connection->uuid, sizeof uuid);
     if (!json_get_true(answer, "ok")) {
         const char *error = json_get_string(answer, "error");
-        if (error && !connection->vanished)
+        if (error && !connection->vanished && !connection->forward.away_ns)
             connection_say(connection, "%s", error);
         connection->vanished = error != NULL;
         return;
@@ -361,7 +404,7 @@ static void found_again(struct connection *connection, const json_t *answer)
     remote_nodes(connection->remote, connection->replicas, connection->replica_count);
     json_t *request = json_pack("{s:s}", "request", "nodes");
     if (connection->file->node == 0) /* a node keeps the file of its own home */
-        ring_file_ask(connection->home, request);
+        ring_file_ask(connection->forward.home, request);
     location_ask(connection, request, FOLLOW_MS, took_nodes);
 }
 
@@ -374,7 +417,8 @@ void location_follow(struct connection *connection, uint64_t now)
     remote_status(connection->remote, &status);
     uint64_t since = now - connection->found_ns;
     bool silent = status.silent_ns > connection->contract.failover_ns;
-    if (connection->found_ns && since < FOLLOW_NS && !(silent && since >= LOST_NS))
+    bool away = forward_due(connection, now);
+    if (connection->found_ns && since < FOLLOW_NS && !(silent && since >= LOST_NS) && !away)
         return;
     connection->found_ns = now;
     record_uuid_print(connection->uuid, uuid);

@@ -64,5 +64,9 @@ void way_dns(const struct way_question *question, struct way_answers *answers);
 void way_lan(const struct way_question *question, struct way_answers *answers);
 void way_cell(const struct way_question *question, struct way_answers *answers);
 void way_ring(const struct way_question *question, struct way_answers *answers);
+/* The ring's record that the home's cell has signed for another subject. False: none was found. */
+struct ring_location;
+bool way_ring_find(const struct way_question *question, const uint8_t subject[16],
+                   struct ring_location *out);
 
 #endif

@@ -22,7 +22,9 @@
 
 struct ring_search {
     const struct way_question *question;
-    struct way_answers *answers;
+    struct way_answers *answers; /* or NULL */
+    const uint8_t *subject;      /* NULL: the cell */
+    struct ring_location found;  /* of the record `reported` */
     struct signer *signer;
     uint8_t token[RING_TOKEN], authority[SIGN_KEY];
     bool loopback;     /* the cell runs on this machine alone, and so may the others */
@@ -34,20 +36,20 @@ struct ring_search {
 
 static bool is_stopped(const struct way_question *question)
 {
-    return poll(&(struct pollfd){.fd = question->stop, .events = POLLIN}, 1, 0) > 0;
+    return question->stop > 0 &&
+           poll(&(struct pollfd){.fd = question->stop, .events = POLLIN}, 1, 0) > 0;
 }
 
 static void report(struct ring_search *search)
 {
     const struct ring_record *record = &search->lookup.record;
-    struct ring_location location;
     if (!record->len || record->number <= search->reported ||
         memcmp(ring_record_authority(record), search->authority, SIGN_KEY) != 0)
         return;
     search->reported = record->number;
-    ring_record_location(record, &location);
-    for (uint32_t i = 0; i < location.address_count; i++)
-        way_found(search->answers, location.addresses[i], TTL_S);
+    ring_record_location(record, &search->found);
+    for (uint32_t i = 0; search->answers && i < search->found.address_count; i++)
+        way_found(search->answers, search->found.addresses[i], TTL_S);
 }
 
 static void ask_member(struct ring_search *search, const struct ring_record *member)
@@ -64,11 +66,12 @@ static void ask_member(struct ring_search *search, const struct ring_record *mem
     ring_lookup_reply(&search->lookup, valid ? &search->reply : NULL);
     report(search);
     snprintf(whom, sizeof whom, "the cell %s", call.to.name);
-    way_asked(search->answers, whom,
-              !answer                                   ? error.text
-              : !valid || search->reply.kind != RING_OK ? "no valid reply"
-              : search->request.kind == RING_FIND       ? "its neighbours on the ring"
-                                                        : "no newer record");
+    if (search->answers)
+        way_asked(search->answers, whom,
+                  !answer                                   ? error.text
+                  : !valid || search->reply.kind != RING_OK ? "no valid reply"
+                  : search->request.kind == RING_FIND       ? "its neighbours on the ring"
+                                                            : "no newer record");
     json_decref(answer);
 }
 
@@ -88,14 +91,16 @@ static bool begin(struct ring_search *search, struct bytes contents)
     memcpy(search->token, token, RING_TOKEN);
     search->loopback = search->file.node_count && !dns_address_sound(search->file.nodes[0].address);
     ring_lookup_begin(&search->lookup, RING_GET,
-                      ring_key(search->signer, search->authority, search->file.uuid));
+                      ring_key(search->signer, search->authority,
+                               search->subject ? search->subject : search->file.uuid));
     ring_lookup_skip(&search->lookup, ring_member(search->signer, search->authority));
     for (uint32_t i = 0; i < count; i++)
         ring_lookup_add(&search->lookup, &members[i]);
     return true;
 }
 
-void way_ring(const struct way_question *question, struct way_answers *answers)
+static bool look_up(const struct way_question *question, struct way_answers *answers,
+                    const uint8_t *subject, struct ring_location *out)
 {
     uint8_t buffer[RING_FILE_MAX];
     struct bytes contents = {buffer, 0};
@@ -103,18 +108,34 @@ void way_ring(const struct way_question *question, struct way_answers *answers)
     if (question->home)
         contents = ring_file_read(question->home, buffer);
     if (contents.len == 0)
-        return; /* the cell is in no ring */
+        return false; /* the cell is in no ring */
     struct ring_search *search = zalloc(sizeof *search);
     const struct ring_record *member;
     search->question = question;
     search->answers = answers;
+    search->subject = subject;
     search->signer = signer_new();
     if (search->signer && begin(search, contents))
         while (monotonic_ms() < end_ms && !is_stopped(question) &&
                (member = ring_lookup_next(&search->lookup, &search->request)))
             ask_member(search, member);
-    else
+    else if (answers)
         way_asked(answers, "the ring", "this machine knows no other member");
+    bool found = search->reported != 0;
+    *out = search->found;
     signer_free(search->signer);
     free(search);
+    return found;
+}
+
+void way_ring(const struct way_question *question, struct way_answers *answers)
+{
+    struct ring_location last;
+    look_up(question, answers, NULL, &last);
+}
+
+bool way_ring_find(const struct way_question *question, const uint8_t subject[16],
+                   struct ring_location *out)
+{
+    return look_up(question, NULL, subject, out);
 }

@@ -48,6 +48,8 @@ static const char *trouble(const struct mounting *mounting)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and let this machine join anew, with a code of: "
                "pactfs invite --client";
+    if (mounting->connection.forward.trouble[0])
+        return mounting->connection.forward.trouble;
     return mounting->connection.deletion.trouble;
 }
 

@@ -111,6 +111,10 @@ struct cluster_place {
     uint32_t first_agent;          /* the number of its first agent */
     struct sim_registry *registry; /* of all; NULL: of its own */
     enum contract_isolate isolate;
+    const struct rm_ops *manager; /* NULL: the contract's */
+    void *owner;                  /* for that */
+    /* Not NULL: the cluster has neither a volume nor agents, and this volume may move there. */
+    const struct store_identity *awaits;
 };
 
 struct cluster {

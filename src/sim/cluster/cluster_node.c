@@ -270,8 +270,9 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         .record_bytes = record_bytes(node),
         .repair_bytes_per_s = scenario_option_number(run_of(node)->scenario, "repair-kib", 0) << 10,
     };
-    err = cluster->sole ? cluster_sole.make(&options, node->store, &node->manager)
-                        : rm_new(&options, node->store, &node->manager);
+    const struct rm_ops *own = cluster->sole ? &cluster_sole : cluster->place.manager;
+    err = own ? own->make(&options, node->store, &node->manager)
+              : rm_new(&options, node->store, &node->manager);
     if (!err && !sim_crashed(node->env))
         net->ops->listen(net, deliver, node);
     return sim_crashed(node->env) ? ERR_CRASHED : err;

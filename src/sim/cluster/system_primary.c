@@ -33,6 +33,7 @@
  *          record-bytes    a transaction that changes more is prepared, and takes effect in steps;
  *                          0: 3 MiB. Where replicas gossip, a quarter of a segment by default
  *          volumes, three-phase, mixed, lost-clients   of the system volumes
+ *          cells, moves-ms, step-faults   of the system cells
  *          look-back-ms    machines read the volume as it was, again and again, for so long or
  *                          twice that, and versions are kept; 0: none. See cluster_past.c
  *          snapshots       they take so many snapshots instead, and no other versions are kept
@@ -128,6 +129,9 @@ static const char *const option_keys[] = {
     "detour",
     "latency-ms",
     "mean-latency-ms",
+    "cells",
+    "moves-ms",
+    "step-faults",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -285,8 +289,8 @@ static bool begin(struct cluster *cluster)
         cluster->assigned[i] = cluster->place.first + i;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_begin(cluster, i);
-    if (run->result->broken)
-        return false;
+    if (run->result->broken || cluster->place.awaits)
+        return !run->result->broken;
     rm_found(cluster->nodes[0].manager, on_found, cluster);
     bool good = cluster_wait(cluster, is_founded, run->scenario->heal_ns);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
@@ -347,6 +351,8 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     cluster->inside = option(s, "registry-inside", 0) > 0;
     cluster->messages = option(s, "messages", 0);
     make_identity(cluster);
+    if (place->awaits)
+        cluster->identity = *place->awaits;
     set_contract(cluster, s);
     const struct sim_registry_options options = {
         .late_per_million = (unsigned)option(s, "registry-loss", 0) / 4,
@@ -362,6 +368,8 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
         cluster->clients[i].deed.acts = &cluster->acts;
         cluster->clients[i].agent = &cluster->agents[i % cluster->agent_count];
     }
+    if (place->awaits)
+        cluster->agent_count = 0;
     if (begin(cluster))
         return cluster;
     cluster_free(&cluster->system);

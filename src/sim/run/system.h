@@ -104,6 +104,7 @@ extern const struct system_ops *const systems[]; /* ended by NULL */
 extern const struct system_ops system_volume;    /* the file service on one node: system_volume.c */
 extern const struct system_ops system_primary;   /* a replicated volume: sim/cluster */
 extern const struct system_ops system_volumes;   /* several of them: sim/volumes */
+extern const struct system_ops system_cells;     /* one that moves: sim/cells */
 extern const struct system_ops system_byzantine; /* likewise, with liars: sim/pbft */
 extern const struct system_ops system_cast;      /* copies in memory, told by multicast */
 extern const struct system_ops system_abd;       /* reference: a replicated register */

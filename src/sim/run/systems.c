@@ -5,8 +5,8 @@
 #include "sim/run/system.h"
 
 const struct system_ops *const systems[] = {
-    &system_volume, &system_primary, &system_volumes, &system_cast, &system_byzantine,
-    &system_abd,    &system_memory,  &system_caches,  NULL,
+    &system_volume,    &system_primary, &system_volumes, &system_cells,  &system_cast,
+    &system_byzantine, &system_abd,     &system_memory,  &system_caches, NULL,
 };
 
 /* As in their tables of functions. */
@@ -14,6 +14,7 @@ static const struct run_system words[] = {
     {"volume", "the file service on one node: the store, the replica manager and the agent"},
     {"primary", "a replicated volume: agents, replica managers with a primary, stores, a registry"},
     {"volumes", "several replicated volumes, and transactions over all of them"},
+    {"cells", "a replicated volume that moves from cell to cell"},
     {"cast", "copies in memory that are told of every change by multicast"},
     {"byzantine", "a replicated volume of which some replicas lie"},
     {"abd", "registers on a majority of nodes, for trying the simulator itself"},

@@ -43,8 +43,9 @@ bool scenario_has_contract(const struct scenario *scenario)
 
 uint32_t scenario_volumes(const struct scenario *scenario)
 {
-    bool several = strcmp(scenario->system, "volumes") == 0;
-    uint64_t count = several ? scenario_option_number(scenario, "volumes", 2) : 1;
+    bool several =
+        strcmp(scenario->system, "volumes") == 0 || strcmp(scenario->system, "cells") == 0;
+    uint64_t count = several ? scenario_option_number(scenario, scenario->system, 2) : 1;
     return count >= 1 && count <= SCENARIO_NODES_MAX ? (uint32_t)count : 1;
 }
 
@@ -148,6 +149,8 @@ const char *scenario_system_for(const struct scenario *scenario, const struct co
         return "volume";
     if (contract_traits(contract)->byzantine)
         return "byzantine";
+    if (strcmp(scenario->system, "cells") == 0)
+        return "cells";
     return strcmp(scenario->system, "volumes") == 0 ? "volumes" : "primary";
 }
 

@@ -4,6 +4,7 @@ core_sources += files(
   'hosts.c',
   'jury.c',
   'locate.c',
+  'relocate.c',
   'route_any.c',
   'route_near.c',
   'route_primary.c',

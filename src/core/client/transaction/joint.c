@@ -363,6 +363,10 @@ enum err joint_broken(const struct joint *joint)
     enum err err = OK;
     for (uint32_t i = 0; i < joint->count && err == OK; i++)
         err = joint->parts[i].isolated.broken;
+    /* Primaries in different cells could not ask each other for the outcome. */
+    for (uint32_t i = 1; i < joint->count && err == OK && joint->parts[0].cell; i++)
+        if (memcmp(joint->parts[i].cell, joint->parts[0].cell, 16) != 0)
+            err = ERR_XDEV;
     return err;
 }
 

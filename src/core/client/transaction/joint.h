@@ -23,6 +23,7 @@ struct joint;
 struct joint_part {
     struct isolated isolated; /* the executor for operations on this volume */
     uint8_t volume[16];
+    const uint8_t *cell; /* the UUID of the cell that has the volume now; or NULL, in all parts */
     /* of joint.c */
     struct joint *joint;
     enum err err;   /* of what was asked last */

@@ -226,6 +226,19 @@ uint64_t clients_requests(const struct clients *c)
     return c->requests;
 }
 
+bool clients_have_prepared(const struct clients *c)
+{
+    return c->preparations.first != NULL;
+}
+
+void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer), void *ctx)
+{
+    struct session *session;
+    RB_FOREACH(session, sessions, &c->sessions)
+    if (session->from)
+        each(ctx, session->from);
+}
+
 bool clients_calls(const struct clients *c)
 {
     return c->call_count > c->guests.count; /* guests put nobody off */

@@ -79,6 +79,10 @@ struct author {
 /* Inside store_on_record, once for each record; false: nobody's, or not only those. */
 bool clients_author(struct clients *c, struct author *out);
 
+/* A transaction is prepared, or its commit is remembered for other volumes. */
+bool clients_have_prepared(const struct clients *c);
+/* Where the answers of each session go. */
+void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer), void *ctx);
 uint64_t clients_requests(const struct clients *c);                  /* since start */
 bool clients_calls(const struct clients *c);                         /* one is under way */
 bool clients_execute(const struct clients *c);                       /* one is with the executor */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/membership/away.h"
 #include "core/replica/clients/private.h"
 
 struct letter {
@@ -33,14 +34,31 @@ void elsewhere_end_all(struct clients *c)
     }
 }
 
+/* A volume leaves its cell only when it has no prepared transaction (export.h, EX1), and those
+ * that were open end as in a failover. */
+static void answer_for_departed(struct clients *c, const struct message *question)
+{
+    const struct message answer = {.kind = MESSAGE_INFORM,
+                                   .serial = question->serial,
+                                   .count = PARTICIPANT_GONE,
+                                   .text = {question->volume, sizeof question->volume}};
+    if (question->kind == MESSAGE_INQUIRE)
+        prepared_told(c, 0, &answer);
+}
+
 static void found(struct registry_read *read)
 {
     struct letter *letter = read->ctx;
+    struct clients *c = letter->clients;
+    const struct message message = letter->message;
     struct view view;
-    if (read->err == OK && read->count == 1 &&
-        record_decode_view(read->items[0].value, &view) == OK)
-        send_message(letter->clients->group, view.primary, &letter->message);
+    bool known = read->err == OK && read->count == 1 &&
+                 record_decode_view(read->items[0].value, &view) == OK;
     letter_free(letter);
+    if (known && view_is_away(&view))
+        answer_for_departed(c, &message);
+    else if (known)
+        send_message(c->group, view.primary, &message);
 }
 
 void elsewhere_tell(struct clients *c, const uint8_t volume[16], const struct message *message)

@@ -420,11 +420,12 @@ void prepared_told(struct clients *c, uint32_t from, const struct message *m)
     go_by_protocol(one);
 }
 
-/* Who is in doubt asks soon, and who has committed, whether it may forget that. */
+/* Who is in doubt asks soon, and who has committed, whether it may forget that; soon, too, if
+ * the volume is to leave the cell, where nobody could ask it any more. */
 static uint64_t patience(const struct prepared *one)
 {
     const struct timing *timing = &one->clients->timing;
-    return only_remembers(one) ? timing->session : timing->suspect;
+    return only_remembers(one) && !one->clients->group->exports ? timing->session : timing->suspect;
 }
 
 static void ask_others(struct prepared *one)

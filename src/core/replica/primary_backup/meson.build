@@ -2,6 +2,7 @@ core_sources += files(
   'asked.c',
   'detector.c',
   'durability.c',
+  'export.c',
   'follow.c',
   'join.c',
   'lease.c',

@@ -102,7 +102,8 @@ struct peer *peer_need(struct primary *p, uint32_t node)
 
 bool follows_along(const struct primary *p, uint32_t node)
 {
-    return p->contract.apart && node > RECORD_NODE_LAST;
+    (void)p;
+    return node > RECORD_NODE_LAST;
 }
 
 bool is_assigned(const struct primary *p, uint32_t node)
@@ -170,6 +171,8 @@ static void recorded(void *ctx, const struct store_record *record)
 {
     struct primary *p = ctx;
     p->durability.unsynced += record->head.len + record->payload_len;
+    if (p->export.throttled)
+        p->export.allowance -= (int64_t)(record->head.len + record->payload_len);
     window_add(p, record);
 }
 
@@ -341,7 +344,7 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
         return;
     }
     if (from > RECORD_NODE_LAST && message_kind_sender((uint32_t)m->kind) > SENDER_GUEST &&
-        !follows_along(p, from))
+        !p->contract.apart && !p->group.exports)
         return;
     struct peer *peer = peer_find(p, from);
     if (peer)

@@ -11,6 +11,7 @@
 #include "core/replica/clients/clients.h"
 #include "core/replica/primary_backup/detector.h"
 #include "core/replica/primary_backup/durability.h"
+#include "core/replica/primary_backup/export.h"
 #include "core/replica/primary_backup/primary.h"
 #include "core/replica/primary_backup/room.h"
 #include "core/replica/primary_backup/stream.h"
@@ -123,6 +124,7 @@ struct primary {
         void (*done)(void *ctx, enum err err);
         void *ctx;
     } handing;
+    struct export export;
 
     uint32_t answer_us; /* so long others take to answer this primary; 0: not measured */
     bool quiet;         /* the primary has nothing to do, and says something rarely */
@@ -219,7 +221,8 @@ bool reader_decode(struct bytes note, struct stamp *committed, struct view *view
 struct peer *peer_find(struct primary *p, uint32_t node); /* NULL: there is none */
 struct peer *peer_need(struct primary *p, uint32_t node); /* NULL: too many */
 bool is_assigned(const struct primary *p, uint32_t node); /* shall it have a replica? */
-/* A machine that takes the volume along: it is sent the records, and counts for nothing. */
+/* A machine that takes the volume along, or to which it moves: it is sent the records, and counts
+ * for nothing. */
 bool follows_along(const struct primary *p, uint32_t node);
 const struct rm_place *place_find(const struct primary *p, uint32_t node); /* or NULL */
 /* Durability of what was committed is asked for. Never inside on_record. */

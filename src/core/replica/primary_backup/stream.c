@@ -386,6 +386,8 @@ void stream_commit(struct primary *p)
 
 bool stream_has_room(const struct primary *p)
 {
+    if (p->export.throttled && p->export.allowance <= 0)
+        return false;
     for (uint32_t i = 0; i < p->peer_count; i++)
         if (p->peers[i].member && p->peers[i].stream->next && p->window.bytes > WINDOW_BYTES / 2 &&
             stamp_less(p->peers[i].durable, p->durable))

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "core/membership/away.h"
 #include "core/replica/primary_backup/private.h"
 
 #define LAPSE_INOS (UINT64_C(1) << 48) /* more than sessions were given in what is lost */
@@ -45,6 +46,7 @@ static void leave_part(struct primary *p)
     if (p->part == PART_PRIMARY)
         clients_dethrone(p->clients);
     p->settled = false;
+    export_reset(p);
     p->group.yielded = false;
     p->primary_resigned = p->resigned = false;
     p->frozen_until = p->reads_until = 0;
@@ -124,7 +126,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     bool reigns = p->part == PART_PRIMARY && p->group.view.primary == p->self;
     bool looking = p->part == PART_LOOKING;
     /* The first view, made by this very process just now: no reign was lost with a memory (L6). */
-    bool founds = looking && p->found.made && view->number == 1;
+    bool founds =
+        looking && ((p->found.made && view->number == 1) || view->number == p->export.founded);
     /* Whom an earlier life of this node proposed, it does not know any more (durability.c, M4). */
     if (p->part == PART_CANDIDATE && p->proposal.active && view_equal(view, &p->proposal.view))
         p->durability.forgot = false;
@@ -132,7 +135,9 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     p->revision = revision;
     p->proposal.active = false;
     p->status.view_changes++;
-    tell(&p->group, "%s", view_print(view, text, sizeof text));
+    export_reset(p);
+    tell(&p->group, "%s",
+         view_is_away(view) ? "it is in another cell" : view_print(view, text, sizeof text));
     if (founds)
         clients_inherit_no_leases(p->clients);
     if (reigns && view->primary == p->self)
@@ -236,7 +241,7 @@ static void change_done(struct registry_change *change)
         read_view(p); /* a later view stands, or soon will be seen to */
     } else if (change->err == ERR_REGISTRY && !p->proposal.unsure) {
         p->proposal.active = false; /* it certainly did not happen */
-        p->group.yielded = false;
+        p->group.yielded = p->export.stage == EXPORT_FROZEN;
         view_members(p);
     } else {
         MARK(proposal_unsure);
@@ -521,7 +526,7 @@ static uint32_t successor(const struct primary *p)
 
 void hand_over_tick(struct primary *p)
 {
-    if (!p->group.yields)
+    if (!p->group.yields || p->export.stage != EXPORT_SERVING)
         return;
     if (p->part != PART_PRIMARY && p->group.view.primary != p->self) {
         struct message m = message_new(&p->group, MESSAGE_TAKE_OVER);

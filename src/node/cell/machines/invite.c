@@ -15,6 +15,7 @@
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/users.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 
 #define MINUTES       30
@@ -39,13 +40,17 @@ struct inviting {
     struct gate_user user;
     char name[RECORD_NAME_MAX]; /* of a code for guests */
     uint64_t code;              /* likewise: its serial, by which it can be revoked */
+    bool volume;                /* it lets a volume in, and no machine */
 };
 
 static enum err invite_make(struct edit *edit)
 {
     struct inviting *inviting = (struct inviting *)edit;
     char key[REGISTRY_KEY_MAX + 1], hash[65];
-    certificate_digest(inviting->secret, sizeof inviting->secret, hash);
+    if (inviting->volume)
+        migration_code_digest(inviting->secret, hash);
+    else
+        certificate_digest(inviting->secret, sizeof inviting->secret, hash);
     record_key_text(key, "invite", hash);
     edit_expect(edit, key, 0);
     edit_put(edit, key, record_encode_invite(&inviting->record, &edit->arena));
@@ -92,7 +97,8 @@ static void invited(struct edit *edit, enum err err)
         ask_fail(inviting->ask, err, "%s", error.text);
     } else {
         invitation_print(&invitation, code);
-        json_t *answer = json_pack("{s:b, s:s, s:I}", "ok", 1, "code", code, "expires",
+        json_t *answer = json_pack("{s:b, s:s+, s:I}", "ok", 1, "code",
+                                   inviting->volume ? MIGRATION_CODE_PREFIX : "", code, "expires",
                                    (json_int_t)(inviting->record.expires / 1000000000));
         snprintf(serial, sizeof serial, "%llx", (unsigned long long)inviting->code);
         if (inviting->code)
@@ -151,6 +157,7 @@ void request_invite(struct ask *ask)
     struct inviting *inviting = edit_new(sizeof *inviting, cell, invite_make, invited);
     INVARIANT(getrandom(inviting->secret, sizeof inviting->secret, 0) == INVITATION_SECRET);
     inviting->ask = ask;
+    inviting->volume = json_get_true(ask->json, "volume") && !guests;
     inviting->record =
         (struct record_invite){.role = role,
                                .expires = cell_wall(cell) + minutes * INT64_C(60000000000),

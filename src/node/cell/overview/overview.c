@@ -11,6 +11,7 @@
 #include "io/json.h"
 #include "node/cell/ask.h"
 #include "node/cell/figures.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/overview/events.h"
 #include "node/cell/overview/gather.h"
 #include "node/cell/overview/hour.h"
@@ -199,7 +200,8 @@ void overview_tick(struct overview *overview)
     for (uint32_t i = 0; i < cell->node_count; i++)
         look_at_node(overview, &cell->nodes[i]);
     for (struct cell_volume *v = cell->volumes; v; v = v->next)
-        look_at_volume(overview, v);
+        if (!view_is_away(&v->view))
+            look_at_volume(overview, v);
     look_at_registry(overview);
     note_figures(overview);
 }
@@ -319,14 +321,20 @@ static json_t *told_row(struct cell *cell, const struct cell_volume *volume, con
     return row;
 }
 
-/* "volumes", "more": how many are not among them, and whether these are all well. */
+/* "volumes", "more": how many are not among them, and whether these are all well.
+ * "elsewhere": those that are arriving from another cell, or have just left. */
 static void add_volumes(struct cell *cell, json_t *json, const struct told *all)
 {
-    json_t *told = json_array(), *well = json_array();
+    json_t *told = json_array(), *well = json_array(), *elsewhere = json_array();
     size_t count = 0;
     for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
         if (!v->text || v->gone || v->record.deleted)
             continue;
+        if (view_is_away(&v->view)) {
+            if (json_array_size(elsewhere) < VOLUMES_TOLD)
+                json_array_append_new(elsewhere, report_volume(cell, v));
+            continue;
+        }
         count++;
         json_t *row = told_row(cell, v, all, VOLUMES_TOLD - json_array_size(told));
         json_t *list = row && is_well(row) ? well : told;
@@ -339,6 +347,7 @@ static void add_volumes(struct cell *cell, json_t *json, const struct told *all)
         json_array_append(told, json_array_get(well, i));
     json_object_set_new(json, "more", json_number(count - json_array_size(told)));
     json_object_set_new(json, "volumes", told);
+    json_object_set_new(json, "elsewhere", elsewhere);
     json_decref(well);
 }
 

@@ -17,12 +17,20 @@
 #ifndef PACTFS_NODE_CELL_RING_H
 #define PACTFS_NODE_CELL_RING_H
 
+#include "core/ring/record.h"
 #include "node/cell/ask.h"
 
 void cell_ring_begin(struct cell *cell);
 void cell_ring_end(struct cell *cell);
 /* Adds HOME/ring to an answer for a client that asks for it (node/discovery/ring_file.h). */
 void cell_ring_offer(const struct ask *ask, json_t *answer);
+
+/* publish.c. Differs for each member that this node runs; 0: it runs none that has joined. */
+uint64_t cell_ring_member(const struct cell *cell);
+/* With a member: the cell's own record / signs another, and stores it in the ring (false: not now).
+ */
+const struct ring_record *cell_ring_self(const struct cell *cell);
+bool cell_ring_publish(struct cell *cell, const struct ring_location *location);
 
 /* membership.c */
 void request_ring_invite(struct ask *ask);

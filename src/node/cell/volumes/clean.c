@@ -12,6 +12,7 @@
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
@@ -28,7 +29,8 @@ static bool are_all_there(const struct host *host)
     const struct cell_volume *volume = host->volume;
     struct places_view there;
     places_look(host->cell, volume, &there);
-    return host->manager && volume->view.count == volume->record.replica_count && !there.away;
+    return host->manager && volume->view.count == volume->record.replica_count && !there.away &&
+           !migration_departs(host->cell, volume);
 }
 
 static void keep(struct host *host, uint64_t bytes)

@@ -17,7 +17,14 @@
 #define HOST_KEEP_LOG   (UINT64_C(256) << 20)
 #define HOST_KEEP_LEAST (UINT64_C(32) << 20)
 
-enum host_state { HOST_CLOSED, HOST_OPENING, HOST_OPEN, HOST_STOPPING, HOST_CLOSING };
+enum host_state {
+    HOST_CLOSED,
+    HOST_OPENING,
+    HOST_ARRIVING,
+    HOST_OPEN,
+    HOST_STOPPING,
+    HOST_CLOSING
+};
 
 struct host {
     struct host *next;
@@ -27,6 +34,8 @@ struct host {
     enum host_state state;
     struct store *store;
     struct replica_manager *manager;
+    struct arrival *arrival; /* ARRIVING: it has the store, and there is no manager */
+    bool arrival_failed;
     struct contract contract; /* that the replica manager was made with */
     struct activity activity; /* of clients */
     bool restart;             /* with another contract, at restart_ns */
@@ -62,6 +71,8 @@ struct host {
 };
 
 struct host *host_new(struct cell *cell, struct cell_volume *volume);
+/* The store of an arriving replica has failed: it is closed, and opened again after a while. */
+void host_arrival_failed(struct host *host, enum err err);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
 void host_keep_log(struct host *host);
 

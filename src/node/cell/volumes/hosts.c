@@ -3,7 +3,7 @@
  * hosts.c: the replicas of this node: a store and a replica manager for each volume whose record
  * names it.
  *
- *     CLOSED -> OPENING -> OPEN -> STOPPING -> CLOSING -> CLOSED
+ *     CLOSED -> OPENING -> [ARRIVING, from another cell ->] OPEN -> STOPPING -> CLOSING -> CLOSED
  *
  * Law
  *   H1  One store is opened at a time: a node with many volumes starts within bounds of memory, and
@@ -27,12 +27,14 @@
 #include "core/client/options.h"
 #include "core/contract/traits.h"
 #include "core/replica/pbft/liar.h"
+#include "core/replica/primary_backup/export.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
@@ -43,6 +45,7 @@
 #define REST_MOST_NS  (60000 * CELL_MS)
 #define RESTART_NS    (1000 * CELL_MS)
 #define ELSEWHERE_MS  3000
+#define RELEASE_NS    (2 * CELL_MS)
 #define CACHE_LEAST   (UINT64_C(8) << 20)
 
 static void host_step(struct host *host);
@@ -279,17 +282,18 @@ static enum err start_manager(struct host *host)
     return err;
 }
 
-static void store_opened(struct env_job *job)
+/* `founded`: see export_founded. */
+static void use_store(struct host *host, enum err err, uint64_t founded)
 {
-    struct host *host = OWNER(job, struct host, job);
-    struct cell *cell = host->cell;
-    INVARIANT(cell->opening == host); /* H1 */
-    cell->opening = NULL;
-    enum err err = host->job_err;
-    if (err == OK)
+    host->arrival = err == OK ? migration_arrival(host->volume, host->cell) : NULL;
+    if (host->arrival)
+        arrival_lend(host->arrival, host->store);
+    else if (err == OK)
         err = start_manager(host);
+    if (err == OK && !host->arrival && founded)
+        export_founded(host->manager, founded);
     if (err == OK) {
-        host->state = HOST_OPEN;
+        host->state = host->arrival ? HOST_ARRIVING : HOST_OPEN;
         host->rest_ns = 0;
         host->damaged = host->rebuild = false;
         host->trouble[0] = '\0';
@@ -303,6 +307,15 @@ static void store_opened(struct env_job *job)
     } else {
         open_failed(host, err);
     }
+}
+
+static void store_opened(struct env_job *job)
+{
+    struct host *host = OWNER(job, struct host, job);
+    struct cell *cell = host->cell;
+    INVARIANT(cell->opening == host); /* H1 */
+    cell->opening = NULL;
+    use_store(host, host->job_err, 0);
     for (struct host *other = cell->hosts; other && !cell->opening; other = other->next)
         host_step(other);
 }
@@ -334,6 +347,45 @@ static void open_store(struct host *host)
     env_uv_cache(cell->env, (size_t)(cache < CACHE_LEAST ? CACHE_LEAST : cache));
     host->job = (struct env_job){.run = host_open_job, .done = store_opened};
     cell->env->ops->submit(cell->env, &host->job);
+}
+
+/* --- arriving from another cell --- */
+
+static void step_again(struct env_timer *timer)
+{
+    host_step(OWNER(timer, struct host, failure));
+}
+
+void host_arrival_failed(struct host *host, enum err err)
+{
+    struct env *env = host->cell->env;
+    snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; it is started again",
+             err_text(err));
+    journal_error("volume %s: %s", host->volume->record.name, host->trouble);
+    host->arrival_failed = true;
+    host->failure.fire = step_again;
+    env->ops->timer_start(env, &host->failure, 0);
+}
+
+/* The store stays open for the replica manager, because programs wait for that. */
+static void end_arrival(struct host *host, bool want)
+{
+    struct env *env = host->cell->env;
+    uint64_t founded = 0;
+    if (!arrival_release(host->arrival, &founded)) {
+        host->failure.fire = step_again;
+        env->ops->timer_start(env, &host->failure, RELEASE_NS);
+        return;
+    }
+    host->arrival = NULL;
+    if (want && !host->arrival_failed) {
+        use_store(host, OK, founded);
+        return;
+    }
+    if (host->arrival_failed)
+        rest(host);
+    host->arrival_failed = false;
+    close_store(host);
 }
 
 /* --- the founder --- */
@@ -409,9 +461,12 @@ static void host_free(struct host *host)
 static void host_step(struct host *host)
 {
     bool want = wanted(host);
-    if (host->state == HOST_CLOSED && want && !host->resting && !host->cell->opening)
+    const struct arrival *arrival = migration_arrival(host->volume, host->cell);
+    if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
+        end_arrival(host, want);
+    else if (host->state == HOST_CLOSED && want && !host->resting && !host->cell->opening)
         open_store(host);
-    else if (host->state == HOST_OPEN && (!want || restart_due(host)))
+    else if (host->state == HOST_OPEN && (!want || restart_due(host) || arrival))
         stop(host);
     else if (host->state == HOST_OPEN)
         found(host);

@@ -19,6 +19,7 @@
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
@@ -177,6 +178,7 @@ static enum err rescue_make(struct edit *edit)
                                  .primary = rescue->chosen->node,
                                  .count = 1,
                                  .members = {rescue->chosen->node}};
+    migration_rescue(edit, volume, &rescue->next);
     edit_expect(edit, record_key_uuid(key, "volume", rescue->uuid), volume->revision);
     edit_expect(edit, record_key_uuid(key, "view", rescue->uuid), rescue->view_revision); /* R2 */
     edit_put(edit, key, record_encode_view(&rescue->next, &edit->arena));

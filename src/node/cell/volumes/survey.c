@@ -10,6 +10,7 @@
 
 #include "core/base/text.h"
 #include "core/contract/traits.h"
+#include "core/membership/away.h"
 #include "core/replica/group.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
@@ -87,7 +88,7 @@ void survey_begin(struct survey *survey, const struct cell_volume *volume)
     survey->count = 0;
     for (uint32_t i = 0; i < volume->record.replica_count; i++)
         add_row(survey, &places, volume->record.replicas[i]);
-    for (uint32_t i = 0; i < volume->view.count; i++)
+    for (uint32_t i = 0; i < volume->view.count && !view_is_away(&volume->view); i++)
         add_row(survey, &places, volume->view.members[i]);
     survey->waits = 1;
     for (uint32_t i = 0; i < survey->count; i++) {

@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume_migrate.c: see volume_migrate.h. The command introduces the two cells to each other, and
+ * then only watches.
+ */
+#include "cli/volume_migrate.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "admin/hint.h"
+#include "backup/backup.h"
+#include "cli/cli.h"
+#include "cli/volume.h"
+#include "cli/volume_move.h"
+#include "core/base/assert.h"
+#include "core/registry/invitation.h"
+#include "io/json.h"
+#include "io/os/clock.h"
+#include "node/cell/migration/migration.h"
+#include "node/discovery/ring_peer.h"
+
+#define REQUEST_MS 20000
+#define POLL_MS    100
+#define SILENT_S   60u /* without an answer, or without a new cell, the command gives up watching */
+#define BAR        "####################"
+
+struct moving {
+    const struct arguments *arguments;
+    const struct cell_home *home;
+    struct invitation invitation;
+    json_t *offer, *place; /* what the old cell and the new cell have answered */
+    const char *name, *uuid, *cell;
+    uint64_t ticket;
+    bool json;
+};
+
+/* --- codes --- */
+
+bool volume_is_code(const char *code)
+{
+    return strncasecmp(code + strspn(code, " \t\r\n"), MIGRATION_CODE_PREFIX,
+                       sizeof MIGRATION_CODE_PREFIX - 1) == 0;
+}
+
+static json_t *too_old(void)
+{
+    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
+                                    "cells need this version to move a volume.");
+}
+
+int volume_print_code(const struct arguments *arguments, json_t *answer)
+{
+    if (answer_ok(answer) && !volume_is_code(answer_text(answer, "code"))) {
+        json_decref(answer);
+        answer = too_old();
+    }
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("%s\n", answer_text(answer, "code"));
+    if (isatty(STDOUT_FILENO))
+        printf("\nGood for one volume. In the cell that has it:\n\n"
+               "  pactfs volume move NAME --to CODE\n");
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+/* NULL, or a refusal. */
+static json_t *read_code(struct moving *moving)
+{
+    struct invitation_fault fault = {"--to takes the code that pactfs invite --volume prints in "
+                                     "the new cell; it begins with " MIGRATION_CODE_PREFIX};
+    char *text = read_invitation(option_value(moving->arguments, "--to"));
+    bool good = text && volume_is_code(text) &&
+                invitation_parse(bytes_from(strchr(text, '-')), &moving->invitation, &fault) == OK;
+    free(text);
+    return good ? NULL : json_refusal(ERR_USAGE, fault.text);
+}
+
+/* --- asking the cells; both consume the request --- */
+
+static json_t *known(json_t *answer)
+{
+    if (!cell_request_unknown(answer))
+        return answer;
+    json_decref(answer);
+    return too_old();
+}
+
+static json_t *ask_source(const struct moving *moving, const char *name, json_t *request)
+{
+    json_object_set_new(request, "request", json_string(name));
+    json_object_set_new(request, "volume", json_string(moving->uuid ? moving->uuid : moving->name));
+    return known(cell_ask(moving->home, request, REQUEST_MS));
+}
+
+static json_t *ask_target(const struct moving *moving, json_t *request)
+{
+    const struct invitation *invitation = &moving->invitation;
+    struct ring_peer_call call = {.request = request, .timeout_ms = REQUEST_MS, .trusted = true};
+    struct store_error error = {""}, why;
+    json_object_set_new(request, "request", json_string("volume-admit"));
+    json_object_set_new(request, "secret",
+                        ring_hex((struct bytes){invitation->secret, sizeof invitation->secret}));
+    json_object_set(request, "offer", moving->offer);
+    call.to.address_count = invitation->address_count;
+    memcpy(call.to.addresses, invitation->addresses, sizeof call.to.addresses);
+    memcpy(call.to.fingerprint, invitation->fingerprint, sizeof call.to.fingerprint);
+    json_t *answer = ring_peer_ask(&call, &error);
+    if (answer)
+        return known(answer);
+    err_say(&why, ERR_UNREACHABLE, "The new cell does not answer: %.400s", error.text);
+    return json_refusal(ERR_UNREACHABLE, why.text);
+}
+
+/* --- the beginning: each step returns NULL, or a refusal --- */
+
+static json_t *check_cells(struct moving *moving)
+{
+    moving->offer = ask_source(moving, "migration-offer", json_object());
+    if (!answer_ok(moving->offer))
+        return json_incref(moving->offer);
+    moving->name = answer_text(moving->offer, "name");
+    moving->uuid = answer_text(json_object_get(moving->offer, "source"), "volume");
+    moving->place = ask_target(moving, json_pack("{s:b}", "check", 1));
+    moving->cell = answer_text(json_object_get(moving->place, "target"), "name");
+    return answer_ok(moving->place) ? NULL : json_incref(moving->place);
+}
+
+static json_t *check_clients(const struct moving *moving)
+{
+    if (option_given(moving->arguments, "--force"))
+        return NULL;
+    json_t *answer = ask_source(moving, "migration-poll", json_copy(moving->place));
+    const json_t *stranded = json_object_get(answer, "stranded");
+    if (!answer_ok(answer))
+        return answer;
+    struct text text = {0};
+    text_add(&text, "These machines use '%s', and could not follow it.", moving->name);
+    for (size_t i = 0; i < json_array_size(stranded); i++) {
+        const json_t *client = json_array_get(stranded, i);
+        if (!moving->json)
+            complain("%s: %s", answer_text(client, "machine"), answer_text(client, "why"));
+    }
+    text_add(&text, " Let them join the new cell, or unmount there. With --force the volume moves "
+                    "anyway, and their programs wait.");
+    json_t *refusal = json_array_size(stranded) ? json_refusal(ERR_BUSY, text.data) : NULL;
+    if (refusal)
+        json_object_set(refusal, "stranded", json_object_get(answer, "stranded"));
+    text_free(&text);
+    json_decref(answer);
+    return refusal;
+}
+
+/* The new cell has not taken it: the old one must not wait for it. */
+static json_t *take_back(const struct moving *moving, json_t *refusal)
+{
+    json_t *answer = ask_source(moving, "migration-cancel", json_object());
+    json_object_set_new(refusal, "error",
+                        answer_ok(answer)
+                            ? json_sprintf("%s The volume stays in the cell '%s'.",
+                                           answer_text(refusal, "error"), moving->home->file.name)
+                            : json_sprintf("%s The move could not be cancelled either; see: pactfs "
+                                           "volume show %s",
+                                           answer_text(refusal, "error"), moving->name));
+    json_decref(answer);
+    return refusal;
+}
+
+static json_t *begin(struct moving *moving)
+{
+    json_t *request = json_copy(moving->place);
+    json_object_set(request, "revision", json_object_get(moving->offer, "revision"));
+    json_t *begun = ask_source(moving, "migration-begin", request);
+    if (!answer_ok(begun))
+        return begun;
+    moving->ticket = answer_number(begun, "ticket");
+    json_object_set(begun, "replicas", json_object_get(moving->place, "replicas"));
+    json_t *answer = ask_target(moving, begun);
+    if (!answer_ok(answer))
+        return take_back(moving, answer);
+    json_decref(answer);
+    return NULL;
+}
+
+/* --- watching --- */
+
+static void show_progress(const json_t *state, char last[32])
+{
+    char line[600], done[32], total[32];
+    uint64_t bytes = answer_number(state, "bytes"), all = answer_number(state, "live_bytes");
+    const char *phase = answer_text(state, json_get_true(state, "stalled") ? "text" : "phase");
+    int width = (int)strlen(BAR), full = all ? (int)(bytes * (uint64_t)width / all) : width;
+    snprintf(line, sizeof line, "[%-*.*s] %s: %s of %s", width, full, BAR, phase,
+             print_bytes(bytes, done, sizeof done), print_bytes(all, total, sizeof total));
+    if (isatty(STDERR_FILENO))
+        backup_progress(line);
+    else if (strncmp(phase, last, 31) != 0)
+        fprintf(stderr, "%s\n", phase);
+    snprintf(last, 32, "%s", phase);
+}
+
+static json_t *outcome(const struct moving *moving, const char *phase)
+{
+    const char *here = moving->home->file.name;
+    bool moved = strcmp(phase, "done") == 0, left = moved || strcmp(phase, "decided") == 0;
+    bool stays = strcmp(phase, "cancelled") == 0;
+    struct store_error why;
+    if (stays)
+        err_say(&why, ERR_CONFLICT, "The move was cancelled; '%s' stays in the cell '%s'.",
+                moving->name, here);
+    else if (left)
+        err_say(&why, ERR_TIMEOUT,
+                "'%s' has left for the cell '%s', which has all its data, but has not confirmed "
+                "that it serves. It will once it reaches this cell; see: pactfs where %s",
+                moving->name, moving->cell, moving->name);
+    else
+        err_say(
+            &why, ERR_TIMEOUT,
+            "The move has made no progress for %u s. When last seen, '%s' was in the cell '%s'. "
+            "The move continues without this command; see: pactfs volume show %s",
+            SILENT_S, moving->name, here, moving->name);
+    json_t *answer = moved ? json_pack("{s:b}", "ok", 1)
+                           : json_refusal(stays ? ERR_CONFLICT : ERR_TIMEOUT, why.text);
+    json_t *more = json_pack("{s:b, s:s, s:s, s:s, s:s, s:s}", "moved", moved, "volume",
+                             moving->name, "uuid", moving->uuid, "from", here, "to", moving->cell,
+                             "cell", left ? moving->cell : here);
+    json_object_update(answer, more);
+    json_decref(more);
+    return answer;
+}
+
+static json_t *watch(const struct moving *moving)
+{
+    char phase[32] = "", shown[32] = "";
+    uint64_t alive = monotonic_ms();
+    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 &&
+           monotonic_ms() - alive < SILENT_S * UINT64_C(1000)) {
+        json_t *answer = ask_source(moving, "migration-state", json_object());
+        const json_t *state = json_object_get(answer, "migration");
+        uint64_t ticket = answer_number(state, "ticket");
+        bool out = strcmp(answer_text(state, "direction"), "out") == 0;
+        if (out && ticket >= moving->ticket)
+            snprintf(phase, sizeof phase, "%s",
+                     ticket == moving->ticket ? answer_text(state, "phase") : "cancelled");
+        if (out && ticket == moving->ticket && !json_get_true(state, "stalled"))
+            alive = monotonic_ms();
+        if (ticket == moving->ticket && json_object_get(state, "bytes") && !moving->json)
+            show_progress(state, shown);
+        json_decref(answer);
+        poll(NULL, 0, POLL_MS);
+    }
+    backup_progress(NULL);
+    return outcome(moving, phase);
+}
+
+/* --- the command --- */
+
+static int move_to_cell(struct moving *moving)
+{
+    json_t *answer = read_code(moving);
+    answer = answer ? answer : check_cells(moving);
+    answer = answer ? answer : check_clients(moving);
+    if (!answer && json_get_true(moving->offer, "versions") &&
+        !volume_confirmed(moving->arguments, "old versions of files stay behind, so moving",
+                          "The new cell gets files and snapshots, but no old versions. Move?"))
+        return EXIT_FAILED;
+    answer = answer ? answer : begin(moving);
+    if (!answer && !moving->json)
+        say_hint("moving '%s' to the cell '%s'. The move continues if you end this command.\n"
+                 "To stop it: pactfs volume move %s --cancel\n",
+                 moving->name, moving->cell, moving->name);
+    fflush(stdout);
+    answer = answer ? answer : watch(moving);
+    if (moving->json || !answer_ok(answer))
+        return print_answer(answer);
+    printf("'%s' has moved to the cell '%s'; mounts follow it, also those of %s/%s\n", moving->name,
+           moving->cell, moving->home->file.name, moving->name);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+static int cancel(const struct moving *moving)
+{
+    bool force = option_given(moving->arguments, "--force");
+    json_t *answer = ask_source(moving, "migration-cancel", json_pack("{s:b}", "force", force));
+    const char *code = answer_text(answer, "code");
+    if (strcmp(code, err_name(ERR_NOENT)) == 0 || strcmp(code, err_name(ERR_NOTSUP)) == 0) {
+        json_decref(answer);
+        return volume_move(moving->arguments, moving->home);
+    }
+    if (moving->json || !answer_ok(answer))
+        return print_answer(answer);
+    if (json_get_true(answer, "discarded"))
+        printf("what had arrived of '%s' is discarded\n", moving->name);
+    else
+        printf("the move is cancelled; '%s' stays in the cell '%s'\n", moving->name,
+               moving->home->file.name);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+int volume_migrate(const struct arguments *arguments, const struct cell_home *home)
+{
+    struct moving moving = {.arguments = arguments,
+                            .home = home,
+                            .name = arguments->words[1],
+                            .json = option_given(arguments, "--json")};
+    bool to_cell = option_given(arguments, "--to"), cancels = option_given(arguments, "--cancel");
+    bool nodes = arguments->words[2] || option_given(arguments, "--from");
+    if ((to_cell && (nodes || cancels)) || (nodes && option_given(arguments, "--force"))) {
+        complain("a move to another cell takes no node, and no --cancel: pactfs volume move NAME "
+                 "--to CODE [--force]");
+        return EXIT_USAGE;
+    }
+    if (arguments->words[2] && volume_is_code(arguments->words[2])) {
+        complain("a code comes after --to: pactfs volume move NAME --to CODE");
+        return EXIT_USAGE;
+    }
+    if (!record_name_sound(moving.name) || (!to_cell && (nodes || !cancels)))
+        return volume_move(arguments, home);
+    int code = to_cell ? move_to_cell(&moving) : cancel(&moving);
+    json_decref(moving.offer);
+    json_decref(moving.place);
+    return code;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mutants_migration.h: the deliberate bugs of a volume's move to another cell. See mutants.h.
+ */
+#ifndef PACTFS_BASE_MUTANTS_MIGRATION_H
+#define PACTFS_BASE_MUTANTS_MIGRATION_H
+
+#define MUTANT_TABLE_MIGRATION(X)                                                               \
+    X(move_ignores_view, "a move is decided though the view has changed since the freeze")      \
+    X(move_ignores_cancel, "a move is decided though it was cancelled")                         \
+    X(move_thaws_in_doubt, "the old cell serves again while the decision's outcome is unknown") \
+    X(move_serves_on_vote, "the new cell serves as soon as it has the last record")             \
+    X(move_without_votes, "a move is decided before the new cell has the last record")          \
+    X(move_within_leases, "a volume is frozen while clients still have leases")
+
+#endif

@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * arrival.c: see arrival.h; the other invariants are in migration.h.
+ */
+#include "core/migration/arrival.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/migration/packet.h"
+#include "core/replica/group.h"
+#include "core/replica/offline/follower.h"
+
+#define SOURCES_MOST 256u
+#define LONG_SILENCE 10u /* times `failover`: then reports are as rare as heartbeats */
+
+struct arrival {
+    struct arrival_options options;
+    uint32_t sources[SOURCES_MOST];
+    struct migration record;
+    uint64_t revision;
+    struct env_timer timer;
+    uint64_t heard;   /* from any node of the source; or when this began */
+    uint32_t primary; /* of the source, as far as is known; 0: all nodes are asked */
+    uint64_t primary_heard, next_round;
+    uint64_t serial; /* of the last report */
+    /* the store */
+    struct store *store; /* NULL: none is lent */
+    struct follower *follower;
+    struct store_sync sync;
+    struct stamp syncing_to, durable;
+    bool syncing, copied, releasing;
+    uint64_t tears, syncing_tears; /* how often it was seen torn; when the sync began */
+    uint64_t received;
+    /* AR1 */
+    bool held;
+    uint64_t held_at; /* the last report before */
+    uint64_t vote;
+    struct migration_packet freeze; /* the last such order, while it is not known to be over */
+    /* the registry */
+    struct migration_swap swap;
+    bool swapping;
+    uint64_t next_swap, founded;
+};
+
+static uint64_t now_of(const struct arrival *a)
+{
+    return a->options.env->ops->mono_ns(a->options.env);
+}
+
+/* --- the store --- */
+
+bool arrival_is_whole(const struct arrival *a)
+{
+    struct bytes note = store_note(a->store);
+    return note.len && note.data[0] == 'W';
+}
+
+/* MG4: it is the volume as of this record, and stays so after a power cut. */
+static bool has_exactly(const struct arrival *a, struct stamp stamp)
+{
+    return a->store && arrival_is_whole(a) && stamp_equal(store_last_stamp(a->store), stamp) &&
+           stamp_equal(a->durable, stamp);
+}
+
+static void hold(struct arrival *a)
+{
+    a->held = true;
+    a->held_at = a->serial;
+    if (a->follower)
+        follower_hold(a->follower, true);
+}
+
+static void report(struct arrival *a);
+
+static void vote(struct arrival *a)
+{
+    if (!a->freeze.attempt || a->vote == a->freeze.attempt || !has_exactly(a, a->freeze.stamp))
+        return;
+    hold(a); /* AR1 */
+    a->vote = a->freeze.attempt;
+    report(a);
+}
+
+static void sync_store(struct arrival *a);
+
+static void synced(struct store_sync *sync, enum err err)
+{
+    struct arrival *a = OWNER(sync, struct arrival, sync);
+    a->syncing = false;
+    if (err != OK) {
+        a->options.failed(a->options.ctx, err);
+        return;
+    }
+    if (a->tears == a->syncing_tears)
+        a->durable = a->syncing_to;
+    vote(a);
+    if (a->freeze.attempt)
+        sync_store(a);
+}
+
+static void sync_store(struct arrival *a)
+{
+    if (!a->store || a->syncing || a->releasing || !arrival_is_whole(a) ||
+        stamp_equal(a->durable, store_last_stamp(a->store)))
+        return;
+    a->syncing = true;
+    a->syncing_to = store_last_stamp(a->store);
+    a->syncing_tears = a->tears;
+    a->sync.done = synced;
+    store_sync(a->store, &a->sync);
+}
+
+static void follow(struct arrival *a, uint32_t from, const struct message *message)
+{
+    if (!a->follower)
+        return;
+    struct stamp before = store_last_stamp(a->store);
+    follower_deliver(a->follower, from, message);
+    bool moved = !stamp_equal(before, store_last_stamp(a->store));
+    INVARIANT(!a->held || !moved); /* AR1 */
+    if (moved || message->kind == MESSAGE_OBJECTS)
+        a->received += message->head.len + message->payload.len;
+    if (arrival_is_whole(a)) {
+        a->copied = a->copied || moved;
+    } else {
+        a->tears++;
+        a->durable = STAMP_ZERO;
+    }
+    if (a->freeze.attempt)
+        sync_store(a);
+}
+
+/* --- reports --- */
+
+static void report(struct arrival *a)
+{
+    const struct timing *timing = &a->options.timing;
+    uint64_t now = now_of(a);
+    struct message message = {.number = 0};
+    struct migration_packet packet = {.word = MIGRATION_REPORT,
+                                      .ticket = a->record.ticket,
+                                      .serial = ++a->serial,
+                                      .attempt = a->vote,
+                                      .node = a->options.self,
+                                      .serving = migration_decided(&a->record)};
+    memcpy(message.volume, a->record.other.subject, sizeof message.volume);
+    if (a->store) {
+        struct store_status status;
+        store_status(a->store, &status);
+        packet.stamp = a->durable;
+        packet.received = a->received;
+        packet.live_bytes = status.live_bytes;
+        packet.copied = a->copied || arrival_is_whole(a);
+        packet.full = status.full;
+    }
+    bool direct = a->primary && now - a->primary_heard < timing->suspect;
+    if (direct)
+        migration_packet_send(a->options.net, a->primary, &message, &packet);
+    if ((direct && now - a->primary_heard < timing->heartbeat) || now < a->next_round)
+        return;
+    bool lost = now - a->heard > LONG_SILENCE * timing->failover;
+    a->next_round = now + (lost ? timing->failover : timing->heartbeat);
+    for (uint32_t i = 0; i < a->options.source_count; i++)
+        if (!direct || a->sources[i] != a->primary)
+            migration_packet_send(a->options.net, a->sources[i], &message, &packet);
+}
+
+static void tick(struct env_timer *timer)
+{
+    struct arrival *a = OWNER(timer, struct arrival, timer);
+    if (a->record.state > MIGRATION_DECIDED)
+        return;
+    sync_store(a);
+    report(a);
+    a->options.env->ops->timer_start(a->options.env, timer,
+                                     a->options.timing.heartbeat / (a->vote ? 16 : 4));
+}
+
+/* --- orders --- */
+
+static void swapped(struct registry_change *change)
+{
+    struct arrival *a = change->ctx;
+    a->swapping = false;
+    a->next_swap = change->err == OK ? 0 : now_of(a) + a->options.timing.retry;
+    if (change->err != OK)
+        return;
+    if (a->swap.view.number)
+        a->founded = a->swap.view.number;
+    arrival_update(a, &a->swap.next, change->revision);
+}
+
+/* False: not now. Otherwise the caller may complete a->swap, and sends it. */
+static bool prepare_swap(struct arrival *a, enum migration_state state)
+{
+    if (a->swapping || now_of(a) < a->next_swap)
+        return false;
+    INVARIANT(state > a->record.state);
+    a->swapping = true;
+    a->swap = (struct migration_swap){.change = {.done = swapped, .ctx = a},
+                                      .direction = MIGRATION_IN,
+                                      .revision = a->revision,
+                                      .next = a->record};
+    a->swap.next.state = state;
+    a->swap.next.changed = (int64_t)a->options.env->ops->wall_ns(a->options.env);
+    return true;
+}
+
+/* The first replica that hears of the decision becomes the primary. All members have voted. */
+static void serve(struct arrival *a, const struct migration_packet *order)
+{
+    INVARIANT(order->word == MIGRATION_ORDER_SERVE || MUTANT(move_serves_on_vote)); /* MG2 */
+    bool has = has_exactly(a, order->stamp) || (a->store && MUTANT(move_without_votes));
+    if (a->record.state != MIGRATION_COPYING || a->releasing || !has ||
+        !prepare_swap(a, MIGRATION_DECIDED))
+        return;
+    hold(a);
+    a->swap.next.other.number = order->view;
+    a->swap.next.stamp = order->stamp;
+    a->swap.next.lapse = order->lapse;
+    a->swap.view = (struct view){
+        .number = order->view + 1, .primary = a->options.self, .lapse = order->lapse}; /* MG4 */
+    for (uint32_t i = 0; i < a->record.count; i++)
+        view_add(&a->swap.view, a->record.replicas[i]);
+    INVARIANT(view_sound(&a->swap.view));
+    migration_swap(a->options.registry, &a->swap);
+}
+
+/* AR1. Serials begin at a random number, so an answer to an earlier incarnation does not count. */
+static void resume(struct arrival *a, const struct migration_packet *order)
+{
+    if (order->serial <= a->held_at || order->serial > a->serial || a->swapping)
+        return;
+    a->freeze.attempt = a->vote = 0;
+    if (!a->held || !a->follower || a->record.state != MIGRATION_COPYING)
+        return;
+    a->held = false;
+    follower_hold(a->follower, false);
+}
+
+static void obey(struct arrival *a, uint32_t from, const struct message *message,
+                 const struct migration_packet *order)
+{
+    bool copying = a->record.state == MIGRATION_COPYING;
+    if (a->follower && view_sound(&message->view) && !view_is_away(&message->view))
+        follower_view(a->follower, &message->view);
+    if (order->word != MIGRATION_ORDER_WAIT || from == message->view.primary) {
+        a->primary = from;
+        a->primary_heard = now_of(a);
+    }
+    if (order->word == MIGRATION_ORDER_COPY) {
+        resume(a, order);
+    } else if (order->word == MIGRATION_ORDER_FREEZE && copying) {
+        a->freeze = *order;
+        a->freeze.view = message->view.number + 1;
+        sync_store(a);
+        vote(a);
+        if (MUTANT(move_serves_on_vote))
+            serve(a, &a->freeze);
+    } else if (order->word == MIGRATION_ORDER_SERVE) {
+        serve(a, order);
+    } else if (order->word == MIGRATION_ORDER_OVER && a->record.state <= MIGRATION_DECIDED &&
+               prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE)) {
+        migration_swap(a->options.registry, &a->swap);
+    }
+}
+
+void arrival_deliver(struct arrival *a, uint32_t from, const struct message *message)
+{
+    struct migration_packet order;
+    if ((uint32_t)message->kind != MESSAGE_MIGRATION) {
+        follow(a, from, message);
+        return;
+    }
+    if (migration_packet_decode(message->payload, &order) != OK || order.word == MIGRATION_REPORT ||
+        order.ticket != a->record.ticket)
+        return;
+    a->heard = now_of(a);
+    obey(a, from, message, &order);
+}
+
+/* --- life --- */
+
+void arrival_lend(struct arrival *a, struct store *store)
+{
+    INVARIANT(!a->store && a->record.state == MIGRATION_COPYING);
+    a->store = store;
+    a->durable = STAMP_ZERO;
+    a->vote = 0;
+    a->follower = follower_new(&(struct follower_options){.env = a->options.env,
+                                                          .net = a->options.net,
+                                                          .store = store,
+                                                          .timing = a->options.timing,
+                                                          .say = a->options.say,
+                                                          .failed = a->options.failed,
+                                                          .ctx = a->options.ctx});
+    hold(a); /* AR1 */
+}
+
+bool arrival_release(struct arrival *a, uint64_t *founded)
+{
+    INVARIANT(a->store != NULL);
+    hold(a);
+    a->releasing = a->syncing || a->swapping || follower_busy(a->follower);
+    if (a->releasing)
+        return false;
+    follower_free(a->follower);
+    a->follower = NULL;
+    a->store = NULL;
+    a->vote = 0;
+    *founded = a->founded;
+    a->founded = 0;
+    return true;
+}
+
+void arrival_update(struct arrival *a, const struct migration *record, uint64_t revision)
+{
+    if (revision <= a->revision)
+        return;
+    INVARIANT(record->ticket == a->record.ticket && record->state > a->record.state);
+    a->record = *record;
+    a->revision = revision;
+    hold(a);
+    a->options.env->ops->timer_start(a->options.env, &a->timer, 0);
+}
+
+struct arrival *arrival_new(const struct arrival_options *options, const struct migration *record,
+                            uint64_t revision)
+{
+    struct arrival *a = zalloc(sizeof *a);
+    INVARIANT(revision != 0 && options->source_count <= SOURCES_MOST);
+    a->options = *options;
+    a->options.sources = a->sources;
+    memcpy(a->sources, options->sources, sizeof *a->sources * options->source_count);
+    a->record = *record;
+    a->revision = revision;
+    a->heard = now_of(a);
+    a->serial = options->env->ops->random(options->env) >> 1;
+    a->timer.fire = tick;
+    hold(a);
+    options->env->ops->timer_start(options->env, &a->timer, 0);
+    return a;
+}
+
+void arrival_free(struct arrival *a)
+{
+    if (!a)
+        return;
+    INVARIANT(!a->store);
+    a->options.env->ops->timer_stop(a->options.env, &a->timer);
+    a->options.registry->ops->forget(a->options.registry, a);
+    free(a);
+}
+
+void arrival_abandon(struct arrival *a)
+{
+    if (a && a->follower)
+        follower_abandon(a->follower);
+    free(a);
+}
+
+const struct migration *arrival_record(const struct arrival *a)
+{
+    return &a->record;
+}
+
+uint64_t arrival_silence(const struct arrival *a)
+{
+    return now_of(a) - a->heard;
+}

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * departure.c: see departure.h; the invariants are in migration.h.
+ */
+#include "core/migration/departure.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/migration/packet.h"
+#include "core/replica/group.h"
+#include "core/replica/primary_backup/export.h"
+
+#define IDLE_NS      UINT64_C(50000000) /* between two ticks while no replica manager runs */
+#define BACKOFF_MOST 4u                 /* the pause between two freezes doubles so often */
+
+/* A target replica, as its reports show it. */
+struct target {
+    struct migration_packet report; /* the last one */
+    uint64_t heard;                 /* when; 0: never */
+    /* What was committed at `marked`; and how long the mark before that took to be durable. */
+    struct stamp mark;
+    uint64_t marked, lag;
+    uint64_t credited; /* of report.received, what writers have been granted their share of */
+};
+
+struct departure {
+    struct departure_options options;
+    struct migration record;
+    uint64_t revision;
+    struct env_timer timer;
+    struct timing timing;
+    struct target targets[GROUP_MAX]; /* as record.replicas */
+    enum departure_phase phase;
+    uint64_t since;      /* the phase began, or the primary froze */
+    uint64_t progressed; /* draining: the slowest replica last received something */
+    uint64_t next_freeze, next_swap;
+    uint32_t failures;
+    const char *obstacle;
+    struct export_point point;
+    uint64_t attempt; /* 0: the primary is not frozen */
+    struct migration_swap swap;
+    bool swapping;
+    uint64_t swap_attempt; /* for which `swap` was sent */
+    bool unsure;           /* a decision of this attempt may have been written, or may be yet */
+};
+
+static uint64_t now_of(const struct departure *d)
+{
+    return d->options.env->ops->mono_ns(d->options.env);
+}
+
+static struct replica_manager *manager_of(struct departure *d)
+{
+    return d->options.manager(d->options.ctx, &d->timing);
+}
+
+static void enter(struct departure *d, enum departure_phase phase)
+{
+    if (d->phase != phase)
+        d->since = d->progressed = now_of(d);
+    d->phase = phase;
+    if (phase < DEPARTURE_FREEZING) {
+        d->attempt = 0;
+        d->unsure = false;
+    }
+}
+
+/* --- the target's replicas --- */
+
+static bool is_heard(const struct departure *d, const struct target *target)
+{
+    return target->heard && now_of(d) - target->heard < d->timing.suspect;
+}
+
+/* What it lacks now will be durable there in a quarter of `failover`, if it goes on as before. */
+static bool is_close(const struct departure *d, const struct target *target)
+{
+    uint64_t most = d->timing.failover / 4;
+    return target->lag <= most && now_of(d) - target->marked <= most;
+}
+
+static bool has_copied(const struct departure *d, const struct target *target)
+{
+    return is_heard(d, target) && target->report.copied;
+}
+
+static bool has_voted(const struct departure *d, const struct target *target)
+{
+    return d->attempt && target->report.attempt == d->attempt &&
+           stamp_equal(target->report.stamp, d->point.stamp);
+}
+
+static bool all(const struct departure *d,
+                bool (*is)(const struct departure *d, const struct target *target))
+{
+    for (uint32_t i = 0; i < d->record.count; i++)
+        if (!is(d, &d->targets[i]))
+            return false;
+    return true;
+}
+
+static void note_report(struct departure *d, const struct migration_packet *report)
+{
+    uint64_t now = now_of(d);
+    uint32_t at = 0;
+    while (at < d->record.count && d->record.replicas[at] != report->node)
+        at++;
+    if (at == d->record.count)
+        return;
+    struct target *target = &d->targets[at];
+    if (!target->heard || !stamp_less(report->stamp, target->mark)) {
+        target->lag = target->heard ? now - target->marked : UINT64_MAX;
+        target->mark = d->point.stamp;
+        target->marked = now;
+    }
+    if (report->received < target->credited)
+        target->credited = report->received; /* it has restarted */
+    target->report = *report;
+    target->heard = now;
+}
+
+/* --- the registry --- */
+
+static void step(struct departure *d);
+
+static void give_up(struct departure *d, struct replica_manager *rm, const char *why)
+{
+    uint32_t doublings = d->failures < BACKOFF_MOST ? d->failures : BACKOFF_MOST;
+    INVARIANT(!d->unsure || MUTANT(move_thaws_in_doubt)); /* MG2 */
+    if (rm)
+        export_thaw(rm);
+    d->failures++;
+    d->obstacle = why;
+    d->next_freeze = now_of(d) + (d->timing.failover << doublings);
+    enter(d, DEPARTURE_COPYING);
+    d->options.say(d->options.ctx, why);
+}
+
+static void swapped(struct registry_change *change)
+{
+    struct departure *d = change->ctx;
+    d->swapping = false;
+    d->next_swap = now_of(d) + d->timing.retry;
+    if (change->err == OK) {
+        const struct migration next = d->swap.next;
+        d->next_swap = 0;
+        departure_update(d, &next, change->revision);
+    } else if (d->phase != DEPARTURE_DECIDING || d->swap_attempt != d->attempt) {
+        return;
+    } else if ((change->err == ERR_REGISTRY && !d->unsure) || MUTANT(move_thaws_in_doubt)) {
+        give_up(d, manager_of(d), "the registry could not be reached for the decision");
+    } else {
+        d->unsure = true; /* it stays frozen until the view or the record has changed */
+    }
+}
+
+static void swap(struct departure *d, enum migration_state state)
+{
+    INVARIANT(!d->swapping && state == d->record.state + 1);
+    d->swapping = true;
+    d->swap_attempt = d->attempt;
+    d->swap.change = (struct registry_change){.done = swapped, .ctx = d};
+    d->swap.direction = MIGRATION_OUT;
+    d->swap.next.state = state;
+    d->swap.next.changed = (int64_t)d->options.env->ops->wall_ns(d->options.env);
+    migration_swap(d->options.registry, &d->swap);
+}
+
+static void decide(struct departure *d)
+{
+    const struct export_point *point = &d->point;
+    if (d->swapping || now_of(d) < d->next_swap)
+        return;
+    INVARIANT(d->attempt != 0 && point->revision != 0); /* MG1 */
+    d->swap =
+        (struct migration_swap){.revision = MUTANT(move_ignores_cancel) ? 0 : d->revision, /* MG3 */
+                                .next = d->record,
+                                .view = view_away(point->view.number + 1, point->view.lapse),
+                                .view_revision = MUTANT(move_ignores_view) ? 0 : point->revision};
+    d->swap.next.other.number = d->swap.view.number; /* MG5 */
+    d->swap.next.stamp = point->stamp;
+    d->swap.next.lapse = point->view.lapse;
+    swap(d, MIGRATION_DECIDED);
+}
+
+static void finish(struct departure *d)
+{
+    if (d->swapping || now_of(d) < d->next_swap)
+        return;
+    d->swap = (struct migration_swap){.revision = d->revision, .next = d->record};
+    swap(d, MIGRATION_DONE);
+}
+
+/* --- the phases, at the primary --- */
+
+/* Writers get half of what the slowest replica receives, so its backlog shrinks. A replica that
+ * receives nothing holds nobody up. */
+static void drain(struct departure *d, struct replica_manager *rm)
+{
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; i < d->record.count; i++) {
+        const struct target *target = &d->targets[i];
+        if (!is_close(d, target) && target->report.received - target->credited < least)
+            least = target->report.received - target->credited;
+    }
+    for (uint32_t i = 0; i < d->record.count; i++) {
+        struct target *target = &d->targets[i];
+        target->credited = is_close(d, target) ? target->report.received : target->credited + least;
+    }
+    if (least)
+        d->progressed = now_of(d);
+    if (now_of(d) - d->progressed < d->timing.failover / 4)
+        export_throttle(rm, least / 2);
+    else
+        export_unthrottle(rm);
+}
+
+static void copy(struct departure *d, struct replica_manager *rm)
+{
+    bool copied = all(d, has_copied), close = copied && all(d, is_close);
+    if (close && now_of(d) >= d->next_freeze && !d->swapping && export_freeze(rm)) {
+        enter(d, DEPARTURE_FREEZING);
+    } else if (copied && !close) {
+        for (uint32_t i = 0; i < d->record.count && d->phase != DEPARTURE_DRAINING; i++)
+            d->targets[i].credited = d->targets[i].report.received;
+        enter(d, DEPARTURE_DRAINING);
+        if (now_of(d) - d->since > d->timing.failover) /* they do not catch up by themselves */
+            drain(d, rm);
+    } else {
+        enter(d, all(d, is_heard) ? DEPARTURE_COPYING : DEPARTURE_WAITING);
+        export_unthrottle(rm);
+    }
+}
+
+static void freeze(struct departure *d, struct replica_manager *rm, enum export_stage stage)
+{
+    if (stage == EXPORT_FROZEN && !d->attempt) {
+        d->attempt = d->options.env->ops->random(d->options.env) | 1;
+        d->since = now_of(d);
+    }
+    uint64_t waited = now_of(d) - d->since;
+    if (stage == EXPORT_BLOCKED)
+        give_up(d, rm, "a transaction was being committed");
+    else if (stage == EXPORT_QUIESCING && waited > d->timing.failover)
+        give_up(d, rm, "requests did not end in time");
+    else if (stage == EXPORT_FROZEN && (all(d, has_voted) || MUTANT(move_without_votes)))
+        enter(d, DEPARTURE_DECIDING);
+    else if (stage == EXPORT_FROZEN && waited > d->timing.failover * 3 / 4)
+        give_up(d, rm, "the new cell did not confirm the last changes in time");
+}
+
+/* Returns the primary's stage after the step. */
+static enum export_stage advance(struct departure *d)
+{
+    struct replica_manager *rm = manager_of(d);
+    INVARIANT(d->record.state == MIGRATION_COPYING);
+    if (rm)
+        export_open(rm, true);
+    enum export_stage stage = rm ? export_step(rm, &d->point) : EXPORT_UNABLE;
+    if (stage == EXPORT_UNABLE || (stage == EXPORT_SERVING && d->phase >= DEPARTURE_FREEZING))
+        enter(d, DEPARTURE_WAITING); /* MG1: the view has changed */
+    if (stage == EXPORT_SERVING)
+        copy(d, rm);
+    else if (d->phase == DEPARTURE_FREEZING)
+        freeze(d, rm, stage);
+    if (d->phase == DEPARTURE_DECIDING) {
+        INVARIANT(stage == EXPORT_FROZEN); /* MG2 */
+        decide(d);
+    }
+    return stage;
+}
+
+static void tick(struct env_timer *timer)
+{
+    step(OWNER(timer, struct departure, timer));
+}
+
+static void step(struct departure *d)
+{
+    struct env *env = d->options.env;
+    if (d->record.state != MIGRATION_COPYING)
+        return;
+    advance(d);
+    env->ops->timer_start(env, &d->timer, d->timing.heartbeat ? d->timing.heartbeat / 8 : IDLE_NS);
+}
+
+/* --- reports --- */
+
+static void order_copying(struct departure *d, const struct migration_packet *report,
+                          struct migration_packet *order, struct message *message)
+{
+    note_report(d, report);
+    enum export_stage stage = advance(d);
+    if (d->point.view.number)
+        message->view = d->point.view;
+    order->word = d->attempt                ? MIGRATION_ORDER_FREEZE
+                  : stage == EXPORT_SERVING ? MIGRATION_ORDER_COPY
+                                            : MIGRATION_ORDER_WAIT;
+    order->attempt = d->attempt;
+    order->stamp = d->point.stamp;
+}
+
+void departure_deliver(struct departure *d, uint32_t from, const struct message *message)
+{
+    const struct migration *record = &d->record;
+    struct migration_packet report;
+    if (migration_packet_decode(message->payload, &report) != OK ||
+        report.word != MIGRATION_REPORT || report.ticket > record->ticket)
+        return;
+    struct message answer = {.number = 0};
+    struct migration_packet order = {
+        .word = MIGRATION_ORDER_OVER, .ticket = report.ticket, .serial = report.serial};
+    /* A later move began only after this one was cancelled, or the volume had come back. */
+    bool current = report.ticket == record->ticket;
+    memcpy(answer.volume, record->other.subject, sizeof answer.volume);
+    if (current && record->state == MIGRATION_COPYING) {
+        order_copying(d, &report, &order, &answer);
+    } else if (current && migration_decided(record) &&
+               !(report.serving && record->state == MIGRATION_DONE)) {
+        order.word = MIGRATION_ORDER_SERVE;
+        order.stamp = record->stamp;
+        order.view = record->other.number;
+        order.lapse = record->lapse;
+        if (report.serving)
+            finish(d);
+    }
+    migration_packet_send(d->options.net, from, &answer, &order);
+}
+
+/* --- life --- */
+
+void departure_update(struct departure *d, const struct migration *record, uint64_t revision)
+{
+    if (revision <= d->revision)
+        return;
+    struct replica_manager *rm = manager_of(d);
+    bool same = record->ticket == d->record.ticket;
+    INVARIANT(!same || record->state > d->record.state || MUTANT(move_ignores_cancel)); /* MG3 */
+    if (rm && same && record->state == MIGRATION_CANCELLED)
+        export_thaw(rm);
+    else if (rm && !same)
+        export_abandon(rm); /* MG2: this node has missed how the move before ended */
+    if (rm)
+        export_open(rm, record->state == MIGRATION_COPYING);
+    if (!same) {
+        memset(d->targets, 0, sizeof d->targets);
+        d->failures = 0;
+        d->next_freeze = 0;
+        d->obstacle = NULL;
+    }
+    d->record = *record;
+    d->revision = revision;
+    enter(d, DEPARTURE_WAITING);
+    d->options.env->ops->timer_start(d->options.env, &d->timer, 0);
+}
+
+struct departure *departure_new(const struct departure_options *options,
+                                const struct migration *record, uint64_t revision)
+{
+    struct departure *d = zalloc(sizeof *d);
+    INVARIANT(revision != 0);
+    d->options = *options;
+    d->record = *record;
+    d->revision = revision;
+    d->timer.fire = tick;
+    options->env->ops->timer_start(options->env, &d->timer, 0);
+    return d;
+}
+
+void departure_free(struct departure *d)
+{
+    if (!d)
+        return;
+    d->options.env->ops->timer_stop(d->options.env, &d->timer);
+    d->options.registry->ops->forget(d->options.registry, d);
+    free(d);
+}
+
+const struct migration *departure_record(const struct departure *d)
+{
+    return &d->record;
+}
+
+void departure_progress(const struct departure *d, struct departure_progress *out)
+{
+    *out = (struct departure_progress){.phase = d->phase,
+                                       .frozen = d->attempt != 0,
+                                       .bytes = d->point.live_bytes,
+                                       .live_bytes = d->point.live_bytes,
+                                       .failures = d->failures,
+                                       .obstacle = d->obstacle};
+    for (uint32_t i = 0; i < d->record.count; i++) {
+        const struct target *target = &d->targets[i];
+        out->heard += is_heard(d, target);
+        if (target->report.live_bytes < out->bytes)
+            out->bytes = target->report.live_bytes;
+        if (is_heard(d, target) && target->report.full)
+            out->obstacle = "a disk in the new cell is full";
+    }
+    if (d->unsure)
+        out->obstacle = "the registry has not confirmed the decision, and nobody serves meanwhile";
+}

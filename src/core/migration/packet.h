@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * packet.h: what the two sides of a move say. A target replica sends reports, and a source node
+ * answers each with an order. Any packet may be lost, repeated or late.
+ */
+#ifndef PACTFS_CORE_MIGRATION_PACKET_H
+#define PACTFS_CORE_MIGRATION_PACKET_H
+
+#include "core/wire/message.h"
+#include "core/wire/migration.h"
+
+#define MIGRATION_PACKET_MAX 96u
+
+enum migration_word {
+    MIGRATION_REPORT = 1,
+    MIGRATION_ORDER_WAIT,   /* this node cannot say; the message's view names one that may */
+    MIGRATION_ORDER_COPY,   /* the sender serves, so every earlier attempt is over */
+    MIGRATION_ORDER_FREEZE, /* vote when `stamp` is the last record, and durable */
+    MIGRATION_ORDER_SERVE,  /* decided */
+    MIGRATION_ORDER_OVER,   /* cancelled, or the source knows that the target serves */
+};
+
+struct migration_packet {
+    enum migration_word word;
+    uint64_t ticket;      /* of the move */
+    uint64_t serial;      /* of the report; an order echoes it */
+    uint64_t attempt;     /* FREEZE: a random number. In a report: the one voted for, or 0 */
+    struct stamp stamp;   /* FREEZE, SERVE: the last record. In a report: what is durable */
+    uint64_t view, lapse; /* SERVE: of the away view */
+    /* reports */
+    uint32_t node;       /* the sender's number in its cell */
+    uint64_t received;   /* bytes of data, since the sender started */
+    uint64_t live_bytes; /* of its store */
+    bool copied;         /* its store has been whole */
+    bool full;           /* its disk is */
+    bool serving;        /* its cell has a view */
+};
+
+struct bytes migration_packet_encode(const struct migration_packet *packet,
+                                     uint8_t out[MIGRATION_PACKET_MAX]);
+/* DECODE: *out is not to be used. */
+enum err migration_packet_decode(struct bytes bytes, struct migration_packet *out);
+/* `message` has the volume, and perhaps a view. */
+void migration_packet_send(struct net *net, uint32_t to, struct message *message,
+                           const struct migration_packet *packet);
+/* Is this a kind that a target replica sends to the source? */
+bool migration_target_sends(const struct message *message);
+
+#endif

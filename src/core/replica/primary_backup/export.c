@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * export.c: see export.h.
+ */
+#include "core/replica/primary_backup/private.h"
+
+#define ALLOWANCE_MOST (INT64_C(4) << 20) /* an idle writer saves up no more */
+
+static struct primary *exporter(struct replica_manager *rm)
+{
+    INVARIANT(rm->ops == &primary_scheme && primary_of(rm)->agreement == &by_views);
+    return primary_of(rm);
+}
+
+void export_open(struct replica_manager *rm, bool open)
+{
+    exporter(rm)->group.exports = open;
+}
+
+void export_throttle(struct replica_manager *rm, uint64_t grant_bytes)
+{
+    struct primary *p = exporter(rm);
+    struct export *export = &p->export;
+    if (!export->throttled)
+        export->allowance = 0;
+    export->throttled = true;
+    export->allowance += grant_bytes < ALLOWANCE_MOST ? (int64_t)grant_bytes : ALLOWANCE_MOST;
+    if (export->allowance > ALLOWANCE_MOST)
+        export->allowance = ALLOWANCE_MOST;
+}
+
+void export_unthrottle(struct replica_manager *rm)
+{
+    exporter(rm)->export.throttled = false; /* the next tick lets held changes go on */
+}
+
+void export_reset(struct primary *p)
+{
+    if (p->export.stage != EXPORT_SERVING)
+        p->group.yields = p->group.yielded = false;
+    p->export.stage = EXPORT_SERVING;
+    p->export.throttled = false;
+}
+
+/* Leases of the primary before this one have ended within `failover`. */
+bool export_freeze(struct replica_manager *rm)
+{
+    struct primary *p = exporter(rm);
+    if (!lease_serves(p) || p->group.yields || p->group.stopping ||
+        now_ns(p) - p->reign_began < p->timing.failover)
+        return false;
+    INVARIANT(p->export.stage == EXPORT_SERVING);
+    p->export.stage = EXPORT_QUIESCING;
+    p->export.throttled = false;
+    p->group.yields = true;
+    return true;
+}
+
+/* EX1 */
+static bool is_quiet(const struct primary *p)
+{
+    bool leased = now_ns(p) < clients_leased_until(p->clients);
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        leased = leased || reader_lasts(p, &p->peers[i]);
+    return (!leased || MUTANT(move_within_leases)) && p->group.yields && !p->group.stopping &&
+           lease_serves(p) && !p->proposal.active && p->revision != 0 &&
+           !clients_execute(p->clients) && !clients_wait(p->clients) &&
+           stamp_equal(p->group.committed, store_last_stamp(p->store));
+}
+
+enum export_stage export_step(struct replica_manager *rm, struct export_point *out)
+{
+    struct primary *p = exporter(rm);
+    bool quiet = p->export.stage == EXPORT_QUIESCING && is_quiet(p);
+    bool blocked = quiet && clients_have_prepared(p->clients);
+    if (quiet && !blocked) {
+        p->export.stage = EXPORT_FROZEN;
+        p->export.stamp = p->group.committed;
+        p->group.yielded = true;
+    }
+    bool frozen = p->export.stage == EXPORT_FROZEN;
+    INVARIANT(!frozen || (p->part == PART_PRIMARY && !lease_serves(p))); /* EX1, EX2 */
+    *out = (struct export_point){.view = p->group.view,
+                                 .revision = p->revision,
+                                 .stamp = frozen ? p->export.stamp : p->group.committed,
+                                 .live_bytes = store_live_bytes(p->store)};
+    if (blocked)
+        return EXPORT_BLOCKED;
+    return p->export.stage != EXPORT_SERVING || lease_serves(p) ? p->export.stage : EXPORT_UNABLE;
+}
+
+void export_thaw(struct replica_manager *rm)
+{
+    export_reset(exporter(rm));
+}
+
+void export_abandon(struct replica_manager *rm)
+{
+    struct primary *p = exporter(rm);
+    if (p->export.stage == EXPORT_FROZEN)
+        resign(p);
+    export_reset(p);
+}
+
+void export_founded(struct replica_manager *rm, uint64_t view)
+{
+    struct primary *p = exporter(rm);
+    INVARIANT(p->part == PART_LOOKING);
+    p->export.founded = view;
+}
+
+void export_clients(struct replica_manager *rm, void (*each)(void *ctx, uint32_t peer), void *ctx)
+{
+    clients_each_peer(exporter(rm)->clients, each, ctx);
+}

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * migration.h: a node's part in volumes that move between cells (core/migration/migration.h).
+ *
+ *     moves.c    the registry's records, and the protocol's objects for them
+ *     link.c     a target node's connection to the source
+ *     source.c   requests in the old cell       poll.c     can the volume's clients follow?
+ *     target.c   requests in the new cell       report.c   what is said about a move
+ *     upkeep.c   the leader retires what has left, and publishes pointers in the ring
+ *
+ * The command carries the first words between the cells: migration-offer and migration-poll in the
+ * source, volume-admit with "check" in the target, migration-begin, and volume-admit again.
+ *
+ * Invariants
+ *   MN1  Nothing changes in either cell before both have found that the move can succeed.
+ *   MN2  The certificate that the source gives the target reads the log of this one volume during
+ *        this one move, and asks how the move has ended. It permits nothing else.
+ *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
+ *        long as a deleted volume's after that. It keeps the pointer for good.
+ */
+#ifndef PACTFS_NODE_CELL_MIGRATION_H
+#define PACTFS_NODE_CELL_MIGRATION_H
+
+#include "core/migration/arrival.h"
+#include "io/tls/identity.h"
+#include "node/cell/ask.h"
+
+#define MIGRATION_CODE_PREFIX "VOLUME-"
+
+struct edit;
+
+void migration_begin(struct cell *cell);
+void migration_end(struct cell *cell);
+void migration_tick(struct cell *cell);
+
+/* MN2. True: the message came with a target's certificate, and has been dealt with. */
+bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *identity,
+                     const struct message *message);
+
+/* What has to fill this node's store of the volume instead of a replica manager; or NULL. It lives
+ * until the store has been released. */
+struct arrival *migration_arrival(const struct cell_volume *volume, const struct cell *cell);
+/* Is the volume being copied to another cell? */
+bool migration_departs(const struct cell *cell, const struct cell_volume *volume);
+
+/* True: the request names a volume that has left, is arriving, or must not change while it moves;
+ * and it has been failed. `volume` is the row that `name` finds, or NULL. */
+bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume);
+/* Adds "migration" to what is said of a volume that is moving, or not here. */
+void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
+/* Adds the names of volumes that have left, which go on being mounted under them. */
+void migration_names(const struct cell *cell, json_t *names);
+/* Part of a rescue with the view `next`, by which a person says that the other cell is lost for
+ * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`. */
+void migration_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next);
+/* The digest by which the registry knows a code of `invite --volume`. No machine can join by it. */
+void migration_code_digest(const uint8_t secret[16], char out[65]);
+
+void request_migration_offer(struct ask *ask);
+void request_migration_poll(struct ask *ask);
+void request_migration_follows(struct ask *ask);
+void request_migration_begin(struct ask *ask);
+void request_migration_state(struct ask *ask);
+void request_migration_cancel(struct ask *ask);
+void request_volume_admit(struct ask *ask);
+
+#endif

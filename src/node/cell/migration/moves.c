@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * moves.c: the registry's records of moves, and the protocol's objects for them; see migration.h.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/contract/traits.h"
+#include "core/migration/packet.h"
+#include "core/registry/invitation.h"
+#include "io/json.h"
+#include "node/cell/migration/private.h"
+#include "node/cell/volumes/host.h"
+
+/* --- rows --- */
+
+struct move *move_of(const struct cell *cell, const uint8_t uuid[16])
+{
+    struct move *move = cell->migration ? cell->migration->moves : NULL;
+    while (move && memcmp(move->uuid, uuid, sizeof move->uuid) != 0)
+        move = move->next;
+    return move;
+}
+
+static struct move *move_need(struct cell *cell, const uint8_t uuid[16])
+{
+    struct move *move = move_of(cell, uuid);
+    if (move)
+        return move;
+    move = zalloc(sizeof *move);
+    move->cell = cell;
+    memcpy(move->uuid, uuid, sizeof move->uuid);
+    move->next = cell->migration->moves;
+    cell->migration->moves = move;
+    return move;
+}
+
+const struct migration *move_out(const struct move *move)
+{
+    return move && move->out_revision ? &move->out : NULL;
+}
+
+const struct migration *move_in(const struct move *move)
+{
+    return move && move->in_revision ? &move->in : NULL;
+}
+
+bool move_arrives(const struct move *move)
+{
+    return move_in(move) && move->in.state == MIGRATION_COPYING;
+}
+
+bool move_forwards(const struct move *move)
+{
+    return migration_forwards(move_out(move), move_in(move));
+}
+
+struct move *move_named(const struct cell *cell, const char *name, const struct cell_volume *volume)
+{
+    uint8_t uuid[16];
+    struct move *last = NULL;
+    if (volume && !volume->record.deleted)
+        return move_of(cell, volume->record.identity.uuid);
+    if (record_uuid(name, uuid))
+        return move_of(cell, uuid);
+    for (struct move *move = cell->migration->moves; move; move = move->next)
+        if (move_forwards(move) && strcmp(move->out.name, name) == 0 &&
+            (!last || move->out.changed > last->out.changed))
+            last = move;
+    bool deleted_later = volume && !view_is_away(&volume->view) && last &&
+                         volume->record.deleted > last->out.changed;
+    if (volume && (!last || deleted_later))
+        return move_of(cell, volume->record.identity.uuid);
+    return last;
+}
+
+bool migration_departs(const struct cell *cell, const struct cell_volume *volume)
+{
+    const struct migration *out = move_out(move_of(cell, volume->record.identity.uuid));
+    return out && out->state == MIGRATION_COPYING;
+}
+
+/* --- for requests --- */
+
+void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16])
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    const struct move *move = move_of(edit->cell, uuid);
+    uint64_t revision = 0;
+    if (move)
+        revision = strcmp(direction, MIGRATION_OUT) == 0 ? move->out_revision : move->in_revision;
+    edit_expect(edit, record_key_uuid(key, direction, uuid), revision);
+}
+
+void move_put(struct edit *edit, const char *direction, const struct migration *record)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    uint8_t buffer[MIGRATION_MAX] = {0};
+    struct bytes value = migration_encode(record, buffer);
+    move_expect(edit, direction, record->other.subject);
+    edit_put(edit, record_key_uuid(key, direction, record->other.subject),
+             (struct bytes){arena_copy(&edit->arena, value.data, value.len), value.len});
+}
+
+bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out)
+{
+    const struct cell *cell = ask->cell;
+    struct store_error error = {""};
+    char path[HOME_PATH_MAX + 32];
+    memset(out, 0, sizeof *out);
+    snprintf(path, sizeof path, "%s/ca.crt", cell->tls);
+    enum err err = authority_fingerprint(path, out->fingerprint, &error);
+    if (err != OK) {
+        ask_fail(ask, err, "%s", error.text);
+        return false;
+    }
+    memcpy(out->subject, uuid, sizeof out->subject);
+    memcpy(out->cell, cell->file.uuid, sizeof out->cell);
+    memcpy(out->name, cell->file.name, sizeof out->name);
+    memcpy(out->addresses[out->address_count++], cell->file.listen, RECORD_ADDR_MAX);
+    for (uint32_t i = 0; i < cell->node_count && out->address_count < RING_ADDRESSES; i++) {
+        const struct record_node *node = &cell->nodes[i].record;
+        if (node->number != cell->file.node && !node->leaving &&
+            invitation_address_sound(node->address))
+            memcpy(out->addresses[out->address_count++], node->address, RECORD_ADDR_MAX);
+    }
+    return true;
+}
+
+bool move_possible(struct ask *ask)
+{
+    const struct cell *cell = ask->cell;
+    if (!cell->migration->known || !cell->volumes_known || !cell->views_known) {
+        ask_fail(ask, ERR_REGISTRY, "The registry of the cell '%s' is out of reach.",
+                 cell->file.name);
+        return false;
+    }
+    for (uint32_t i = 0; i < cell->node_count; i++) {
+        const struct record_node *node = &cell->nodes[i].record;
+        if (node->wire_version >= MIGRATION_SINCE)
+            continue;
+        ask_fail(ask, ERR_NOTSUP,
+                 "Node %s of the cell '%s' runs an older version of PactFS, or has only just "
+                 "joined. All nodes of both cells need this version to move a volume.",
+                 node->name, cell->file.name);
+        return false;
+    }
+    return true;
+}
+
+/* --- the source --- */
+
+static struct replica_manager *manager_of(void *ctx, struct timing *timing)
+{
+    const struct move *move = ctx;
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    if (!volume || !host_manager(volume) || migration_refuses(&volume->host->contract))
+        return NULL;
+    *timing = contract_timing(&volume->host->contract);
+    return host_manager(volume);
+}
+
+static void departure_says(void *ctx, const char *line)
+{
+    const struct move *move = ctx;
+    journal("volume %s: the switch to the cell '%s' is tried again later: %s", move->out.name,
+            move->out.other.name, line);
+}
+
+static void take_out(struct move *move, const struct migration *record, uint64_t revision)
+{
+    struct cell *cell = move->cell;
+    if (revision <= move->out_revision)
+        return;
+    if (move->out_revision && move->out.state == MIGRATION_COPYING && migration_decided(record))
+        journal("volume %s: it has moved to the cell '%s'", record->name, record->other.name);
+    move->out = *record;
+    move->out_revision = revision;
+    if (move->departure)
+        departure_update(move->departure, record, revision);
+    else
+        move->departure = departure_new(&(struct departure_options){.env = cell->env,
+                                                                    .net = &cell->versions.net,
+                                                                    .registry = cell->registry,
+                                                                    .manager = manager_of,
+                                                                    .say = departure_says,
+                                                                    .ctx = move},
+                                        record, revision);
+}
+
+/* MN2 */
+bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *identity,
+                     const struct message *message)
+{
+    const size_t prefix = sizeof MIGRATION_SUBJECT - 1;
+    struct migration_packet report;
+    uint8_t uuid[16];
+    if (!identity || identity->role != ROLE_CLIENT ||
+        strncmp(identity->name, MIGRATION_SUBJECT, prefix) != 0 ||
+        !record_uuid(identity->name + prefix, uuid))
+        return false;
+    const struct move *move = move_of(cell, uuid);
+    if (memcmp(uuid, message->volume, sizeof uuid) != 0 || !migration_target_sends(message)) {
+        cell->refused.rights++;
+        return true;
+    }
+    if (!move_out(move))
+        return true; /* this node has not heard of the move yet */
+    bool current = identity->serial == move->out.serial;
+    if ((uint32_t)message->kind != MESSAGE_MIGRATION) {
+        if (current && move->out.state == MIGRATION_COPYING)
+            host_deliver(cell, from, message);
+    } else if (migration_packet_decode(message->payload, &report) == OK &&
+               (current || report.ticket < move->out.ticket)) {
+        departure_deliver(move->departure, from, message);
+    }
+    return true;
+}
+
+/* --- the target --- */
+
+static bool has_replica(const struct move *move)
+{
+    for (uint32_t i = 0; i < move->in.count; i++)
+        if (move->in.replicas[i] == move->cell->file.node)
+            return true;
+    return false;
+}
+
+static bool link_is_current(const struct move *move)
+{
+    return move->link && arrival_record(link_arrival(move->link))->serial == move->in.serial;
+}
+
+struct arrival *migration_arrival(const struct cell_volume *volume, const struct cell *cell)
+{
+    const struct move *move = move_of(cell, volume->record.identity.uuid);
+    if (!move || !link_is_current(move))
+        return NULL;
+    struct arrival *arrival = link_arrival(move->link);
+    return arrival_record(arrival)->state == MIGRATION_COPYING ? arrival : NULL;
+}
+
+/* Opens and closes the link as the records say, and lets the replica follow. */
+static void settle_link(struct move *move)
+{
+    struct cell *cell = move->cell;
+    struct cell_volume *volume = volume_of(cell, move->uuid);
+    if (!move_in(move) || cell->stopping)
+        return;
+    bool wanted = move->in.state <= MIGRATION_DECIDED && has_replica(move);
+    if (link_is_current(move))
+        arrival_update(link_arrival(move->link), &move->in, move->in_revision);
+    if (move->link && volume)
+        host_follow(cell, volume);
+    bool lent = volume && volume->host && volume->host->arrival;
+    if (move->link && !lent && !(wanted && link_is_current(move))) {
+        link_close(move->link);
+        move->link = NULL;
+    }
+    if (move->link || !wanted || !volume || !volume->sound ||
+        (uint64_t)json_get_integer(move->credentials, "serial") != move->in.serial)
+        return;
+    move->link = link_open(move);
+    host_follow(cell, volume);
+}
+
+/* --- the registry --- */
+
+static bool is_key(const char *key, const char *kind, uint8_t uuid[16])
+{
+    size_t len = strlen(kind);
+    return strncmp(key, kind, len) == 0 && key[len] == '/' && record_uuid(key + len + 1, uuid);
+}
+
+static void changed(struct registry_watch *watch, const struct registry_item *item)
+{
+    struct cell *cell = watch->ctx;
+    struct migration record;
+    uint8_t uuid[16];
+    bool out = is_key(item->key, MIGRATION_OUT, uuid);
+    bool link = is_key(item->key, MIGRATION_LINK, uuid);
+    if (!out && !link && !is_key(item->key, MIGRATION_IN, uuid))
+        return;
+    struct move *move = move_need(cell, uuid);
+    if (link) {
+        json_decref(move->credentials);
+        move->credentials =
+            item->value.data ? json_loadb((const char *)item->value.data, item->value.len, 0, NULL)
+                             : NULL;
+    } else if (migration_decode(item->value, &record) != OK ||
+               memcmp(record.other.subject, uuid, sizeof uuid) != 0) {
+        journal_error("the registry's record %.60s is not understood", item->key);
+    } else if (out) {
+        take_out(move, &record, item->revision);
+    } else if (item->revision > move->in_revision) {
+        move->in = record;
+        move->in_revision = item->revision;
+    }
+    settle_link(move);
+}
+
+static void caught_up(struct registry_watch *watch)
+{
+    const struct cell *cell = watch->ctx;
+    cell->migration->known = true;
+}
+
+void migration_tick(struct cell *cell)
+{
+    for (struct move *move = cell->migration->moves; move; move = move->next)
+        settle_link(move);
+    if (leads_cell(cell) && cell->migration->known)
+        moves_upkeep(cell);
+}
+
+void migration_begin(struct cell *cell)
+{
+    cell->migration = zalloc(sizeof *cell->migration);
+    cell->migration->watch = (struct registry_watch){
+        .prefix = "migration/", .changed = changed, .caught_up = caught_up, .ctx = cell};
+    cell->registry->ops->watch(cell->registry, &cell->migration->watch);
+}
+
+/* All stores are closed by now. */
+void migration_end(struct cell *cell)
+{
+    cell->registry->ops->unwatch(cell->registry, &cell->migration->watch);
+    for (struct move *move = cell->migration->moves; move; move = move->next) {
+        departure_free(move->departure);
+        move->departure = NULL;
+        move->out_revision = 0;
+        if (move->link)
+            link_close(move->link);
+        move->link = NULL;
+    }
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * private.h: what the node's files for moves between cells share.
+ */
+#ifndef PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
+#define PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
+
+#include "core/migration/departure.h"
+#include "node/cell/cell_private.h"
+#include "node/cell/migration/migration.h"
+#include "node/cell/registry/edit.h"
+
+/* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
+#define MIGRATION_LINK    "migration/link"
+#define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in that certificate */
+#define MIGRATION_SINCE   3u           /* version of the wire */
+#define MIGRATION_ASK_MS  5000u
+
+struct link;
+struct poll;
+
+/* What the registry has about one volume's moves. Rows stay until the node ends. */
+struct move {
+    struct move *next;
+    struct cell *cell;
+    uint8_t uuid[16];
+    struct migration out, in;
+    uint64_t out_revision, in_revision; /* 0: there is no such record */
+    json_t *credentials;                /* MIGRATION_LINK, or NULL */
+    struct departure *departure;        /* exactly with `out` */
+    struct link *link;                  /* this node has a replica in `in`, which is not over */
+    uint64_t published_by, published;   /* the ring's member, and the state that it was given */
+};
+
+struct cell_migration {
+    struct registry_watch watch;
+    struct move *moves;
+    struct poll *polls;
+    bool known;   /* the watch has caught up once */
+    bool editing; /* upkeep.c */
+};
+
+/* moves.c. NULL: there is none. */
+struct move *move_of(const struct cell *cell, const uint8_t uuid[16]);
+const struct migration *move_out(const struct move *move);
+const struct migration *move_in(const struct move *move);
+bool move_arrives(const struct move *move);
+bool move_forwards(const struct move *move);
+/* The move that a volume's name or UUID means: that of `volume`, or else the last to leave. */
+struct move *move_named(const struct cell *cell, const char *name,
+                        const struct cell_volume *volume);
+/* Into an edit: the record is as this node knows it / and is replaced. `move` may be NULL. */
+void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16]);
+void move_put(struct edit *edit, const char *direction, const struct migration *record);
+/* This cell, for the volume. False: the request has been failed. */
+bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
+/* False: a node is too old, or the records are not known yet; the request has been failed. */
+bool move_possible(struct ask *ask);
+
+/* link.c. NULL: not now; the reason is logged. */
+struct link *link_open(struct move *move);
+void link_close(struct link *link);
+struct arrival *link_arrival(const struct link *link);
+const char *link_trouble(const struct link *link); /* why the source is not reached, or "" */
+
+/* report.c */
+json_t *move_json(const struct move *move);
+
+/* source.c: the volume of a request that only its primary can answer. NULL: the request has been
+ * forwarded, or failed. */
+struct cell_volume *move_at_primary(struct ask *ask);
+
+/* Completes a new record from a request: "replicas", and the cell in the member `other`. `record`
+ * has its name. False: they are not valid. */
+bool move_read(const json_t *json, const char *other, struct migration *record);
+
+/* target.c: gives up an arrival without the source's word. */
+void move_discard(struct ask *ask, const struct move *move);
+
+/* upkeep.c */
+void moves_upkeep(struct cell *cell);
+
+#endif

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * target.c: the requests in the cell that receives a volume; see migration.h.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/registry/invitation.h"
+#include "io/json.h"
+#include "node/cell/machines/certificates.h"
+#include "node/cell/maintenance.h"
+#include "node/cell/migration/private.h"
+#include "node/discovery/pointer.h"
+#include "node/discovery/ring_peer.h"
+
+#define ROOM_EXTRA   (UINT64_C(64) << 20) /* bytes, beside the volume and a quarter for its log */
+#define VIEWS_UNSEEN (UINT64_C(1) << 20)  /* more than the source has made since the offer */
+
+void migration_code_digest(const uint8_t secret[16], char out[65])
+{
+    uint8_t text[sizeof MIGRATION_CODE_PREFIX + INVITATION_SECRET];
+    memcpy(text, MIGRATION_CODE_PREFIX, sizeof MIGRATION_CODE_PREFIX);
+    memcpy(text + sizeof MIGRATION_CODE_PREFIX, secret, INVITATION_SECRET);
+    certificate_digest(text, sizeof text, out);
+}
+
+/* --- admitting --- */
+
+struct admission {
+    struct edit edit; /* first */
+    struct ask *ask;
+    const json_t *offer;
+    struct registry_read read;
+    char key[REGISTRY_KEY_MAX + 1]; /* of the invitation */
+    struct record_invite invite;
+    uint64_t invite_revision;
+    struct arena arena;
+    struct record_volume volume;
+    struct contract contract;
+    struct migration record;
+    struct store_error why;
+};
+
+static void admitted(struct edit *edit, enum err err)
+{
+    struct admission *admission = (struct admission *)edit;
+    if (err == OK) {
+        journal("volume %s: it begins to arrive from the cell '%s'", admission->record.name,
+                admission->record.other.name);
+        ask_done(admission->ask);
+    } else if (admission->why.text[0]) {
+        ask_fail(admission->ask, err, "%s", admission->why.text);
+    } else if (admission->ask) {
+        ask_fail_registry(admission->ask, err);
+    }
+    arena_free(&admission->arena);
+    free(admission);
+}
+
+/* The request has been answered otherwise. */
+static void drop(struct admission *admission)
+{
+    admission->ask = NULL;
+    admitted(&admission->edit, ERR_FAILED);
+}
+
+static enum err read_offer(struct admission *admission)
+{
+    struct contract_fault fault;
+    const json_t *hex = json_object_get(admission->offer, "record");
+    size_t size = json_string_length(hex) / 2 + 1;
+    struct bytes value = ring_unhex(hex, arena_alloc(&admission->arena, size), size);
+    struct ring_location *source = &admission->record.other;
+    if (!value.data || record_decode_volume(value, &admission->arena, &admission->volume) != OK ||
+        !pointer_read(json_object_get(admission->offer, "source"), source) ||
+        memcmp(source->subject, admission->volume.identity.uuid, 16) != 0 ||
+        json_get_integer(admission->offer, "view") <= 0)
+        return err_say(&admission->why, ERR_USAGE, "The request does not describe a volume.");
+    if (contract_parse(admission->volume.contract, &admission->contract, &fault) != OK ||
+        migration_refuses(&admission->contract))
+        return err_say(&admission->why, ERR_NOTSUP,
+                       "The cell '%s' cannot take a volume with this contract; upgrade it.",
+                       admission->edit.cell->file.name);
+    memcpy(admission->record.name, admission->volume.name, sizeof admission->record.name);
+    return OK;
+}
+
+static enum err check_names(struct admission *admission)
+{
+    const struct cell *cell = admission->edit.cell;
+    const char *name = admission->volume.name;
+    const struct cell_volume *same = volume_of(cell, admission->volume.identity.uuid);
+    const struct cell_volume *namesake = volume_named(cell, name);
+    if (memcmp(admission->record.other.cell, cell->file.uuid, sizeof cell->file.uuid) == 0)
+        return err_say(&admission->why, ERR_USAGE,
+                       "The code is of the cell that has the volume. Run pactfs invite --volume in "
+                       "the cell that shall receive it.");
+    if (move_arrives(move_of(cell, admission->volume.identity.uuid)))
+        return err_say(&admission->why, ERR_BUSY,
+                       "The cell '%s' is still receiving '%s' from an earlier move. Try again in a "
+                       "moment, or see there: pactfs volume show %s",
+                       cell->file.name, name, name);
+    if ((same && same->revision && !view_is_away(&same->view)) ||
+        (namesake && namesake != same && !namesake->record.deleted))
+        return err_say(&admission->why, ERR_EXIST,
+                       "The cell '%s' has a volume '%s' already. Delete that one, or move it away.",
+                       cell->file.name, name);
+    if (!same && cell->volume_count >= CELL_VOLUMES_MAX)
+        return err_say(&admission->why, ERR_LIMIT,
+                       "The cell '%s' has %u volumes, the most of this version.", cell->file.name,
+                       CELL_VOLUMES_MAX);
+    return OK;
+}
+
+static enum err place(struct admission *admission, struct view *chosen)
+{
+    const struct cell *cell = admission->edit.cell;
+    struct placement_node nodes[CELL_NODES_MAX];
+    uint64_t bytes = (uint64_t)json_get_integer(admission->offer, "bytes");
+    uint32_t wanted = admission->contract.replicas, running = 0;
+    struct placement p = {.nodes = nodes, .wanted = wanted, .room = bytes + bytes / 4 + ROOM_EXTRA};
+    p.node_count = nodes_for_placement(cell, &admission->contract, nodes);
+    for (uint32_t i = 0; i < p.node_count; i++)
+        running += nodes[i].alive && !nodes[i].leaving;
+    placement_begin(&p);
+    if (running < wanted)
+        return err_say(&admission->why, ERR_NO_VIEW,
+                       "The volume '%s' has %u replicas, and the cell '%s' has %u running node%s. "
+                       "Let more machines join it, or first: pactfs volume set %s replicas=%u",
+                       admission->volume.name, wanted, cell->file.name, running,
+                       running == 1 ? "" : "s", admission->volume.name, running);
+    if (p.count < wanted)
+        return err_say(&admission->why, ERR_NOSPC,
+                       "The volume '%s' needs %llu MiB of free space on each of %u nodes, and in "
+                       "the cell '%s' only %u have that.",
+                       admission->volume.name, (unsigned long long)(p.room >> 20), wanted,
+                       cell->file.name, p.count);
+    for (uint32_t i = 0; i < p.count; i++)
+        view_add(chosen, p.replicas[i]); /* sorts them */
+    return OK;
+}
+
+static void answer_check(struct admission *admission, const struct view *chosen)
+{
+    struct ring_location here;
+    if (move_here(admission->ask, admission->volume.identity.uuid, &here)) {
+        json_t *replicas = json_array();
+        for (uint32_t i = 0; i < chosen->count; i++)
+            json_array_append_new(replicas, json_number(chosen->members[i]));
+        ask_finish(admission->ask, json_pack("{s:b, s:o, s:o}", "ok", 1, "target",
+                                             pointer_json(&here), "replicas", replicas));
+    }
+    drop(admission);
+}
+
+static void put_volume(struct admission *admission)
+{
+    struct edit *edit = &admission->edit;
+    struct record_volume volume = admission->volume;
+    const uint8_t *uuid = volume.identity.uuid;
+    const struct cell_volume *old = volume_of(edit->cell, uuid);
+    const struct view away = view_away((uint64_t)json_get_integer(admission->offer, "view"), 0);
+    char key[REGISTRY_KEY_MAX + 1], digits[33];
+    volume.made_by = edit->cell->file.node;
+    volume.deleted = 0;
+    volume.move = (struct replica_move){0};
+    volume.replica_count = admission->record.count;
+    memcpy(volume.replicas, admission->record.replicas, sizeof volume.replicas);
+    edit_expect(edit, record_key_uuid(key, "volume", uuid), old ? old->revision : 0);
+    edit_put(edit, key, record_encode_volume(&volume, &edit->arena));
+    edit_put(edit, record_key_uuid(key, "view", uuid), record_encode_view(&away, &edit->arena));
+    if (old && old->revision && !old->record.deleted)
+        return; /* it has not been retired since it left, and has its name still */
+    record_uuid_print(uuid, digits);
+    edit_expect(edit, record_key_text(key, "name", volume.name), 0);
+    edit_put_text(edit, key, digits);
+}
+
+static enum err admit_make(struct edit *edit)
+{
+    struct admission *admission = (struct admission *)edit;
+    const uint8_t *uuid = admission->volume.identity.uuid;
+    char key[REGISTRY_KEY_MAX + 1];
+    enum err err = check_names(admission);
+    if (err != OK)
+        return err;
+    char *credentials =
+        allocated(json_dumps(json_object_get(admission->ask->json, "credentials"), JSON_COMPACT));
+    admission->invite.used = true;
+    admission->record.changed = cell_wall(edit->cell);
+    edit_expect(edit, admission->key, admission->invite_revision);
+    edit_put(edit, admission->key, record_encode_invite(&admission->invite, &edit->arena));
+    put_volume(admission);
+    edit_put_text(edit, record_key_uuid(key, MIGRATION_LINK, uuid), credentials);
+    move_put(edit, MIGRATION_IN, &admission->record);
+    free(credentials);
+    return OK;
+}
+
+static enum err read_move(struct admission *admission)
+{
+    json_t *json = admission->ask->json;
+    struct migration *record = &admission->record;
+    json_object_set(json, "source", json_object_get(admission->offer, "source"));
+    record->ticket = (uint64_t)json_get_integer(json, "ticket");
+    record->serial = (uint64_t)json_get_integer(json_object_get(json, "credentials"), "serial");
+    bool sound = record->ticket && record->serial && move_read(json, "source", record);
+    for (uint32_t i = 0; sound && i < record->count; i++)
+        sound = cell_node(admission->edit.cell, record->replicas[i]) != NULL;
+    return sound ? OK : err_say(&admission->why, ERR_USAGE, "The request describes no move.");
+}
+
+static enum err check_code(struct admission *admission, const struct registry_read *read)
+{
+    const struct cell *cell = admission->edit.cell;
+    if (read->err != OK)
+        return ERR_REGISTRY;
+    if (read->count != 1 || record_decode_invite(read->items[0].value, &admission->invite) != OK ||
+        admission->invite.expires < cell_wall(cell))
+        return err_say(&admission->why, ERR_PERM,
+                       "The code is not known in its cell, or has expired. Get another there: "
+                       "pactfs invite --volume");
+    admission->invite_revision = read->items[0].revision;
+    if (admission->invite.used)
+        return err_say(&admission->why, ERR_PERM,
+                       "The code was used already, and is good for one move. Get another in the "
+                       "cell '%s': pactfs invite --volume",
+                       cell->file.name);
+    return OK;
+}
+
+static void code_read(struct registry_read *read)
+{
+    struct admission *admission = read->ctx;
+    bool checks = json_get_true(admission->ask->json, "check"); /* MN1 */
+    struct view chosen = {.count = 0};
+    enum err err = check_code(admission, read);
+    if (err == OK && !move_possible(admission->ask)) {
+        drop(admission);
+        return;
+    }
+    if (err == OK)
+        err = read_offer(admission);
+    if (err == OK)
+        err = check_names(admission);
+    if (err == OK)
+        err = checks ? place(admission, &chosen) : read_move(admission);
+    if (err != OK)
+        admitted(&admission->edit, err);
+    else if (checks)
+        answer_check(admission, &chosen);
+    else
+        edit_begin(&admission->edit);
+}
+
+void request_volume_admit(struct ask *ask)
+{
+    struct cell *cell = ask->cell;
+    const char *text = json_get_string(ask->json, "secret");
+    uint8_t secret[INVITATION_SECRET];
+    char digest[65];
+    if (!text || !record_uuid(text, secret)) {
+        ask_fail(ask, ERR_USAGE, "The request has no 'secret'.");
+        return;
+    }
+    struct admission *admission = edit_new(sizeof *admission, cell, admit_make, admitted);
+    admission->ask = ask;
+    admission->offer = json_object_get(ask->json, "offer");
+    arena_init(&admission->arena);
+    migration_code_digest(secret, digest);
+    admission->read =
+        (struct registry_read){.key = record_key_text(admission->key, "invite", digest),
+                               .done = code_read,
+                               .ctx = admission};
+    cell->registry->ops->read(cell->registry, &admission->read);
+}
+
+/* --- giving up --- */
+
+struct discarding {
+    struct edit edit; /* first */
+    struct ask *ask;
+    const struct move *move;
+};
+
+static enum err discard_make(struct edit *edit)
+{
+    const struct move *move = ((const struct discarding *)edit)->move;
+    if (!move_arrives(move))
+        return ERR_BUSY;
+    struct migration record = move->in;
+    record.state = MIGRATION_CANCELLED;
+    record.changed = cell_wall(edit->cell);
+    move_put(edit, MIGRATION_IN, &record);
+    return OK;
+}
+
+static void discarded(struct edit *edit, enum err err)
+{
+    struct discarding *discarding = (struct discarding *)edit;
+    const struct migration *record = &discarding->move->in;
+    if (err == OK)
+        ask_finish(discarding->ask, json_pack("{s:b, s:b, s:s}", "ok", 1, "discarded", 1, "cell",
+                                              record->other.name));
+    else if (err == ERR_BUSY)
+        ask_fail(discarding->ask, ERR_CONFLICT,
+                 "The move has just ended. See where the volume is: pactfs where %s", record->name);
+    else
+        ask_fail_registry(discarding->ask, err);
+    free(discarding);
+}
+
+void move_discard(struct ask *ask, const struct move *move)
+{
+    if (!json_get_true(ask->json, "force")) {
+        ask_fail(ask, ERR_USAGE,
+                 "Only the cell '%s', which '%s' comes from, can cancel the move: run this command "
+                 "there. If that cell is lost for good, --force discards what has arrived.",
+                 move->in.other.name, move->in.name);
+        return;
+    }
+    struct discarding *discarding =
+        edit_new(sizeof *discarding, ask->cell, discard_make, discarded);
+    discarding->ask = ask;
+    discarding->move = move;
+    edit_begin(&discarding->edit);
+}
+
+/* --- the other cell is lost --- */
+
+void migration_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next)
+{
+    const uint8_t *uuid = volume->record.identity.uuid;
+    const struct move *move = move_of(edit->cell, uuid);
+    bool arrives = move_arrives(move);
+    if (!arrives && !move_forwards(move)) {
+        move_expect(edit, MIGRATION_IN, uuid);
+        move_expect(edit, MIGRATION_OUT, uuid);
+        return;
+    }
+    struct migration record = arrives ? move->in : move->out;
+    if (arrives)
+        next->lapse = next->number += VIEWS_UNSEEN;
+    record.state = arrives ? MIGRATION_DONE : MIGRATION_CANCELLED;
+    record.other.number = arrives ? next->number - 1 : 0;
+    record.changed = cell_wall(edit->cell);
+    move_put(edit, arrives ? MIGRATION_IN : MIGRATION_OUT, &record);
+}

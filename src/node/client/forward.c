@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * forward.c: see forward.h.
+ */
+#include "node/client/forward.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/client/routing/relocate.h"
+#include "core/migration/migration.h"
+#include "io/json.h"
+#include "io/json_name.h"
+#include "node/client/connection.h"
+
+#define EAGER_NS  UINT64_C(5000000000) /* so long after a move, the nodes are asked at each tick */
+#define AGAIN_NS  UINT64_C(1000000000)
+#define SEARCH_NS UINT64_C(10000000000) /* between two, while the cell does not answer */
+
+static uint64_t now_of(const struct connection *connection)
+{
+    return connection->env->ops->mono_ns(connection->env);
+}
+
+const char *forward_volume(const struct connection *connection)
+{
+    return connection->forward.volume[0] ? connection->forward.volume : connection->volume;
+}
+
+/* MG5 */
+static bool leads_on(const struct connection *connection, const struct ring_location *pointer)
+{
+    uint64_t passed = connection->remote ? remote_passed(connection->remote) : 0;
+    return migration_follows(connection->forward.followed, pointer) &&
+           migration_follows(passed, pointer);
+}
+
+/* A connection that has only read the files of the pointer's cell; NULL with a sentence. A session
+ * goes on only with the same rights, because the mount was set up for those. */
+static struct connection *open_in(const struct connection *connection,
+                                  const struct ring_location *pointer, struct store_error *why)
+{
+    char home[HOME_PATH_MAX];
+    if (pointer_home(pointer, connection->home, home, why) != OK)
+        return NULL;
+    struct connection *other = zalloc(sizeof *other);
+    other->home = home;
+    other->env = connection->env;
+    enum err err = connection_open(other);
+    other->home = NULL;
+    *why = other->error;
+    if (err == OK && connection->remote &&
+        (other->guest != connection->guest || other->judged != connection->judged))
+        err = err_say(why, ERR_PERM,
+                      "this machine has joined the cell '%s' with other rights than it mounted the "
+                      "volume with (invite --uid or --guest). Let it join with the same",
+                      pointer->name);
+    if (err == OK)
+        return other;
+    connection_free(other);
+    free(other);
+    return NULL;
+}
+
+static void remember(const struct connection *connection, const struct ring_location *pointer)
+{
+    const struct ring_location *kept =
+        strcmp(connection->forward.home, connection->home) == 0 ? NULL : pointer;
+    char uuid[RECORD_NAME_MAX];
+    pointer_volume(pointer, connection->volume, uuid);
+    pointer_remember(connection->home, connection->volume, kept);
+    pointer_remember(connection->home, uuid, kept);
+}
+
+static void relocate(struct connection *connection, const struct ring_location *pointer)
+{
+    const struct cell_file *file = connection->file;
+    connection->replica_count = 0;
+    for (uint32_t i = 0; i < file->node_count && i < GROUP_MAX; i++) /* each knows the view */
+        connection->replicas[connection->replica_count++] = file->nodes[i].number;
+    remote_relocate(connection->remote, connection->net, pointer->number, file->node);
+    remote_nodes(connection->remote, connection->replicas, connection->replica_count);
+    if (connection->refused || connection->deletion.deleted)
+        remote_hope(connection->remote);
+    connection->refused = false;
+    connection->deletion = (struct deletion){.deleted = false};
+}
+
+static bool follow(struct connection *connection, const struct ring_location *pointer)
+{
+    struct forward *forward = &connection->forward;
+    struct store_error why = {""};
+    char trouble[sizeof forward->trouble];
+    struct connection *other = open_in(connection, pointer, &why);
+    bool followed = other && connection_switch(connection, other, &why) == OK;
+    if (other)
+        connection_free(other);
+    free(other);
+    if (!followed) {
+        snprintf(trouble, sizeof trouble, "the volume '%s' has moved to the cell '%s', but %.480s",
+                 connection->volume, pointer->name, why.text);
+        if (connection->remote && strcmp(trouble, forward->trouble) != 0)
+            connection_say(connection, "%s", trouble);
+        memcpy(forward->trouble, trouble, sizeof trouble);
+        return false;
+    }
+    forward->followed = pointer->number;
+    forward->followed_ns = now_of(connection);
+    forward->away_ns = 0;
+    forward->trouble[0] = '\0';
+    forward->searched_ns = 0;
+    pointer_volume(pointer, forward_volume(connection), forward->volume);
+    if (connection->remote)
+        relocate(connection, pointer);
+    remember(connection, pointer);
+    connection_say(connection, "the volume '%s' has moved to the cell '%s'; this machine follows",
+                   connection->volume, pointer->name);
+    return true;
+}
+
+bool forward_holds(struct connection *connection, const char *volume, const json_t *answer)
+{
+    struct forward *forward = &connection->forward;
+    if (connection->closing)
+        return false;
+    if (!answer) {
+        if (connection->remote && forward->searched_ns &&
+            now_of(connection) - forward->searched_ns < SEARCH_NS)
+            return false;
+        forward->searched_ns = now_of(connection);
+        forward->search = pointer_search_begin(forward->home, volume);
+        return forward->search != NULL;
+    }
+    if (json_get_true(answer, "ok")) {
+        forward->trouble[0] = '\0';
+        pointer_remember(forward->home, volume, NULL); /* it is here, or the name is in use again */
+        return false;
+    }
+    forward->pending = pointer_read(json_object_get(answer, "moved"), &forward->next) &&
+                       leads_on(connection, &forward->next);
+    /* The new cell may take a moment longer than the old one to learn of the decision. */
+    bool early = !connection->remote && forward->followed && json_object_get(answer, "migration") &&
+                 now_of(connection) - forward->followed_ns < EAGER_NS;
+    forward->again = early && !forward->pending;
+    return forward->pending || forward->again;
+}
+
+enum forward_step forward_tick(struct connection *connection)
+{
+    struct forward *forward = &connection->forward;
+    if (forward->again) {
+        forward->again = false;
+        return FORWARD_FOLLOWED;
+    }
+    if (forward->search && !pointer_search_over(forward->search))
+        return FORWARD_WAITS;
+    if (forward->search) {
+        bool found = pointer_search_end(forward->search, &forward->next);
+        forward->search = NULL;
+        if (!found)
+            return FORWARD_FAILED;
+    } else if (!forward->pending) {
+        return FORWARD_IDLE;
+    }
+    forward->pending = false;
+    return leads_on(connection, &forward->next) && follow(connection, &forward->next)
+               ? FORWARD_FOLLOWED
+               : FORWARD_FAILED;
+}
+
+bool forward_due(struct connection *connection, uint64_t now)
+{
+    struct forward *forward = &connection->forward;
+    if (!remote_is_away(connection->remote)) {
+        forward->away_ns = 0;
+        return false;
+    }
+    if (!forward->away_ns)
+        forward->away_ns = now;
+    if (now - forward->away_ns > EAGER_NS && now - forward->asked_ns < AGAIN_NS)
+        return false;
+    forward->asked_ns = now;
+    return true;
+}
+
+void forward_asked(struct connection *connection, uint32_t from, const struct message *message)
+{
+    struct store_error why = {""};
+    struct ring_location pointer;
+    json_t *question = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    bool valid = pointer_read(json_object_get(question, "can_follow"), &pointer);
+    json_decref(question);
+    if (!valid)
+        return;
+    struct connection *other = open_in(connection, &pointer, &why);
+    json_t *answer = json_pack("{s:s, s:I, s:b, s:o}", "request", "migration-follows", "poll",
+                               (json_int_t)message->serial, "can", other != NULL, "why",
+                               json_name(other ? "" : why.text));
+    char *text = allocated(json_dumps(answer, JSON_COMPACT));
+    const struct message call = {.kind = MESSAGE_CALL, .text = bytes_from(text)};
+    /* If it is lost, the move is refused, and can be tried again. */
+    (void)wire_send(connection->net, from, &call, NULL, 0, &connection->arena);
+    free(text);
+    json_decref(answer);
+    if (other)
+        connection_free(other);
+    free(other);
+}
+
+void forward_stop(struct connection *connection)
+{
+    struct forward *forward = &connection->forward;
+    if (forward->search)
+        pointer_search_end(forward->search, &forward->next);
+    forward->search = NULL;
+    forward->pending = forward->again = false;
+}

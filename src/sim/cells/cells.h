@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cells.h: what the files of the system "cells" share: one volume that moves round a circle of
+ * cells (core/migration). Each cell is a cluster of the system "primary" with a registry of its
+ * own. The first one founds the volume and has the clients, and the volume ends there.
+ *
+ *     system_cells.c   the system, its clients' pointers, and the invariants between cells
+ *     cells_node.c     a node: departure and arrival around the production replica manager
+ *     cells_moves.c    the operator, who begins and cancels moves, and the faults at each step
+ *
+ * Invariants
+ *   CL1  At most one cell has a view that is not away, and only its nodes serve.
+ *   CL2  A node hears of its cell's records only by a watch, and a client of a pointer only while
+ *        it reaches a node of that cell.
+ */
+#ifndef PACTFS_SIM_CELLS_H
+#define PACTFS_SIM_CELLS_H
+
+#include "core/migration/migration.h"
+#include "sim/cluster/cluster.h"
+
+#define CELLS_MAX 3u
+
+/* What a node has just done in a move; a fault can strike after each. */
+enum cells_step {
+    STEP_COPYING,
+    STEP_DRAINING,
+    STEP_QUIESCING,
+    STEP_FROZEN,
+    STEP_VOTING,
+    STEP_DECIDING,
+    STEP_DECIDED,
+    STEP_TOLD,
+    STEP_ARRIVED,
+    STEP_DONE,
+    CELLS_STEPS
+};
+
+struct cells;
+
+struct cells_client {
+    struct cells *cells;
+    struct cluster_agent *agent;
+    uint32_t cell;     /* that it speaks to */
+    uint64_t followed; /* the number of the last pointer */
+    struct env_timer timer;
+};
+
+struct cells_operator {
+    struct env_timer timer, repair;
+    struct registry *registries[CELLS_MAX];
+    struct registry_change change;
+    struct migration_swap swap;
+    bool busy, cancels;
+    uint64_t next_move, serial;
+    /* the fault of this move */
+    enum cells_step step;        /* CELLS_STEPS: it has struck, or there is none */
+    struct cluster_node *struck; /* it is due there */
+    struct cluster *deaf; /* some of its nodes are cut off from the registry until `repair` */
+    uint64_t parted;      /* these nodes are partitioned until then */
+};
+
+struct cells {
+    struct system system;  /* comes first */
+    uint32_t count, nodes; /* of cells; of the nodes of each */
+    struct store_identity identity;
+    struct cluster *clusters[CELLS_MAX];
+    struct cells_client clients[SCENARIO_CLIENTS_MAX];
+    struct cells_operator operator;
+    uint32_t holder; /* as of `revisions` */
+    uint64_t revisions;
+    const char *unrest; /* why it was not at rest, when that was asked last */
+};
+
+extern const struct rm_ops cells_node;
+
+static inline uint32_t cell_of_node(const struct cells *cells, uint32_t number)
+{
+    return (number - CLUSTER_FIRST) / cells->nodes; /* `count` or more: a client */
+}
+
+/* A record as the cell's registry has it; NULL: there is none. */
+const struct migration *cells_record(const struct cells *cells, uint32_t cell,
+                                     const char *direction, struct migration *out);
+/* The cell whose view is not away; `count`: none is. */
+uint32_t cells_holder(const struct cells *cells);
+/* Grows with each view of any cell. */
+uint64_t cells_view_revisions(const struct cells *cells);
+
+void moves_begin(struct cells *cells);
+void moves_end(struct cells *cells);
+/* The node has taken this step. */
+void moves_step(struct cells *cells, struct cluster_node *node, enum cells_step step);
+/* Between two events: a fault that is due strikes. */
+void moves_stepped(struct cells *cells);
+/* NULL: no move is under way, and the volume is in the first cell. */
+const char *moves_unrest(const struct cells *cells);
+
+#endif

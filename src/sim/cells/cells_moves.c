@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cells_moves.c: the operator of the system "cells" moves the volume to the next cell, again and
+ * again. It writes the records that node/cell/migration writes. For each move it draws a step, and
+ * a fault strikes right after the first node that takes it.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/registry/records.h"
+#include "sim/cells/cells.h"
+
+#define MS       UINT64_C(1000000)
+#define TICK_NS  (40 * MS)
+#define OPERATOR 63u /* its number at the registries */
+
+static struct run *run_of(const struct cells *cells)
+{
+    return cells->system.run;
+}
+
+static uint64_t option(const struct cells *cells, const char *key, uint64_t otherwise)
+{
+    return scenario_option_number(run_of(cells)->scenario, key, otherwise);
+}
+
+/* --- the registries, from outside --- */
+
+static uint64_t peek(const struct cells *cells, uint32_t cell, const char *kind,
+                     struct bytes *value)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    uint64_t revision;
+    record_key_uuid(key, kind, cells->identity.uuid);
+    return sim_registry_peek(cells->clusters[cell]->registry, key, value, &revision) ? revision : 0;
+}
+
+static uint64_t revision_of(const struct cells *cells, uint32_t cell, const char *kind)
+{
+    struct bytes value;
+    return peek(cells, cell, kind, &value);
+}
+
+uint64_t cells_view_revisions(const struct cells *cells)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < cells->count; i++)
+        sum += revision_of(cells, i, "view");
+    return sum;
+}
+
+const struct migration *cells_record(const struct cells *cells, uint32_t cell,
+                                     const char *direction, struct migration *out)
+{
+    struct bytes value;
+    return peek(cells, cell, direction, &value) && migration_decode(value, out) == OK ? out : NULL;
+}
+
+static bool is_in(const struct migration *record, enum migration_state state)
+{
+    return record && record->state == state;
+}
+
+uint32_t cells_holder(const struct cells *cells)
+{
+    uint32_t holder = cells->count;
+    for (uint32_t i = 0; i < cells->count; i++) {
+        struct view view;
+        if (!cluster_view(cells->clusters[i], &view) || view_is_away(&view))
+            continue;
+        if (holder < cells->count)
+            run_broken(run_of(cells), "one cell", "cells %u and %u both have a view", holder, i);
+        holder = i;
+    }
+    return holder;
+}
+
+/* --- beginning, admitting, cancelling --- */
+
+static void written(struct registry_change *change)
+{
+    struct cells *cells = change->ctx;
+    cells->operator.busy = false; /* the next tick sees what came of it */
+}
+
+/* As a node does it: on the condition that the record and the view are as they were read. */
+static void write_record(struct cells *cells, uint32_t cell, const char *direction,
+                         const struct migration *record, const struct view *view)
+{
+    struct cells_operator *op = &cells->operator;
+    char key[REGISTRY_KEY_MAX + 1], view_key[REGISTRY_KEY_MAX + 1];
+    uint8_t buffer[MIGRATION_MAX] = {0};
+    struct arena arena;
+    arena_init(&arena);
+    const struct registry_condition conditions[] = {
+        {record_key_uuid(key, direction, cells->identity.uuid),
+         revision_of(cells, cell, direction)},
+        {record_key_uuid(view_key, "view", cells->identity.uuid),
+         revision_of(cells, cell, "view")}};
+    const struct registry_write writes[] = {
+        {key, migration_encode(record, buffer), false},
+        {view_key, view ? record_encode_view(view, &arena) : (struct bytes){NULL, 0}, false}};
+    op->busy = true;
+    op->change = (struct registry_change){.conditions = conditions,
+                                          .condition_count = 2,
+                                          .writes = writes,
+                                          .write_count = view ? 2 : 1,
+                                          .done = written,
+                                          .ctx = cells};
+    op->registries[cell]->ops->change(op->registries[cell], &op->change);
+    op->change.conditions = NULL; /* they have been copied */
+    op->change.writes = NULL;
+    arena_free(&arena);
+}
+
+static void begin_move(struct cells *cells, uint32_t from, const struct migration *last)
+{
+    struct cells_operator *op = &cells->operator;
+    struct run *run = run_of(cells);
+    uint32_t to = (from + 1) % cells->count;
+    struct migration record = {
+        .state = MIGRATION_COPYING,
+        .ticket = last ? last->ticket + 1 : 1,
+        .name = "volume",
+        .other = {.cell = {(uint8_t)to}, .name = "cell", .address_count = 1, .addresses = {"a:1"}},
+        .count = cells->nodes,
+        .serial = ++op->serial};
+    memcpy(record.other.subject, cells->identity.uuid, sizeof record.other.subject);
+    memcpy(record.replicas, cells->clusters[to]->assigned, sizeof record.replicas);
+    bool strikes = !run->healed && run_below(run, 100) < option(cells, "step-faults", 0);
+    op->step = strikes ? (enum cells_step)run_below(run, CELLS_STEPS) : CELLS_STEPS;
+    op->cancels = false;
+    run_say(run, "operator", "moves the volume from cell %u to cell %u", from, to);
+    write_record(cells, from, MIGRATION_OUT, &record, NULL);
+}
+
+static void admit(struct cells *cells, uint32_t from, const struct migration *out)
+{
+    struct migration record = *out;
+    struct view view;
+    record.other.cell[0] = (uint8_t)from;
+    INVARIANT(cluster_view(cells->clusters[from], &view));
+    view = view_away(view.number, 0);
+    write_record(cells, out->other.cell[0], MIGRATION_IN, &record, &view);
+}
+
+static void cancel(struct cells *cells, uint32_t from, const struct migration *out)
+{
+    struct cells_operator *op = &cells->operator;
+    migration_cancel(&op->swap, out, revision_of(cells, from, MIGRATION_OUT));
+    op->swap.change = (struct registry_change){.done = written, .ctx = cells};
+    op->busy = true;
+    op->cancels = false;
+    migration_swap(op->registries[from], &op->swap);
+}
+
+static void operate(struct cells *cells)
+{
+    struct cells_operator *op = &cells->operator;
+    struct run *run = run_of(cells);
+    struct migration records[2];
+    uint32_t from = cells_holder(cells);
+    if (op->busy || from == cells->count)
+        return;
+    const struct migration *out = cells_record(cells, from, MIGRATION_OUT, &records[0]);
+    const struct migration *in =
+        cells_record(cells, (from + 1) % cells->count, MIGRATION_IN, &records[1]);
+    bool copying = is_in(out, MIGRATION_COPYING), vacant = !is_in(in, MIGRATION_COPYING);
+    if (copying)
+        op->next_move = sim_now(run->sim) +
+                        (1 + run_below(run, 1000)) * option(cells, "moves-ms", 1000) * MS / 500;
+    if (copying && (op->cancels || (run->healed && from == 0)))
+        cancel(cells, from, out);
+    else if (copying && vacant && (!in || in->serial != out->serial))
+        admit(cells, from, out);
+    else if (!copying && vacant && (run->healed ? from != 0 : sim_now(run->sim) >= op->next_move))
+        begin_move(cells, from, out);
+}
+
+static void tick(struct env_timer *timer)
+{
+    struct cells *cells = OWNER(timer, struct cells, operator.timer);
+    struct env *env = cluster_env(cells->clusters[0]);
+    operate(cells);
+    env->ops->timer_start(env, timer, TICK_NS);
+}
+
+const char *moves_unrest(const struct cells *cells)
+{
+    struct migration record;
+    for (uint32_t i = 0; i < 2 * cells->count; i++)
+        if (cells_record(cells, i / 2, i % 2 ? MIGRATION_IN : MIGRATION_OUT, &record) &&
+            record.state == MIGRATION_COPYING)
+            return "a move is under way";
+    return cells_holder(cells) == 0 && !cells->operator.busy ? NULL : "the volume is not at home";
+}
+
+/* --- a fault at each step --- */
+
+static void repair(struct env_timer *timer)
+{
+    struct cells *cells = OWNER(timer, struct cells, operator.repair);
+    struct cells_operator *op = &cells->operator;
+    for (uint32_t i = 0; op->deaf && i < op->deaf->node_count; i++)
+        op->deaf->nodes[i].registry_fault = 0;
+    if (op->deaf)
+        cluster_registry_cuts(op->deaf);
+    if (op->parted)
+        sim_net_partition(run_of(cells)->sim, op->parted, false);
+    op->deaf = NULL;
+    op->parted = 0;
+}
+
+static void crash(struct cluster_node *node, uint64_t down_ns)
+{
+    struct env *env = cluster_env(node->cluster);
+    node_die(node, run_below(cluster_run(node->cluster), 2), "crashes");
+    env->ops->timer_start(env, &node->start_timer, down_ns);
+}
+
+/* `fault` as in cluster_node.registry_fault; `only` NULL: of all nodes. */
+static void cut_registry(struct cells *cells, struct cluster *cluster,
+                         const struct cluster_node *only, uint32_t fault)
+{
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        if (!only || only == &cluster->nodes[i])
+            cluster->nodes[i].registry_fault = fault;
+    cells->operator.deaf = cluster;
+    cluster_registry_cuts(cluster);
+}
+
+/* Returns what it was. */
+static const char *strike(struct cells *cells, struct cluster_node *node, uint64_t lasts)
+{
+    struct cells_operator *op = &cells->operator;
+    struct cluster *cluster = node->cluster;
+    struct run *run = run_of(cells);
+    switch (run_below(run, 7)) {
+    case 0:
+        crash(node, lasts);
+        return "crash of the node";
+    case 1:
+        for (uint32_t i = 0; i < cluster->node_count; i++)
+            crash(&cluster->nodes[i], lasts);
+        return "crash of its cell";
+    case 2:
+        op->parted = UINT64_C(1) << node->number;
+        cut_registry(cells, cluster, node, run_below(run, 4));
+        return "partition of the node";
+    case 3:
+        op->parted = ((UINT64_C(1) << cluster->node_count) - 1) << cluster->place.first;
+        return "partition of its cell";
+    case 4:
+        op->parted = UINT64_C(1) << cells->clusters[0]->agents[0].number;
+        return "partition of a client";
+    case 5:
+        cut_registry(cells, cluster, NULL, 2);
+        return "silence of its registry";
+    default:
+        cut_registry(cells, cluster, node, 2 * run_below(run, 2));
+        op->cancels = true;
+        operate(cells);
+        return "cancellation";
+    }
+}
+
+void moves_step(struct cells *cells, struct cluster_node *node, enum cells_step step)
+{
+    if (step == cells->operator.step && !cells->operator.struck)
+        cells->operator.struck = node;
+}
+
+void moves_stepped(struct cells *cells)
+{
+    static const char *const steps[CELLS_STEPS] = {"copying", "draining", "quiescing", "frozen",
+                                                   "voting",  "deciding", "decided",   "told",
+                                                   "arrived", "done"};
+    struct cells_operator *op = &cells->operator;
+    struct run *run = run_of(cells);
+    struct env *env = cluster_env(cells->clusters[0]);
+    struct cluster_node *node = op->struck;
+    enum cells_step step = op->step;
+    if (run->healed)
+        repair(&op->repair);
+    if (!node)
+        return;
+    op->struck = NULL;
+    op->step = CELLS_STEPS;
+    if (run->healed)
+        return;
+    uint64_t lasts = (20 + run_below(run, 3000)) * MS;
+    repair(&op->repair);
+    const char *fault = strike(cells, node, lasts);
+    run_say(run, "operator", "step %s: %s", steps[step], fault);
+    if (op->parted)
+        sim_net_partition(run->sim, op->parted, true);
+    env->ops->timer_start(env, &op->repair, lasts);
+}
+
+void moves_begin(struct cells *cells)
+{
+    struct cells_operator *op = &cells->operator;
+    struct env *env = cluster_env(cells->clusters[0]);
+    for (uint32_t i = 0; i < cells->count; i++)
+        op->registries[i] = sim_registry_open(cells->clusters[i]->registry, env, OPERATOR);
+    op->timer.fire = tick;
+    op->repair.fire = repair;
+    env->ops->timer_start(env, &op->timer, TICK_NS);
+}
+
+void moves_end(struct cells *cells)
+{
+    struct env *env = sim_env(run_of(cells)->sim);
+    env->ops->timer_stop(env, &cells->operator.timer);
+    env->ops->timer_stop(env, &cells->operator.repair);
+}
