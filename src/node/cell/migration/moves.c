@@ -93,7 +93,7 @@ void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16
     edit_expect(edit, record_key_uuid(key, direction, uuid), revision);
 }
 
-void move_put(struct edit *edit, const char *direction, const struct migration *record)
+void move_store(struct edit *edit, const char *direction, const struct migration *record)
 {
     char key[REGISTRY_KEY_MAX + 1];
     uint8_t buffer[MIGRATION_MAX] = {0};

@@ -51,7 +51,7 @@ struct move *move_named(const struct cell *cell, const char *name,
                         const struct cell_volume *volume);
 /* Into an edit: the record is as this node knows it / and is replaced. `move` may be NULL. */
 void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16]);
-void move_put(struct edit *edit, const char *direction, const struct migration *record);
+void move_store(struct edit *edit, const char *direction, const struct migration *record);
 /* This cell, for the volume. False: the request has been failed. */
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */

@@ -108,7 +108,7 @@ static enum err begin_make(struct edit *edit)
     record->changed = cell_wall(edit->cell);
     edit_expect(edit, record_key_uuid(key, "volume", record->other.subject), volume->revision);
     edit_expect(edit, record_key_uuid(key, "view", record->other.subject), volume->view_revision);
-    move_put(edit, MIGRATION_OUT, record);
+    move_store(edit, MIGRATION_OUT, record);
     return OK;
 }
 

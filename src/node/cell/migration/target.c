@@ -193,7 +193,7 @@ static enum err admit_make(struct edit *edit)
     edit_put(edit, admission->key, record_encode_invite(&admission->invite, &edit->arena));
     put_volume(admission);
     edit_put_text(edit, record_key_uuid(key, MIGRATION_LINK, uuid), credentials);
-    move_put(edit, MIGRATION_IN, &admission->record);
+    move_store(edit, MIGRATION_IN, &admission->record);
     free(credentials);
     return OK;
 }
@@ -292,7 +292,7 @@ static enum err discard_make(struct edit *edit)
     struct migration record = move->in;
     record.state = MIGRATION_CANCELLED;
     record.changed = cell_wall(edit->cell);
-    move_put(edit, MIGRATION_IN, &record);
+    move_store(edit, MIGRATION_IN, &record);
     return OK;
 }
 
@@ -345,5 +345,5 @@ void migration_rescue(struct edit *edit, const struct cell_volume *volume, struc
     record.state = arrives ? MIGRATION_DONE : MIGRATION_CANCELLED;
     record.other.number = arrives ? next->number - 1 : 0;
     record.changed = cell_wall(edit->cell);
-    move_put(edit, arrives ? MIGRATION_IN : MIGRATION_OUT, &record);
+    move_store(edit, arrives ? MIGRATION_IN : MIGRATION_OUT, &record);
 }
