@@ -441,6 +441,21 @@ static void a_slow_link_excludes_nobody(void **state)
         }
 }
 
+/* A chunk takes longer than the joiner would otherwise wait for its donor. */
+static void the_history_crosses_a_slow_link(void **state)
+{
+    (void)state;
+    begin(1);
+    struct program *a = join(1, CAST_FIFO);
+    say(a, 1, GROUP_MESSAGE_MAX / 2);
+    pass(100);
+    sim_net_bandwidth(world.sim, 2, 25000);
+    struct program *late = join(2, CAST_FIFO);
+    pass(60000);
+    assert_true(!late->ended && late->messages == 1 && late->set == a->set);
+    end();
+}
+
 static void a_slow_link_does_not_hide_a_crash(void **state)
 {
     (void)state;
@@ -521,6 +536,7 @@ int main(void)
         cmocka_unit_test(a_slow_reader_is_disconnected),
         cmocka_unit_test(a_slow_replica_slows_the_senders),
         cmocka_unit_test(a_slow_link_excludes_nobody),
+        cmocka_unit_test(the_history_crosses_a_slow_link),
         cmocka_unit_test(a_slow_link_does_not_hide_a_crash),
         cmocka_unit_test(a_partitioned_replica_acts_on_nothing),
         cmocka_unit_test(bad_frames_end_only_their_member),
