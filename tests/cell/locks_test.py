@@ -188,6 +188,7 @@ class Locks(Mounting):
         self.mounts[1].process.send_signal(signal.SIGCONT)
         self.assertEqual(b.ask('write', b.fd, 'late'), 'EIO')
         self.assertEqual(a.ask('write', a.fd, 'mine'), 4)
+        self.assertEqual(os.stat(os.path.join(self.mounts[1].where, 'file')).st_size, 4)  # else its kernel has nothing to copy
         for change in (('posix_fallocate', b.fd, 0, 100), ('ftruncate', b.fd, 1), ('copy_file_range', b.fd, b.fd, 2, 0, 2)):
             self.assertEqual(b.ask(*change), 'EIO', change)
         self.assertEqual(b.lock(fcntl.F_RDLCK), 'EIO')
