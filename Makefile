@@ -45,8 +45,8 @@ guest: ## what needs QEMU: mounts at boot, the NFS server, live migration
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
 
 bench: all ## measure beside the peers, and write docs/reference/benchmarks.md; needs root and an idle machine
-	@scripts/deps build test bench
-	@scripts/build $(BUILD) tests/cell/contention
+	@scripts/deps build test bench guest
+	@scripts/build $(BUILD) tests/cell/contention tests/cell/cell_tool
 	@bench/report.py $(BENCH)
 
 failover: all ## machines that fail, TRIALS of them (default 100), CELLS at a time: how long programs wait

@@ -30,6 +30,13 @@ SECTIONS = (
      ['bench/contention.py', '--seconds', '1', '--rounds', '1', '--svg', 'docs/pictures/contention.svg']),
     ('Blocking in 2PC and 3PC', 'Simulated seconds until the reachable volumes have resolved a transaction whose coordinator died, as median '
      '(maximum). In the last two columns the first volume is unreachable for 10 s.', ['bench/doubt.py', '--runs', '5']),
+    ('Moving a volume', "The longest call of eight writers and of a program that asks for a held lock, while the primary's replica moves; the fifth move is cancelled.\n"
+     'On `mirror` a new primary grants no lock for 6.5 s.',
+     'env PACTFS_SOAK=1 PACTFS_MOVES=5 PACTFS_PRESETS=strong,vm,mirror PACTFS=build/pactfs '
+     'CELL_TOOL=build/tests/cell/cell_tool tests/cell/move_test.py -k pauses'.split()),
+    ('Live migration', 'An emulated guest of 8 MiB writes, flushes and verifies its disk in rounds, while it migrates between two mounts of a `vm` volume or on a local\n'
+     'image. A killed primary dies within 150 ms of the start of the migration.',
+     'tests/guest/migration_test.py -k raw -k qcow2 -k local -k dead'.split()),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',

@@ -5,6 +5,7 @@
 #include "admin/volume_state.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "core/contract/explain.h"
 #include "core/membership/view.h"
@@ -116,6 +117,8 @@ const char *volume_move_phase(const json_t *move, char *buf, size_t size)
         snprintf(left, sizeof left, ", %llu s left", (answer_number(move, "left_ms") + 999) / 1000);
     if (answer_text(move, "waits_for")[0])
         snprintf(buf, size, "waiting for %s", answer_text(move, "waits_for"));
+    else if (strcmp(phase, "announcing") == 0)
+        snprintf(buf, size, "announcing the new node to the mounts%s", left);
     else if (answer_number(move, "total_bytes"))
         snprintf(buf, size, "%s: %s of %s%s", phase,
                  print_bytes(answer_number(move, "bytes"), done, sizeof done),

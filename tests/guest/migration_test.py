@@ -7,6 +7,8 @@ PACTFS_MIGRATIONS: how many for each image format, 20 by default. The primary is
 import array
 import os
 import random
+import re
+import shutil
 import signal
 import statistics
 import subprocess
@@ -15,11 +17,26 @@ import time
 import unittest
 
 from guest import has_kvm
-from vm.hosts import HERE, VOLUME, Hosts, commands, mm
+from vm.hosts import HERE, TOP, VOLUME, Hosts, commands, mm
 
 MIGRATIONS = int(os.environ.get('PACTFS_MIGRATIONS', 20))
 SLOTS, STRIDE, BATCH = 4096, 32 * 512, 8  # as in disk_check.c
 ROUND = r'^(round|WRONG|ERROR) (\d+)$'
+
+# A libvirtd with nothing but its QEMU driver, which shares no folder and no control group with this machine's. $1: the images.
+LIBVIRTD = '''
+hostname "$(basename "$PWD")"; mkdir -p etc drivers; chmod 777 .; umount -R /sys/fs/cgroup || true
+for folder in /run /srv /var/lib /var/log /var/cache; do mount -t tmpfs none $folder; done
+mkdir /srv/guests; mount --bind "$1" /srv/guests; mount --bind etc /etc/libvirt; mount --bind hosts /etc/hosts
+for file in passwd group; do { cat /etc/$file; sed -n 's/^no\\(body\\|group\\):/libvirt-qemu:/p' /etc/$file; } >$file; mount --bind $file /etc/$file; done
+ln -s /usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so drivers
+printf '%s\\n' "unix_sock_dir = '$PWD'" "auth_unix_rw = 'none'" "host_uuid = '$(cat /proc/sys/kernel/random/uuid)'" >etc/libvirtd.conf
+printf '%s\\n' 'security_driver = "none"' 'stdio_handler = "file"' 'cgroup_controllers = []' >etc/qemu.conf
+LIBVIRT_DRIVER_DIR=$PWD/drivers libvirtd & wait  # as process 1, this shell reaps the QEMUs that end
+'''
+DOMAIN = '''<domain type='qemu'><name>web</name><memory unit='MiB'>8</memory><os><type>hvm</type><kernel>%s</kernel></os><devices>
+<disk type='file'>%s<source file='/srv/guests/%s'/><target dev='vda' bus='virtio'/><address type='pci' bus='0' slot='4'/></disk>
+<serial type='file'><source path='/srv/serial'/></serial><controller type='usb' model='none'/><memballoon model='none'/></devices></domain>'''
 
 
 def figures(what, seconds):
@@ -193,6 +210,44 @@ class Migration(Hosts):
             mm.until(f'{command} prints {expected}', lambda: self.shell(host, command).splitlines() == expected or not expected)
         mm.until('the guest works on beta', lambda: said(self.beta).count('round') > 3)
         self.assertNotRegex(said(self.alpha) + said(self.beta), '(?s)WRONG|ERROR|round.*start')
+
+    def start_libvirtd(self, host):
+        with open(os.path.join(host.folder, 'hosts'), 'w', encoding='utf-8') as file:
+            file.writelines(f'{one.address} {one.name}\n' for one in self.hosts)
+        host.libvirtd = host.popen('unshare', '--mount', '--uts', '--pid', '--fork', '--mount-proc', '--kill-child', 'sh', '-ec', LIBVIRTD, 'sh', host.images, cwd=host.folder)
+        host.uri = f'qemu+unix:///system?socket={host.folder}/libvirt-sock'
+        mm.until('libvirtd listens', lambda: host.libvirtd.poll() is not None or os.path.exists(f'{host.folder}/libvirt-sock'))
+
+    @unittest.skipUnless(shutil.which('libvirtd') and shutil.which('virsh'), 'libvirt is not installed (scripts/deps guest)')
+    def test_libvirt(self):
+        def virsh(host, command):
+            return self.shell(host, f"export LIBVIRT_DEFAULT_URI='{host.uri}'; {command}")
+
+        def rounds(host):
+            said = self.shell(host, f'cat /proc/{host.libvirtd.pid}/root/srv/serial')
+            self.assertNotRegex(said, 'WRONG|ERROR|start [1-9]')
+            return [int(number) for number in re.findall(r'round (\d+)\n', said)]
+
+        self.create('qcow2')
+        os.chmod(self.machines.top, 0o755)
+        self.addCleanup(self.end_strays, *self.hosts)
+        for host in self.hosts:
+            self.start_libvirtd(host)
+        with open(os.path.join(TOP, 'docs/guides/virtual-machines.md'), encoding='utf-8') as page:
+            driver = re.search('<driver .*', page.read())[0]
+        with open(os.path.join(self.alpha.folder, 'web.xml'), 'w', encoding='utf-8') as file:
+            file.write(DOMAIN % (self.kernel, driver, self.name))
+        virsh(self.alpha, 'virsh create web.xml')
+        mm.until('the guest works', lambda: len(rounds(self.alpha)) > 3)
+        (_, migrate, _), = commands('virtual-machines.md', 'libvirt')
+        for source, target in (self.hosts, self.hosts[::-1]):
+            command = migrate.replace('qemu+ssh://beta/system', f"'{target.uri}'")
+            self.assertIn('Unsafe migration', virsh(source, f'! {command.replace("--unsafe", "")} 2>&1'))
+            virsh(source, command)
+            mm.until('the guest goes on', lambda: max(rounds(target), default=0) > max(rounds(source)) + 3)
+        flushed = max(rounds(self.alpha))
+        virsh(self.alpha, 'virsh destroy web')
+        self.check_image(self.beta, flushed)
 
 
 if __name__ == '__main__':

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """What the tests of virtual machines share: a cell with a `vm` volume, two hosts that mount it, and QEMU processes on them."""
+import contextlib
 import json
 import os
 import queue
@@ -143,5 +144,6 @@ class Hosts(unittest.TestCase):
         ours = set(mm.family_of(os.getpid()))
         for machine in machines:
             for pid in ours & set(map(int, mm.run('ip', 'netns', 'pids', machine.space).split())) - set(machine.agents()):
-                os.kill(pid, signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):  # it ended with its parent
+                    os.kill(pid, signal.SIGKILL)
                 mm.wait_gone(pid)
