@@ -28,7 +28,7 @@ link=1
 while read -r -u 3 line && [ $line -le 20 ]; do
     link=$(((link * 48271 + line) % 2147483647))
     echo $line $link; echo $link >&2; echo $link >&4; echo $line >&5
-    [ $line = $1 ] && until [ -e $2 ]; do sleep 1; done
+    [ $line = $1 ] && until [ -e $2 ]; do sleep 2; done
 done | cat
 cksum </tmp/scratch; id -u; grep -c : /proc/net/dev; grep ^Cap /proc/self/status
 exit 7
@@ -56,7 +56,7 @@ class Criu(unittest.TestCase):
     def submit(self, script, *words, prints=''):
         job = self.anna('/usr/local/bin/pactfs', 'run', '/srv/work/queue', '--checkpoint', 'criu', '--detach', '--',
                         'bash', '-c', script, 'job', *words).stdout.strip()
-        self.guest.good(f'until grep -qs {shlex.quote(prints)} /srv/work/queue/*/{job}/*/stdout; do sleep 0.5; done', 60)
+        self.guest.good(f'until grep -qs {shlex.quote(prints)} /srv/work/queue/*/{job}/*/stdout; do sleep 1; done', 60)
         return job
 
     def job(self, job):
@@ -72,22 +72,21 @@ class Criu(unittest.TestCase):
         for number in range(5):
             gate, line = f'/srv/work/gate{number}', 2 + 4 * number
             job = self.submit(CHAIN, str(line), gate, prints=f'^{line} ')
-            moves = 2 if number == 0 else 1  # a restored process can be saved again
-            for _ in range(moves):
-                before = self.job(job)['worker']
-                self.jobs('--move', job)
-                self.guest.good(f'until pactfs jobs /srv/work/queue {job} | grep -q running; do sleep 0.5; done', 60)
-                self.assertNotEqual(self.job(job)['worker'], before)
+            workers = [self.guest.good(f'sed -n "s/^worker //p" /srv/work/queue/waiting/{job}/attempt.1/status').strip()]
+            for _ in range(2 if number == 4 else 1):  # a restored process can be saved again
+                moved = json.loads(self.jobs('--move', job, '--json').stdout)
+                self.assertEqual((moved['state'], moved['moves'], moved['lost_attempts']), ('running', len(workers), 0))
+                self.assertNotEqual(moved['worker'], workers[-1])
+                workers.append(moved['worker'])
             self.guest.good(f'touch {gate}')
             self.assertEqual(self.outcome(job), unmoved)
-            state = self.job(job)
-            self.assertEqual((state['moves'], state['lost_attempts']), (moves, 0), self.guest.good('cat /root/work*.log'))
+            self.guest.good(f'cd /srv/work/queue/done/{job} && grep -x "moves {len(workers) - 1}" result/status && ! ls -d lost.*')
         self.guest.good('while ls /srv/work/queue/checkpoints | grep -q .; do sleep 0.5; done', 90)
 
     def test_failed_dump_leaves_it_running(self):
         for number, (setup, says) in enumerate((('exec 9>/srv/work/anna/lock; flock 9', 'drop the lock'),
                                                 ('(sleep 1000 &)', 'background process'),
-                                                ('exec 9</proc/1/stat 8</dev/ptmx', 'CRIU has failed'))):
+                                                ('cd /tmp; echo >a; ln a b; exec 9<a; rm a', 'CRIU has failed'))):
             with self.subTest(says):
                 gate = f'/srv/work/open{number}'
                 job = self.submit(f'{setup}; echo runs; until [ -e {gate} ]; do sleep 1; done; echo ends', prints='runs')

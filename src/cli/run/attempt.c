@@ -15,7 +15,7 @@
 #include "core/base/assert.h"
 #include "io/os/clock.h"
 
-#define POLL_MS  100
+#define POLL_MS  200
 #define SAVE_S   60u /* for a program to write its checkpoint */
 #define RETRY_S  60u /* after a failed checkpoint on a machine that is in use */
 #define FENCES   8   /* more attempts than this at a time are not a worker's doing */
@@ -258,6 +258,12 @@ static void on_restored(struct attempt *attempt)
         give_back(attempt, ENTRY_LOST, attempt->error.text); /* J7 */
 }
 
+static void on_criu_done(struct attempt *attempt)
+{
+    unlinkat(attempt->dir, "restoring", 0);
+    attempt->phase = PHASE_RUNNING;
+}
+
 static void on_criu_failed(struct attempt *attempt)
 {
     become_user(0);
@@ -310,7 +316,7 @@ static void on_event(struct attempt *attempt)
     else if (strcmp(line, "criu-failed") == 0)
         on_criu_failed(attempt);
     else if (strcmp(line, "criu-ok") == 0)
-        attempt->phase = PHASE_RUNNING;
+        on_criu_done(attempt);
     else if (attempt->phase == PHASE_SAVING)
         on_dumped(attempt);
     else
@@ -425,6 +431,8 @@ static bool make_directory(struct attempt *attempt, uint32_t resumes)
     if (mkdirat(job->dir, attempt->name, 0700) != 0 ||
         (attempt->dir = dir_open(job->dir, attempt->name)) < 0)
         return false;
+    if (resumes && job_uses_criu(&job->fields)) /* for `jobs --move` */
+        mknodat(attempt->dir, "restoring", S_IFREG | 0600, 0);
     int fd = file_open(attempt->dir, "status", O_WRONLY | O_CREAT | O_EXCL);
     bool good = fd >= 0 && fields_write(fd, &attempt->status);
     file_close(&fd);

@@ -12,7 +12,7 @@
 #include "admin/hint.h"
 #include "cli/run/queue.h"
 
-#define POLL_MS  20
+#define POLL_MS  50
 #define START_MS 3000 /* for a free worker to take the job */
 
 void add_machine_name(struct fields *fields, const char *key, const char *name)
@@ -83,15 +83,29 @@ static int await_checkpoint(struct job *job, int attempt, uint32_t number)
                     job->id);
 }
 
+static bool is_being_restored(const struct job *job)
+{
+    char name[JOB_NAME_MAX];
+    int dir = job_runs(job) ? dir_open(job->dir, job_latest(job, name)) : -1;
+    bool is = file_exists(dir, "restoring");
+    file_close(&dir);
+    return is;
+}
+
 static int report(struct job *job, bool as_json)
 {
-    json_t *json = NULL;
-    for (int waited = 0; waited < START_MS && !json_object_get(json, "worker"); waited += POLL_MS) {
+    struct fields status = {0};
+    uint32_t lost = job->state.lost;
+    await_start(job, &status);
+    fields_free(&status);
+    while (job_look(job) && job->state.lost == lost && is_being_restored(job))
         poll(NULL, 0, POLL_MS);
-        json_decref(json);
-        job_look(job);
-        json = job_json(job, NULL);
-    }
+    job_look(job);
+    if (job->state.lost > lost)
+        return complain("job %s is saved, but a worker has failed to resume it; it will be tried "
+                        "again. See: pactfs jobs %s --why %s",
+                        job->id, shell_word(job->queue->name), job->id);
+    json_t *json = job_json(job, NULL);
     json_object_set_new(json, "ok", json_true());
     if (as_json)
         print_json(json_incref(json));

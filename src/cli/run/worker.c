@@ -25,12 +25,14 @@
 #include "io/os/clock.h"
 #include "node/worker_notes.h"
 
-#define POLL_MS      40
-#define RETRY_MS     500u   /* until a job that was not to be had is looked at again */
-#define LOOK_MS      1000u  /* at the machine */
-#define RENEW_MS     10000u /* of an advertisement, whose lock a partition may have taken */
-#define ADVERTISE_MS 200u   /* at least between two that differ only in the number of jobs */
-#define TROUBLE_MS   3000u  /* a broken machine must not use up the attempts of all jobs */
+#define POLL_MS       40
+#define POLL_QUIET_MS 150 /* when nothing has happened for QUIET_MS */
+#define QUIET_MS      2000u
+#define RETRY_MS      500u   /* until a job that was not to be had is looked at again */
+#define LOOK_MS       1000u  /* at the machine */
+#define RENEW_MS      10000u /* of an advertisement, whose lock a partition may have taken */
+#define ADVERTISE_MS  200u   /* at least between two that differ only in the number of jobs */
+#define TROUBLE_MS    3000u  /* a broken machine must not use up the attempts of all jobs */
 
 struct serving {
     struct worker worker;
@@ -43,7 +45,7 @@ struct serving {
     json_t *retry_at; /* id: time */
     struct fields advertisement;
     int advertised, noted, alive; /* locked files, and the other end of worker.alive */
-    uint64_t advertised_ms, looked_ms, swept_ms, troubled_ms;
+    uint64_t advertised_ms, looked_ms, swept_ms, troubled_ms, reaped_ms;
     bool changed;
 };
 
@@ -128,6 +130,7 @@ static void reap(struct serving *serving)
             continue;
         serving->attempts[i] = 0;
         serving->running--;
+        serving->reaped_ms = monotonic_ms();
         serving->changed = true;
         if (status != 0)
             serving->troubled_ms = monotonic_ms();
@@ -273,7 +276,8 @@ static void look_around(struct serving *serving)
 static void await_signal(struct serving *serving)
 {
     struct signalfd_siginfo info;
-    poll(&(struct pollfd){serving->worker.signals, POLLIN, 0}, 1, POLL_MS);
+    bool quiet = monotonic_ms() - serving->reaped_ms >= QUIET_MS;
+    poll(&(struct pollfd){serving->worker.signals, POLLIN, 0}, 1, quiet ? POLL_QUIET_MS : POLL_MS);
     while (read(serving->worker.signals, &info, sizeof info) == sizeof info) {
         if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGNAL_VACATE)
             continue;
