@@ -160,6 +160,8 @@ class Use(Case):
                 check()
         status = json.loads(self.pactfs('status', '--json', self.nodes[0].home).stdout)
         self.assertEqual([(one['worker'], one['queue']) for one in status['workers']], [(workers[0].name, self.queue)])
+        self.wait_for('the dashboard is told', lambda: [[one['worker'] for one in node.get('workers', [])] for node in self.good(
+            self.nodes[0], 'overview')['nodes']] == [[worker.name] for worker in workers])
         for worker in workers:
             worker.terminate()
             self.assertEqual(worker.wait(cell.PATIENCE_S), 0)

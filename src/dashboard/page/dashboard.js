@@ -227,6 +227,8 @@ function showNode(element, node) {
   element.querySelector('.bar i').style.width = `${Math.round(used * 100)}%`;
   const facts = [`${node.replicas} ${node.replicas === 1 ? 'replica' : 'replicas'}`];
   if (node.registry) facts.push('keeps the registry');
+  const total = key => node.workers.reduce((sum, worker) => sum + worker[key], 0);
+  if (node.workers && node.workers.length) facts.push(`${total('running')} of ${total('slots')} job slots in use`);
   if (load) facts.push(`${count(load.calls)} operations/s`);
   if (load && load.took_us) facts.push(`${short(load.took_us)} each${load.waits_for ? `, waiting for ${load.waits_for}` : ''}`);
   write(element.querySelector('.facts'), facts.join(' · '));

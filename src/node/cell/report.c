@@ -28,6 +28,7 @@
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/service.h"
+#include "node/worker_notes.h"
 
 #define STATE_MS 1500u
 
@@ -657,6 +658,7 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "load", overview_load(cell->overview));
+    json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     ldap_sync_report(cell->ldap, json);
     ask_finish(ask, json);
 }
