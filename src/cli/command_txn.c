@@ -171,7 +171,8 @@ static int report(const struct mounting_end *end, uint32_t tries)
         complain("the command took longer than --timeout: nothing of it has happened");
         return EXIT_TIMEOUT;
     case TRANSACTION_REFUSED:
-        return complain("nothing of the transaction has happened: %s", err_text(end->err));
+        return complain("nothing of the transaction has happened: %s%s", err_text(end->err),
+                        end->err == ERR_XDEV ? ", or its volumes are in different cells" : "");
     case TRANSACTION_UNKNOWN:
         complain("%s while the transaction was committed: it is not known whether all of it has "
                  "happened, or nothing",

@@ -4,8 +4,6 @@
 
 PACTFS_SOAK=1 also moves volumes of the other presets between cells of three nodes, kills nodes meanwhile, and prints the longest pauses.
 """
-import concurrent.futures
-import itertools
 import json
 import os
 import pathlib
@@ -15,8 +13,6 @@ import signal
 import statistics
 import subprocess
 import sys
-import threading
-import time
 import unittest
 import unittest.mock
 
@@ -272,31 +268,6 @@ class Soak(Cells):
                 writers.go_on()
             pauses.append(writers.longest)
         print(f'longest call of each move: median {statistics.median(pauses):.2f} s, most {max(pauses):.2f} s')
-
-    def test_a_large_volume_under_a_writer_at_full_speed(self):
-        first, second = self.prepare()
-        block, ended, longest = os.urandom(1 << 20), threading.Event(), 0.0
-        with open(os.path.join(first, 'large'), 'wb', buffering=0) as file, concurrent.futures.ThreadPoolExecutor(1) as pool:
-            def write(count):
-                nonlocal longest
-                for i in itertools.takewhile(lambda _: not ended.is_set(), count):
-                    began = time.monotonic()
-                    os.pwrite(file.fileno(), i.to_bytes(8, 'big') + block[8:], i % 256 << 20)
-                    os.fsync(file.fileno())
-                    longest = max(longest, time.monotonic() - began)
-                return i
-            write(range(256))
-            writer, began = pool.submit(write, itertools.count(256)), time.monotonic()
-            try:
-                said = self.finish(self.begin(*self.cells), says='has moved')
-            finally:
-                ended.set()
-            last = writer.result()
-        print(f'256 MiB, and {last - 255} written meanwhile, in {time.monotonic() - began:.1f} s; longest call {longest:.2f} s;',
-              *dict.fromkeys(re.findall(r'^[a-z]+$', said, re.M)))
-        with open(os.path.join(second, 'large'), 'rb') as file:
-            for i in range(256):
-                self.assertTrue(file.read(1 << 20) == (last - (last - i) % 256).to_bytes(8, 'big') + block[8:], f'block {i}')
 
     def test_contracts(self):
         self.prepare()

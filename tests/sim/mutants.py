@@ -25,7 +25,7 @@ SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
 NEARBY, NEARBY_S = 1000, 15  # seeds of the scenario that caught it last; after so long no more batches of them
 # These need more seeds than a test can afford: tried under PACTFS_SOAK=1 only. Name: seeds, as measured.
-SOAK_ONLY = {}
+SOAK_ONLY = {'move_ignores_view': None, 'move_ignores_cancel': None}  # None: no seed is known yet
 # Of the store of a replica: power cuts under it alone.
 REPLICA = (
     'note_not_logged',

@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
@@ -104,12 +103,6 @@ enum err other_volumes_offer(const struct other_volumes *all, struct store_error
         const struct connection *connection = &all->items[i].connection;
         err = contract_offers(&connection->contract, FEATURE_JOINT_TRANSACTIONS, connection->volume,
                               why);
-        if (err == OK && memcmp(connection->forward.cell, all->mounting->connection.forward.cell,
-                                sizeof connection->forward.cell) != 0)
-            err = err_say(why, ERR_XDEV,
-                          "the volumes '%s' and '%s' are in different cells since one has moved; "
-                          "a transaction stays within one cell.",
-                          all->mounting->connection.volume, connection->volume);
     }
     return err;
 }

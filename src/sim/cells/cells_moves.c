@@ -13,6 +13,7 @@
 
 #define MS       UINT64_C(1000000)
 #define TICK_NS  (40 * MS)
+#define LATE_NS  (1500 * MS)
 #define OPERATOR 63u /* its number at the registries */
 
 static struct run *run_of(const struct cells *cells)
@@ -212,6 +213,22 @@ static void repair(struct env_timer *timer)
     op->parted = 0;
 }
 
+/* A node that was cut off from everybody first only sends again: its retries come late. */
+static void repair_due(struct env_timer *timer)
+{
+    struct cells *cells = OWNER(timer, struct cells, operator.repair);
+    struct cluster *deaf = cells->operator.deaf;
+    for (uint32_t i = 0; deaf && i < deaf->node_count; i++) {
+        if (deaf->nodes[i].registry_fault != 3)
+            continue;
+        deaf->nodes[i].registry_fault = 2;
+        cluster_registry_cuts(deaf);
+        cluster_env(deaf)->ops->timer_start(cluster_env(deaf), timer, LATE_NS);
+        return;
+    }
+    repair(timer);
+}
+
 static void crash(struct cluster_node *node, uint64_t down_ns)
 {
     struct env *env = cluster_env(node->cluster);
@@ -246,7 +263,7 @@ static const char *strike(struct cells *cells, struct cluster_node *node, uint64
         return "crash of its cell";
     case 2:
         op->parted = UINT64_C(1) << node->number;
-        cut_registry(cells, cluster, node, run_below(run, 4));
+        cut_registry(cells, cluster, node, 3);
         return "partition of the node";
     case 3:
         op->parted = ((UINT64_C(1) << cluster->node_count) - 1) << cluster->place.first;
@@ -305,7 +322,7 @@ void moves_begin(struct cells *cells)
     for (uint32_t i = 0; i < cells->count; i++)
         op->registries[i] = sim_registry_open(cells->clusters[i]->registry, env, OPERATOR);
     op->timer.fire = tick;
-    op->repair.fire = repair;
+    op->repair.fire = repair_due;
     env->ops->timer_start(env, &op->timer, TICK_NS);
 }
 

@@ -80,6 +80,7 @@ enum export_stage export_step(struct replica_manager *rm, struct export_point *o
     }
     bool frozen = p->export.stage == EXPORT_FROZEN;
     INVARIANT(!frozen || (p->part == PART_PRIMARY && !lease_serves(p))); /* EX1, EX2 */
+    INVARIANT(!frozen || now_ns(p) >= clients_leased_until(p->clients) || p->group.stopping);
     *out = (struct export_point){.view = p->group.view,
                                  .revision = p->revision,
                                  .stamp = frozen ? p->export.stamp : p->group.committed,
