@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """An administrator's commands. Each is tried for its effect: exit code 0 has to mean that it did what it says."""
+import json
 import os
 import shutil
 
@@ -34,7 +35,7 @@ class Chores(Activity):
     def run(self, name):
         self.own = f'{name}-{next(self.deployment.numbers)}'
         self.sh(f'mkdir {self.own}')
-        CHORES[name](self, os.path.join(self.path(), self.own))
+        ALL_CHORES[name](self, os.path.join(self.path(), self.own))
 
     def pactfs(self, *words, admin=False):
         """On the user's machine; admin: on a node."""
@@ -140,6 +141,21 @@ def relocate(chores, folder):
     expect('move', f'{folder}/file', version)
 
 
+def migrate(chores, folder):
+    """The primary's replica moves to the spare node."""
+    version, deployment = chores.put(folder), chores.deployment
+    before = [row['name'] for row in deployment.show()['replicas']]
+    target = next((node for node in deployment.nodes if node.name not in before), None)
+    if not target:
+        return  # an earlier move is still under way
+    moved = json.loads(chores.pactfs('volume', 'move', deployment.volume, target.name, '--json', admin=True))
+    if target.name not in moved['replicas'] or moved['from'] in moved['replicas']:
+        raise Wrong('wrong move', f'the command exited with 0, and said {moved}')
+    if chores.round.calm and (deployment.replicas()[0] is not target or len(deployment.show()['replicas']) != len(before)):
+        raise Wrong('wrong move', f'the primary is not on {target.name}, or the source has stayed')
+    expect('move', f'{folder}/file', version)
+
+
 def transaction(chores, folder):
     chores.put(folder)
     source, new = chores.new_version(1000)
@@ -163,3 +179,5 @@ def take(chores, _folder):
 
 CHORES = {'snapshot': snapshot, 'backup': backup, 'quota': quota, 'scrub': scrub, 'move': move, 'relocate': relocate, 'txn': transaction,
           'take': take}
+# Not in the table of features: it works wherever `move` does.
+ALL_CHORES = {**CHORES, 'migrate': migrate}

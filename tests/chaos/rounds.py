@@ -75,6 +75,10 @@ class Round:
         """A move must not take the primary out of the fault, or hide an expulsion."""
         if chore == 'move':
             return self.fault.target != 'primary' and not self.fault.keeps_view
+        if chore == 'migrate':  # it takes seconds, so the fault strikes before the primary changes
+            fault = self.fault
+            node_fails = fault.target in ('primary', 'backup') and not (fault.harmless or fault.forgets or fault.at_rest)
+            return self.calm or (node_fails and self.deployment.promise.tolerates_disk_loss)
         return chore != 'relocate' or (self.calm and not self.deployment.promise.multi_writer)
 
     def may_fail(self, user):
