@@ -39,6 +39,8 @@ def parse():
     add('--absence', choices=('short', 'long', 'both'), default='both',
         help='long: the clocks advance by 90 minutes, beyond every timeout (default: both, for every second batch)')
     add('--wait', type=float, default=0, metavar='S', help='a long absence also lasts so many real seconds (sessions end after 1800)')
+    add('--sudden', action='store_true',
+        help='begin before the partition is noticed, so that the changes of both sides interleave; trees are not compared then')
     add('--key', action='append', default=[], metavar='KEY=VALUE', help='a further key of the contract')
     add('--show', type=int, default=3, metavar='N', help='print so many of the smallest failures of each kind (default: 3)')
     add('--shrink', action='store_true', help='first leave out commands for as long as these still fail')
@@ -114,7 +116,7 @@ class Batch:
         for turn in range(max(len(turns(outcome.history)) for outcome in self.outcomes.values())):
             self.perform('run', lambda history, turn=turn: sum(turns(history)[turn:turn + 1], []))
 
-    def play(self, wait_s):
+    def play(self, options):
         def held(history):
             return [command for command in history.during if command.verb == 'hold']
 
@@ -126,10 +128,12 @@ class Batch:
             cell.barrier()
             self.perform('open', lambda history: [command for command in held(history) if command.number])
         with self.timed('partition'), cell.partition():
+            if not options.sudden:
+                cell.let_partition_be_noticed()
             self.diverge()
             if self.absence == 'long':
                 cell.let_hours_pass()
-                time.sleep(wait_s)  # lint: sleep-ok the absence is the fault
+                time.sleep(options.wait)  # lint: sleep-ok the absence is the fault
         with self.timed('merge'):
             cell.barrier()
         with self.timed('open files'):
@@ -189,7 +193,8 @@ class Campaign:
         print(f'\n{heading}')
         for line in (*history.shell(), *(f'# {line}' for line in lines)):
             print('    ' + abridge(line, history))
-        print(f'    # again: {sys.argv[0]} --schemes {schemes} --absence {outcome.absence} --count 1 --seed {history.seed}', flush=True)
+        print(f'    # again: {sys.argv[0]} --schemes {schemes} --absence {outcome.absence} --count 1 --seed {history.seed}'
+              + ' --sudden' * self.options.sudden, flush=True)
 
     def shrink(self, play, failures):
         """failures: (kind, outcome). Each is replaced by a simpler one that fails alike, for as long as there is one."""
@@ -215,7 +220,7 @@ class Campaign:
             try:
                 for seeds, absence in self.batches():
                     batch = Batch(cell, performers, map(histories.generate, seeds), absence)
-                    outcomes += batch.play(options.wait)
+                    outcomes += batch.play(options)
                     print(f'{scheme}: seeds {seeds[0]} to {seeds[-1]}, {absence} absence: {sum(bool(one.faults) for one in batch.outcomes.values())} '
                           f'failed ({", ".join(f"{name} {seconds:.1f} s" for name, seconds in batch.seconds.items())})', flush=True)
                     self.check_root(cell)
@@ -227,7 +232,7 @@ class Campaign:
                 failures += [(kind, one) for one in smallest([one for one in outcomes if kind in one.faults], options.show)]
             try:
                 if options.shrink and len(outcomes) == options.count:
-                    self.shrink(lambda drawn, absence: Batch(cell, performers, drawn, absence).play(options.wait), failures)
+                    self.shrink(lambda drawn, absence: Batch(cell, performers, drawn, absence).play(options), failures)
             finally:
                 for kind, outcome in failures:
                     self.show(f'{scheme}: {kind}', outcome, scheme, [outcome.faults[kind], f'merged: {describe(outcome.merged)}',
@@ -265,14 +270,14 @@ class Campaign:
 
     def summarise(self):
         """Returns whether all is well."""
-        differing = self.compare()
+        differing = {} if self.options.sudden else self.compare()
         print()
         for scheme, outcomes in self.outcomes.items():
             print(f'{scheme}: {len(outcomes)} histories, {sum(bool(outcome.listed) for outcome in outcomes)} with conflicts, '
                   f'{sum(bool(outcome.faults) for outcome in outcomes)} failed')
             for kind, count in collections.Counter(kind for outcome in outcomes for kind in outcome.faults).most_common():
                 print(f'  {count:5} {kind}')
-        if len(self.outcomes) > 1:
+        if len(self.outcomes) > 1 and not self.options.sudden:
             print(f'{sum(map(len, differing.values()))} histories gave different trees')
         for groups, outcomes in differing.items():
             print(f'  {len(outcomes):5} {" against ".join(map(", ".join, groups))}')

@@ -99,6 +99,10 @@ class TwoSides(Deployment):
             for machine in away:
                 machine.heal_network()
 
+    def let_partition_be_noticed(self):
+        """A replica knows that it is in the minority after twice `failover`."""
+        time.sleep(3 * FAILOVER_S)  # lint: sleep-ok the absence is the fault
+
     def let_hours_pass(self):
         """On all machines alike; it takes a few seconds."""
         for _ in range(STEPS):

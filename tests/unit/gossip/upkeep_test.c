@@ -382,6 +382,32 @@ static void a_restored_replica_converges_and_loses_nothing(void **state)
         rounds(LONG);
         all_have(MERGED, 0);
         assert_int_equal(unsent(c), 0);
+        assert_int_equal(ask(b, (struct fs_op){.code = FS_READDIR, .ino = FS_TOLD_INO}), OK);
+        assert_int_equal(cell.request.result.entry_count, 1);
+        assert_memory_equal(cell.request.result.entries[0].name.data, "both.node3-", 11);
+        end();
+    }
+}
+
+/* LG6. By the number of updates alone, the append of the minority would come first. */
+static void the_minority_comes_after_the_majority(void **state)
+{
+    (void)state;
+    for (uint32_t away = 0; away < SITES; away += 2) {
+        struct site *sides[] = {&cell.sites[away], b};
+        begin(PRESET_EDGE, 0);
+        struct fs_op op = {.code = FS_WRITE, .ino = put(a, "log", "0"), .flags = FS_WRITE_APPEND};
+        rounds(SOON);
+        isolate(sides[0], true);
+        rounds(LONG);
+        put(b, "other", "1");
+        for (uint32_t i = 0; i < 2; i++) {
+            op.value = bytes_from(i ? "+majority" : "+few");
+            assert_int_equal(ask(sides[i], op), OK);
+        }
+        isolate(sides[0], false);
+        rounds(LONG);
+        all_have("log=0+majority+few other=1", 0);
         end();
     }
 }
@@ -647,6 +673,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restored_replica_converges_and_loses_nothing),
+        cmocka_unit_test(the_minority_comes_after_the_majority),
         cmocka_unit_test(a_rebuild_survives_crashes),
         cmocka_unit_test(a_restart_rebuilds_nothing),
         cmocka_unit_test(a_scrub_rebuilds_the_replica_that_differs),

@@ -6,6 +6,7 @@
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/transact.h"
 #include "core/replica/gossip/optimistic/verdict.h"
 #include "core/replica/gossip/private.h"
@@ -216,6 +217,14 @@ static bool add_own(struct journal *j, struct stamp id)
     return (id.node == DECISION_AUTHOR || journal_may_author(j)) && past_add(&j->plan.past, id);
 }
 
+#define EPOCH (UINT64_C(1) << 32) /* more updates than the majority makes in a partition */
+
+void journal_set_minority(struct journal *j, bool minority)
+{
+    if (!minority || !j->epoch)
+        j->epoch = minority ? (j->state.time / EPOCH + 1) * EPOCH : 0;
+}
+
 /* An immediate change has not seen what is made while it waits to be proposed: that comes behind it
  * (LD6 of council.h). */
 static struct stamp next_id(const struct journal *j, uint32_t author)
@@ -223,6 +232,8 @@ static struct stamp next_id(const struct journal *j, uint32_t author)
     uint64_t time = j->plan.time < j->least ? j->least : j->plan.time;
     if (author == DECISION_AUTHOR && j->turn.time)
         return (struct stamp){j->turn.time, author};
+    if (author != DECISION_AUTHOR && time < j->epoch)
+        time = j->epoch;
     if (j->turn.value.len && time < j->turn.time)
         time = j->turn.time;
     return (struct stamp){time + 1, author};
@@ -459,6 +470,8 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
 {
     struct apart_change change;
     bool again = false;
+    uint32_t copy = op->code == FS_RENAME || op->code == FS_MKDIR ? op->flags & FS_NAME_COPY : 0;
+    op->flags &= ~copy;
     level_take(j, op);
     enum err err = plan_begin(j, ws);
     if (err == OK && fs_takes_number(op))
@@ -475,6 +488,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     ws_rollback(ws, mark);
     if (!told)
         return OK;
+    change.op.flags |= describes_versions(j) ? copy : 0;
     err = describes_versions(j) ? describe_versions(j, ws, &change) : OK;
     if (err == OK)
         err = make_known(j, ws, &change, again ? NULL : call, result);

@@ -14,6 +14,8 @@
  *   LG5  A replica that release 0.2 has changed, or that has heard one of that release, accepts
  *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
  *        This outlasts a restart, so a partition does not change it.
+ *   LG6  A replica that has heard no majority for twice `failover` numbers its updates after those
+ *        of the majority. So they are replayed as an offline client's are, and as Bayou commits them.
  *
  * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
  * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log
@@ -22,6 +24,7 @@
 #include <string.h>
 
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/store/replicate.h"
 
@@ -382,10 +385,26 @@ static void trim(struct lazy *l)
         work_trim(l, &(struct journal_floor){floor, gossip_numbered(l)});
 }
 
+/* LG6. Of two halves, that with the lowest node counts as the majority. */
+static bool is_in_minority(const struct lazy *l, uint64_t now)
+{
+    uint32_t reached = 1, lowest = l->group.net->self;
+    bool has_lowest = true;
+    for (uint32_t i = 0; i < l->neighbour_count; i++) {
+        const struct neighbour *n = &l->neighbours[i];
+        bool near = now - n->heard <= 2 * l->timing.failover;
+        reached += near;
+        has_lowest = n->node < lowest ? near : has_lowest;
+        lowest = n->node < lowest ? n->node : lowest;
+    }
+    return 2 * reached + has_lowest <= l->neighbour_count + 1;
+}
+
 void gossip_tick(struct lazy *l)
 {
     uint64_t now = now_ns(l);
     check_releases(l);
+    journal_set_minority(l->journal, l->serves && is_in_minority(l, now));
     if (now < l->next_round)
         return;
     l->next_round = now + l->timing.heartbeat;

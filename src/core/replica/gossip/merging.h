@@ -11,6 +11,13 @@
 void journal_set_machine(struct journal *j, const char *name);
 const char *journal_machine(const struct journal *j);
 
+/* A flag of FS_RENAME and FS_MKDIR: the new name is a conflict copy, and is listed as one. Release
+ * 0.2 refuses it. */
+#define FS_NAME_COPY (UINT32_C(1) << 29)
+
+/* While it is set, updates that are made here come after those that the others make meanwhile. */
+void journal_set_minority(struct journal *j, bool minority);
+
 /* While it is set, journal_take keeps updates without letting them take effect. A backlog that
  * comes in many messages then has this replica's own updates undone once, not for each message. */
 void journal_defer(struct journal *j, bool defers);

@@ -92,6 +92,7 @@ struct journal {
     bool loaded;
     bool parted;          /* an update came whose author had not seen all that is here */
     uint64_t least, most; /* journal_stop_before, journal_take_before */
+    uint64_t epoch;       /* journal_set_minority: its updates are later; 0: it is not set */
     struct {
         enum journal_level level, waits, asked;
         uint64_t time;

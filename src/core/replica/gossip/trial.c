@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "core/replica/gossip/bayou/ruled.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/verdict.h"
 #include "core/replica/gossip/removed.h"
 #include "core/replica/reconcile/log.h"
@@ -139,22 +140,6 @@ static enum err replay(struct journal *j, struct workspace *ws, const struct apa
     return replay_with(j, ws, &apart, change, out);
 }
 
-/* The next step of the update's task; without one, the update itself, which may ask for one. */
-static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t at,
-                             const struct apart_change *change, struct trial *out)
-{
-    const struct record *record = j->records[at];
-    struct apart apart = apart_of(j, change, record->id);
-    apart.task = &out->task;
-    if (j->plan.stepping.seq == record->seq)
-        out->task = j->plan.stepping.task;
-    enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
-    if (err != OK || !out->task.kind)
-        return err;
-    out->outcome = (struct apart_outcome){.waits = true};
-    return view_step(j, ws, at, &apart, change);
-}
-
 static bool is_worth_telling(enum apart_fate fate)
 {
     return fate == APART_BESIDE || fate == APART_OVERRULED || fate == APART_IMPOSSIBLE ||
@@ -185,6 +170,39 @@ static void tell_people(struct journal *j, const struct apart_change *change, st
                          .asker = rule_is_asked(op) ? op->cred.uid + 1 : 0};
     uint64_t hash = checksum64(&id.time, sizeof id.time, id.node);
     trace_put(&j->lab, 0, TRACE_TOLD | (hash & TRACE_HASH), &told);
+}
+
+/* FS_NAME_COPY */
+static void list_copy(struct journal *j, const struct apart_change *change, struct stamp id,
+                      const struct apart_outcome *outcome)
+{
+    const struct fs_op *op = &change->op;
+    bool renames = op->code == FS_RENAME;
+    if ((renames || op->code == FS_MKDIR) && (op->flags & FS_NAME_COPY) &&
+        outcome->fate == APART_DONE)
+        tell_people(j, change, id,
+                    &(struct apart_outcome){.fate = APART_BESIDE,
+                                            .ino = change->subject,
+                                            .dir = renames ? op->ino2 : op->ino,
+                                            .name = renames ? op->name2 : op->name});
+}
+
+/* The next step of the update's task; without one, the update itself, which may ask for one. */
+static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t at,
+                             const struct apart_change *change, struct trial *out)
+{
+    const struct record *record = j->records[at];
+    struct apart apart = apart_of(j, change, record->id);
+    apart.task = &out->task;
+    if (j->plan.stepping.seq == record->seq)
+        out->task = j->plan.stepping.task;
+    enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
+    if (err == OK && !out->task.kind)
+        list_copy(j, change, record->id, &out->outcome);
+    if (err != OK || !out->task.kind)
+        return err;
+    out->outcome = (struct apart_outcome){.waits = true};
+    return view_step(j, ws, at, &apart, change);
 }
 
 static enum err read_change(struct journal *j, struct workspace *ws, const struct record *record,

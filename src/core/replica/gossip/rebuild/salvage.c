@@ -15,6 +15,7 @@
 #include "core/base/same_bytes.h"
 #include "core/fs/dir.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/rebuild/base.h"
 
 #define EXTENSION_MAX 16u
@@ -56,6 +57,7 @@ struct salvage {
     struct script *script;
     struct base *base;
     uint64_t since;
+    uint32_t copy_flag; /* FS_NAME_COPY, if the peer knows it */
     enum { STAGE_LOAD, STAGE_WALK, STAGE_REMOVE, STAGE_END } stage;
     struct frame *frames;
     uint32_t depth, room;
@@ -274,9 +276,9 @@ static bool park(struct salvage *v, const struct spot *spot, const struct fs_att
         return false;
     bool stays = stat_at(v, SIDE_MINE, theirs->ino).ino || type_of(theirs) == FS_DIR;
     struct name aside = conflict_name(v, name, theirs, 1);
-    if ((!stays && !is_unchanged(v, theirs)) ||
-        script_try(v->script, SIDE_THEIRS, rename_op(spot->dir, name, spot->dir, bytes_of(&aside)),
-                   NULL) != OK)
+    struct fs_op op = rename_op(spot->dir, name, spot->dir, bytes_of(&aside));
+    op.flags |= v->copy_flag;
+    if ((!stays && !is_unchanged(v, theirs)) || script_try(v->script, SIDE_THEIRS, op, NULL) != OK)
         return false;
     note_edit(v, theirs);
     v->effects.parked = old;
@@ -320,8 +322,10 @@ static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
     struct fs_op op = rename_op(dir, name, spot->dir, bytes_of(&spot->name));
     if (spot->replaces)
         op.flags = 0;
-    if (spot->conflicts)
+    if (spot->conflicts) {
+        op.flags |= v->copy_flag;
         v->effects.conflict = spot->name;
+    }
     return script_try(v->script, SIDE_THEIRS, op, NULL);
 }
 
@@ -331,8 +335,11 @@ static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
 static uint64_t make_directory(struct salvage *v, uint64_t parent, const struct item *item)
 {
     const struct spot spot = find_spot(v, parent, item, false);
-    const struct fs_op op = {
-        .code = FS_MKDIR, .ino = parent, .name = bytes_of(&spot.name), .mode = 0700};
+    const struct fs_op op = {.code = FS_MKDIR,
+                             .ino = parent,
+                             .name = bytes_of(&spot.name),
+                             .mode = 0700,
+                             .flags = spot.conflicts ? v->copy_flag : 0};
     if (spot.found)
         return spot.found;
     const struct item made = {.mine = item->mine,
@@ -628,6 +635,7 @@ struct salvage *salvage_new(struct lazy *l, uint32_t peer, const uint64_t *since
     struct salvage *v = zalloc(sizeof *v);
     v->l = l;
     v->since = since ? *since : 0;
+    v->copy_flag = gossip_has_old_peer(l) ? 0 : FS_NAME_COPY;
     v->base = since ? base_new(l->journal, l->store, *since) : NULL;
     v->script = script_new(
         &(struct script_options){.l = l, .peer = peer, .base = v->base, .step = step, .ctx = v});
