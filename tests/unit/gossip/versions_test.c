@@ -234,6 +234,28 @@ static void an_open_file_keeps_its_version(void **state)
     }
 }
 
+static void an_appender_follows_its_own_overwrite(void **state)
+{
+    (void)state;
+    for (uint32_t variant = 0; variant < 2 * SHIFTS; variant++) {
+        diverge(&(struct row){.before = "w f old", .a = "", .b = ""}, variant);
+        struct fs_op op = {.code = FS_WRITE,
+                           .ino = scripted_find(&w, 1, "f"),
+                           .flags = FS_WRITE_APPEND,
+                           .value = text("A")};
+        scripted_idle(&w, 1 + variant / 2 % 2, 3);
+        play(&w, 2, "a f B");
+        assert_int_equal(machine_do(&w, 1, &op), OK);
+        struct open_version a = open_version_told(&w.replicas[0].result);
+        play(&w, 1, "p f new");
+        scripted_meet(&w);
+        write_open(1, &a, 4, "2");
+        scripted_meet(&w);
+        assert_true(holds("f", "newA2"));
+        world_end(&w);
+    }
+}
+
 /* The inode that the only entry of the list names as the ancestor. */
 static uint64_t listed_ancestor(const struct fixture *f)
 {
@@ -281,6 +303,7 @@ int main(void)
         cmocka_unit_test(large_versions_are_whole),
         cmocka_unit_test(equal_versions_are_one),
         cmocka_unit_test(an_open_file_keeps_its_version),
+        cmocka_unit_test(an_appender_follows_its_own_overwrite),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),
         cmocka_unit_test(no_version_is_mixed_or_lost),
     };

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "core/replica/reconcile/trace.h"
 #include "machines.h"
 #include "rooms.h"
 #include "rows.h"
@@ -406,6 +407,72 @@ static void own_line_hides_no_other(void **state)
     world_end(&world);
 }
 
+static uint32_t count_kept(const struct fixture *f)
+{
+    const struct object_key first = trace_key(0, TRACE_TOLD);
+    uint32_t count = 0;
+    for (size_t i = 0; i < f->count; i++) {
+        struct object_key key = f->items[i]->key;
+        struct trace told;
+        count += key.kind == first.kind && key.ino == first.ino &&
+                 (key.sub & ~TRACE_HASH) == first.sub &&
+                 trace_decode(f->items[i]->value, &told) == OK && told.fate == APART_KEPT;
+    }
+    return count;
+}
+
+/* The calls of connected machines are not folded. */
+static void against_connected_machines(void **state)
+{
+    static const struct {
+        const char *before, *connected, *offline, *then;
+        uint32_t kept;
+    } cases[] = {
+        {"mk d;w d/f 1", "mv d/f g", "rmr d", "g=1", 1},
+        {"w f old", "w f v;rm f", "mv f g;a g a", "g=olda", 1},
+        {"mk d;w f 1", "a f v", "ln f d/g;w d/g a;rmr d", "d/ d/g=1v d/g~A=a f=1v", 3},
+        {"mk d;w f 1", "ln f d/g", "mv f h;rmr d", "d/ d/g=1 h=1", 1},
+        {"w f old", "e f v;rm f", "w f a", "f=a", 0},
+        {"w f old", "e f v;mv f g", "w f a", "g=a g~V=v", 0},
+        {"w f old", "w f u;e f v", "w f a", "f=a f~V=v", 0},
+        {"w f old", "e f v", "mv f g;w g a", "g=a g~V=v", 0},
+    };
+    char tree[4096];
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, cases[i].before);
+        machine_take(&world, 1);
+        play(&world, 0, cases[i].connected);
+        play(&world, 1, cases[i].offline);
+        machine_return_folded(&world, 1);
+        print_tree(&world.volume, tree, sizeof tree);
+        assert_string_equal(tree, cases[i].then);
+        assert_int_equal(count_kept(&world.volume), cases[i].kept);
+        world_end(&world);
+    }
+}
+
+/* Also when the change was made before the one that the file had last. */
+static void each_change_renews_the_change_time(void **state)
+{
+    static const char *const changes[] = {"a f a", "chmod 600 f", "mv f g", "ln f g"};
+    (void)state;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, "w f old");
+        machine_take(&world, 1);
+        play(&world, 1, changes[i]);
+        play(&world, 0, "a f v");
+        assert_int_equal(do_lookup(&world.volume, FS_ROOT_INO, "f"), OK);
+        const struct fs_attr before = world.volume.result.attr;
+        machine_return_folded(&world, 1);
+        assert_int_equal(do_getattr(&world.volume, before.ino), OK);
+        assert_true(world.volume.result.attr.ctime > before.ctime);
+        world_end(&world);
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +492,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(anything_goes),
         cmocka_unit_test(comes_back_without_traces),
         cmocka_unit_test(own_line_hides_no_other),
+        cmocka_unit_test(against_connected_machines),
+        cmocka_unit_test(each_change_renews_the_change_time),
     };
     if (!mutant_options(argc, argv))
         return 2;

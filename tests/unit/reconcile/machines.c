@@ -335,7 +335,11 @@ void machine_return_folded(struct world *w, uint32_t node)
         uint8_t *text = arena_alloc(&m->arena, FILE_ROOM);
         if (entries[i].dropped)
             continue;
-        if (entries[i].source)
+        bool gone = entries[i].source && (do_getattr(&m->copy, entries[i].source) != OK ||
+                                          m->copy.result.attr.nlink == 0);
+        if (gone && entries[i].change.op.code == FS_WRITE && !entries[i].change.nameless)
+            continue; /* a client has reclaimed it */
+        if (entries[i].source && (!gone || entries[i].change.op.code != FS_MKNOD))
             contents =
                 (struct bytes){text, read_file(&m->copy, entries[i].source, text, FILE_ROOM)};
         send(w, &entries[i].change, contents);

@@ -51,25 +51,9 @@ static enum err note_contents(struct replay *r, uint64_t ino, bool appends)
     return OK;
 }
 
-/* The parts of a large file all come with one time, but clients' caches take the change time for
- * the version of the contents. */
-static enum err renew_version(struct replay *r, const struct inode *before)
-{
-    struct inode inode = {0};
-    enum err err = get_inode(r, before->ino, &inode);
-    if (err != OK || inode.ctime > before->ctime)
-        return err;
-    inode.ctime = before->ctime + 1;
-    inode_put(&r->call, &inode);
-    return OK;
-}
-
 enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents)
 {
-    struct inode before = {0};
-    enum err err = r->change->past ? OK : get_inode(r, ino, &before);
-    if (err == OK && contents->whole)
-        err = set_size(r, ino, 0);
+    enum err err = contents->whole ? set_size(r, ino, 0) : OK;
     if (err == OK && !contents->appends)
         err = set_size(r, ino, contents->size);
     for (uint32_t i = 0; err == OK && i < contents->count; i++) {
@@ -81,8 +65,6 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
                            .flags = contents->appends ? FS_WRITE_APPEND : 0};
         err = act_quietly(r, &op);
     }
-    if (err == OK && !r->change->past)
-        err = renew_version(r, &before);
     r->wrote = ino;
     if (err != OK || is_legacy(r->apart))
         return err ? err : note_contents(r, ino, contents->appends);
@@ -475,19 +457,11 @@ enum err keep_set_id(struct replay *r, uint64_t ino)
     return err;
 }
 
-/* Who removed the file has seen what others had written there, and did not want it: no more than if
- * this change had brought the file back. What was appended since he has not seen; with a `past`, as
- * in copy_traces. */
-static enum err was_given_up(struct replay *r, uint64_t ino, const struct trace *theirs, bool *yes)
+enum err was_given_up(struct replay *r, uint64_t ino, const struct trace *theirs,
+                      struct trace *gone, bool *yes)
 {
-    struct trace gone, appended = {0};
-    enum err err = trace_get(r->ws, ino, TRACE_GONE, &gone);
-    if (err == OK && !r->change->past)
-        err = trace_get(r->ws, ino, TRACE_APPENDED, &appended);
-    /* Also when it is the author's own: that may hide what another had appended before. */
-    bool since = appended.order > gone.order;
-    *yes |=
-        err == OK && trace_is(&gone) && !seen(r, &gone) && gone.order >= theirs->order && !since;
+    enum err err = trace_get(r->ws, ino, TRACE_GONE, gone);
+    *yes = err == OK && !seen(r, gone) && gone->order >= theirs->order;
     return err;
 }
 
@@ -496,7 +470,7 @@ static enum err replay_file(struct replay *r)
     uint64_t ino = r->change->op.ino;
     struct trace theirs;
     struct parted parted;
-    bool no = false, revived = false, done = false;
+    bool no = false, revived = false, unwanted = false, done = false;
     if (!r->change->contents)
         return ERR_INVAL;
     if (r->change->nameless)
@@ -522,10 +496,11 @@ static enum err replay_file(struct replay *r)
     if (err == OK && !no)
         err = get_contents(r, ino, &theirs);
     if (err == OK && !no)
-        err = was_given_up(r, ino, &theirs, &revived);
+        err = was_given_up(r, ino, &theirs, &(struct trace){0}, &unwanted);
     if (err != OK || no)
         return err;
-    if (revived && r->change->contents->whole) /* whoever removed it saw what it held */
+    if ((revived || unwanted) &&
+        r->change->contents->whole) /* whoever removed it saw what it held */
         return write_contents(r, ino, r->change->contents);
     if (seen(r, &theirs)) {
         err = keep_set_id(r, ino);

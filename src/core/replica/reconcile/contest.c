@@ -80,6 +80,7 @@ struct member {
 static void put_member(struct replay *r, const struct link *name, const struct link *at)
 {
     struct trace member = trace_here(r);
+    INVARIANT(at->dir == name->dir && name->name.len > 0);
     member.ino = at->ino;
     member.name = at->name;
     keep_trace(r, number_of(name), TRACE_MEMBER | at->ino, &member);
@@ -119,6 +120,7 @@ static void quit(struct replay *r, const struct link *name, uint64_t ino)
 /* It is settled when the change is done. name->ino: the member that was changed; or 0. */
 static void touch(struct replay *r, const struct link *name)
 {
+    INVARIANT(r->settled <= r->contest_count && r->contest_count <= CONTESTS_MOST);
     for (uint32_t i = r->settled; i < r->contest_count; i++)
         if (same_place(&r->contests[i], name) && (!name->ino || r->contests[i].ino == name->ino))
             return;
@@ -126,7 +128,7 @@ static void touch(struct replay *r, const struct link *name)
         r->contests[r->contest_count++] = *name;
 }
 
-static enum err family_of(struct replay *r, uint64_t ino, uint64_t *family)
+enum err contest_family(struct replay *r, uint64_t ino, uint64_t *family)
 {
     struct trace kin;
     enum err err = version_root(r, ino, family);
@@ -142,9 +144,9 @@ static enum err stamp_against(struct replay *r, uint64_t ino, uint64_t rival, st
 {
     struct trace head = {0};
     uint64_t mine = 0, theirs = 0;
-    enum err err = family_of(r, ino, &mine);
+    enum err err = contest_family(r, ino, &mine);
     if (err == OK)
-        err = family_of(r, rival, &theirs);
+        err = contest_family(r, rival, &theirs);
     if (err == OK && mine == theirs)
         err = version_head(r->ws, ino, &head);
     if (err == OK && trace_is(&head))
@@ -189,6 +191,7 @@ enum err contest_claim(struct replay *r, const struct claim *claim)
         err = join(r, &name, claim->link);
     if (err != OK)
         return err;
+    INVARIANT(!same_place(&name, claim->link)); /* AV3: until the contest is settled */
     lead(r, &name, claim->link, &(struct trace){.when = r->change->when, .left = LEFT_DISPLACED});
     touch(r, &name);
     return list_copy(r, claim->link, other);
@@ -232,10 +235,38 @@ enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost)
     return OK;
 }
 
+enum err contest_place(struct replay *r, uint64_t ino, struct link *has, struct link *wants)
+{
+    struct trace contest, member = {0};
+    uint64_t there = 0;
+    enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
+    *wants = (struct link){contest.dir, contest.name, ino};
+    if (err == OK && trace_is(&contest))
+        err = trace_get(r->ws, number_of(wants), TRACE_MEMBER | ino, &member);
+    if (err == OK && member.name.len)
+        err = look_up(r, contest.dir, member.name, &there);
+    *has = (struct link){contest.dir, member.name, there == ino ? ino : 0};
+    return err == ERR_STALE ? OK : err;
+}
+
+enum err contest_name(struct replay *r, struct link *link)
+{
+    struct link has, wants;
+    enum err err = contest_place(r, link->ino, &has, &wants);
+    if (err == OK && has.ino && same_place(&has, link))
+        *link = wants;
+    return err;
+}
+
+enum err contest_members(struct replay *r, const struct link *name, struct trace_list *out)
+{
+    return trace_each(r->ws, number_of(name), TRACE_MEMBER, out);
+}
+
 enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino)
 {
     struct trace kin = trace_here(r);
-    enum err err = family_of(r, ino, &kin.ino);
+    enum err err = contest_family(r, ino, &kin.ino);
     if (err == OK)
         err = version_root(r, heir, &heir);
     if (err == OK && heir != kin.ino)
@@ -252,10 +283,9 @@ enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out)
     enum err err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
     if (err != OK || !trace_is(&contest) || (r->change->versions && r->change->versions->copy))
         return err;
-    err = family_of(r, ino, &family);
+    err = contest_family(r, ino, &family);
     if (err == OK)
-        err = trace_each(r->ws, number_of(&(struct link){contest.dir, contest.name, 0}),
-                         TRACE_MEMBER, out);
+        err = contest_members(r, &(struct link){contest.dir, contest.name, 0}, out);
     for (uint32_t i = 0; err == OK && i < out->count; i++) {
         struct trace member = out->traces[i];
         struct stamp last;
@@ -263,11 +293,12 @@ enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out)
         bool unseen = false;
         err = version_last(r, member.ino, &last, &unseen);
         if (err == OK && unseen)
-            err = family_of(r, member.ino, &other);
+            err = contest_family(r, member.ino, &other);
         if (err == OK && unseen && member.name.len)
             err = look_up(r, contest.dir, member.name, &there);
         if (err == OK && member.ino != ino && other == family && there == member.ino)
-            out->traces[kept++] = member;
+            out->traces[kept++] = (struct trace){
+                .when = last, .ino = member.ino, .dir = contest.dir, .name = member.name};
     }
     out->count = kept;
     return err;
@@ -285,6 +316,8 @@ static enum err move_member(struct replay *r, const struct link *name, struct me
                        .name2 = to->name};
     const struct trace why = {.when = r->change->when, .left = LEFT_DISPLACED};
     const struct link from = m->link;
+    INVARIANT(to->dir == name->dir && to->name.len > 0);
+    INVARIANT(from.name.len || m->inode.nlink == 0); /* AV3: a hidden member has no name at all */
     m->link.name = to->name;
     enum err err = from.name.len ? act_quietly(r, &op) : bring_back(r, &m->link, false);
     if (err != OK)
@@ -293,7 +326,8 @@ static enum err move_member(struct replay *r, const struct link *name, struct me
     lead(r, from.name.len ? &from : &(struct link){name->dir, name->name, from.ino}, &m->link,
          &why);
     put_member(r, name, &m->link);
-    return from.name.len ? together_follow(r, &from, &m->link) : OK;
+    err = list_follow(r, &m->link);
+    return err == OK && from.name.len ? together_follow(r, &from, &m->link) : err;
 }
 
 static enum err give_name(struct replay *r, const struct link *name, struct member *m)
@@ -321,6 +355,7 @@ static enum err hide(struct replay *r, const struct link *name, struct member *m
 {
     struct fs_op op = {.code = FS_UNLINK, .ino = name->dir, .name = m->link.name};
     struct trace trace = trace_here(r);
+    INVARIANT(inode_is_file(&m->inode) && m->inode.nlink <= 1 && m->link.ino != holder); /* AV3 */
     enum err err = m->link.name.len ? act_quietly(r, &op) : OK;
     if (err != OK)
         return err;
@@ -402,6 +437,7 @@ static enum err settle_pair(struct replay *r, const struct link *name, struct me
 {
     bool index = r->set == name->dir && together_is_index(name->name) && inode_is_file(&m->inode) &&
                  inode_is_file(&holder->inode);
+    INVARIANT(m->link.ino != holder->link.ino && same_place(&holder->link, name));
     bool same = index, wins = index && m->link.ino == name->ino && !r->set_touched;
     enum err err = stamp_against(r, m->link.ino, holder->link.ino, &m->last);
     if (err == OK)
@@ -478,7 +514,7 @@ static enum err settle_contest(struct replay *r, const struct link *name)
     struct member holder;
     enum err err = open_holder(r, name, &holder);
     if (err == OK)
-        err = trace_each(r->ws, number_of(name), TRACE_MEMBER, &members);
+        err = contest_members(r, name, &members);
     if (err != OK)
         return err;
     if (members.count == 1 && members.traces[0].ino == holder.link.ino)

@@ -287,6 +287,65 @@ static bool made_now(struct folding *f, struct known *known, uint32_t place)
     return true;
 }
 
+#define FAR 4096u /* changes that are looked through */
+
+/* Does the change give the inode a name, or take one from it? */
+static bool names_inode(const struct apart_change *change, uint64_t ino)
+{
+    const struct fs_op *op = &change->op;
+    if (op->code == FS_LINK)
+        return op->ino == ino;
+    return (op->code == FS_RENAME && change->replaced == ino) ||
+           ((op->code == FS_RENAME || op->code == FS_UNLINK) && change->subject == ino);
+}
+
+/* The rename has moved nothing that others will see: it only removes what it replaced. */
+static void remove_instead(struct folding *f, uint32_t place)
+{
+    struct apart_change *change = &entry_at(f, place)->change;
+    count_names(f, &change->op, false);
+    change->op = (struct fs_op){.code = FS_UNLINK,
+                                .cred = change->op.cred,
+                                .now = change->op.now,
+                                .ino = change->op.ino2,
+                                .name = change->op.name2};
+    change->subject = change->replaced;
+    change->replaced = 0;
+    count_names(f, &change->op, true);
+}
+
+/* AF3 for a new file that loses its last name at `place`, whatever names it had. Its contents are
+ * gone, so it would be empty if a conflict kept it. */
+static bool file_vanishes(struct folding *f, struct known *known, uint32_t place)
+{
+    if (!known->made || place - known->made > FAR ||
+        entry_at(f, known->made)->change.op.code != FS_MKNOD)
+        return false;
+    for (uint32_t at = known->made; at <= place; at++) {
+        const struct apart_change *change = &entry_at(f, at)->change;
+        bool special = change->op.code == FS_RENAME &&
+                       (change->op.flags & (FS_RENAME_EXCHANGE | FS_RENAME_WHITEOUT));
+        if (change->maybe || (special && names_inode(change, known->ino)))
+            return false;
+    }
+    for (uint32_t at = known->first; at; at = f->next[at - 1])
+        if (entry_at(f, at)->change.op.code != FS_RENAME)
+            drop(f, at);
+    for (uint32_t at = known->made; at <= place; at++) {
+        struct apart_change *change = &entry_at(f, at)->change;
+        if (entry_at(f, at)->dropped || !names_inode(change, known->ino))
+            continue;
+        if (change->replaced == known->ino)
+            change->replaced = 0;
+        else if (change->op.code == FS_RENAME && change->replaced)
+            remove_instead(f, at);
+        else
+            drop(f, at);
+    }
+    known->made = known->contents = known->first = 0;
+    return true;
+}
+
 static void fold_rename(struct folding *f, uint32_t place)
 {
     struct apart_change *change = &entry_at(f, place)->change;
@@ -299,6 +358,10 @@ static void fold_rename(struct folding *f, uint32_t place)
     if (replaced && plain && moved->made && !moved->bound && change->links == 1 &&
         !replaced->bound && is_file(&change->after) && is_file(&change->before)) {
         put_in_place(f, place, moved, replaced);
+        return;
+    }
+    if (replaced && change->links == 1 && file_vanishes(f, replaced, place)) {
+        about(f, moved, place);
         return;
     }
     if (!replaced && plain && (made_there(f, moved, place) || made_now(f, moved, place)))
@@ -399,8 +462,6 @@ static void absorb(struct folding *f, struct known *dir, uint32_t place)
     entry_at(f, place)->change.tree = true;
 }
 
-#define FAR 4096u /* changes that are looked through for a name */
-
 /* Has something else got the name since, which its removal there would take? */
 static bool was_taken(struct folding *f, uint32_t moved, uint32_t place)
 {
@@ -452,7 +513,8 @@ static void fold_removal(struct folding *f, uint32_t place)
         known->bound = true;
         return;
     }
-    if (vanishes(f, known, place) || was_succeeded(f, known, place))
+    if (vanishes(f, known, place) || file_vanishes(f, known, place) ||
+        was_succeeded(f, known, place))
         return;
     remove_where_it_was(f, known, place);
     dir = know(f, change->op.ino);

@@ -73,8 +73,10 @@ static enum err hop(struct replay *r, struct whereabouts *at, bool *more)
     *more = false;
     if (err != OK || !trace_is(&left) || left.ino != ino || left.left == LEFT_REMOVED)
         return err;
-    if (left.left == LEFT_MOVED && !seen(r, &left) && later(left.when, at->moved))
+    if (left.left == LEFT_MOVED && !seen(r, &left) && later(left.when, at->moved)) {
         at->moved = left.when;
+        at->cause = left.other;
+    }
     at->link.dir = left.dir;
     at->link.name = left.name;
     *more = true;
@@ -107,15 +109,18 @@ enum err locate(struct replay *r, const struct link *link, struct whereabouts *o
 static enum err bring_back_one(struct replay *r, const struct link *link)
 {
     struct inode inode;
-    struct trace successor;
-    uint64_t there;
+    struct trace successor, gone = {0};
+    uint64_t there = 0;
     enum err err = get_inode(r, link->ino, &inode);
     if (err != OK || inode.nlink > 0)
         return err == ERR_STALE ? OK : err; /* its contents were given up */
     err = trace_get(r->ws, link->ino, TRACE_ALIAS, &successor);
+    if (err == OK && keeps_versions(r))
+        err = trace_get(r->ws, link->ino, TRACE_GONE, &gone);
     if (err == OK)
         err = look_up(r, link->dir, link->name, &there);
-    if (err != OK || there || trace_is(&successor) || r->restored == RESTORED_MOST)
+    bool other_name = gone.dir == link->dir && !same_bytes(gone.name, link->name); /* a copy's */
+    if (err != OK || there || other_name || trace_is(&successor) || r->restored == RESTORED_MOST)
         return err;
     r->restored++;
     return bring_back(r, link, true);
@@ -385,7 +390,7 @@ void lead(struct replay *r, const struct link *from, const struct link *to, cons
                          .dir = to->dir,
                          .left = why->left,
                          .name = to->name,
-                         .other = r->apart->cause};
+                         .other = why->other.time ? why->other : r->apart->cause};
     trace_put(r->ws, from->dir, trace_name(&from->name, from->ino), &left);
 }
 

@@ -8,6 +8,7 @@ core_sources += files(
   'moves.c',
   'rights.c',
   'together.c',
+  'unlink.c',
   'version.c',
   'write.c',
   'fold.c',

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT
  *
- * moves.c: renames and removals among versions: AV4 of versions.h, AP4 of replay.h.
+ * moves.c: renames among versions: AV4 of versions.h, AP4 of replay.h.
  *
  * An offline client folds a save by rename and `rm -r` before it sends them. Everybody else's come
  * as the single calls that they are, with other changes between them, and are recognised here at
  * their last call.
+ *
+ * TRACE_FROM is an author's last move of an inode: from `dir` and `name`, to the name whose hash is
+ * `ino`.
  */
+#include "core/replica/reconcile/moves.h"
 #include "core/base/mutants.h"
 #include "core/fs/perm.h"
-#include "core/replica/reconcile/versions.h"
 
 #define MOVER_MOST 20u /* authors of a vector clock that fit into a trace */
 
@@ -40,7 +43,7 @@ static void note_mover(struct replay *r, uint64_t ino)
         trace_put(r->ws, ino, TRACE_MOVER, &trace);
 }
 
-static enum err get_mover(struct replay *r, uint64_t ino, struct past *out)
+enum err move_get_mover(struct replay *r, uint64_t ino, struct past *out)
 {
     struct trace trace;
     enum err err = trace_get(r->ws, ino, TRACE_MOVER, &trace);
@@ -50,27 +53,33 @@ static enum err get_mover(struct replay *r, uint64_t ino, struct past *out)
 
 /* --- putting an inode somewhere --- */
 
-struct move {
-    struct whereabouts from;
-    struct link to;
-    struct inode inode;
-    bool replaces; /* what has the name goes */
-    bool quiet;    /* no person asked for it */
-};
-
-static enum err open_move(struct replay *r, const struct link *link, struct move *m)
+enum err move_open(struct replay *r, const struct link *link, struct move *m)
 {
     *m = (struct move){.to = *link};
     enum err err = get_inode(r, link->ino, &m->inode);
     return err == OK ? version_locate(r, link, &m->from) : err;
 }
 
+/* Of the heir, if there is one. */
+static enum err open_heir(struct replay *r, const struct link *link, struct move *m)
+{
+    *m = (struct move){.to = *link};
+    enum err err = version_follow(r, link, &m->from);
+    m->to.ino = err == OK ? m->from.link.ino : link->ino;
+    return err == OK ? get_inode(r, m->to.ino, &m->inode) : err;
+}
+
 static enum err open_by_inode(struct replay *r, uint64_t ino, struct move *m)
 {
-    struct trace place;
-    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    struct trace place = {0};
+    struct link has, wants;
+    enum err err = contest_place(r, ino, &has, &wants);
+    if (err == OK && has.ino)
+        return move_open(r, &has, m);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     if (err != OK || trace_is(&place))
-        return err ? err : open_move(r, &(struct link){place.dir, place.name, ino}, m);
+        return err ? err : move_open(r, &(struct link){place.dir, place.name, ino}, m);
     *m = (struct move){.from.where = WHERE_GONE};
     return get_inode(r, ino, &m->inode);
 }
@@ -98,12 +107,25 @@ static enum err carry(struct replay *r, struct move *m, struct fs_op *op)
     struct fs_op removal = {.code = inode_is_dir(&m->inode) ? FS_RMDIR : FS_UNLINK,
                             .ino = m->to.dir,
                             .name = m->to.name};
+    INVARIANT(m->to.ino == m->inode.ino && !(m->quiet && m->replaces)); /* nobody asked: AP4 */
     if (m->from.where == WHERE_HERE)
         return act_quietly(r, op);
     enum err err = m->replaces ? act(r, &removal) : OK;
     if (err == OK) /* it has lost this name, and may have others */
         err = m->inode.nlink ? act_quietly(r, &link) : bring_back(r, &m->to, !m->quiet);
     r->result = (struct fs_result){.attr = {.ino = m->to.ino}};
+    return err;
+}
+
+/* Others have linked the file to the name that the author moves it to. */
+static enum err join_names(struct replay *r, const struct move *m)
+{
+    const struct link *from = &m->from.link;
+    if (m->quiet || m->from.where != WHERE_HERE || same_place(from, &m->to))
+        return OK;
+    INVARIANT(!inode_is_dir(&m->inode));
+    enum err err = act(r, &(struct fs_op){.code = FS_UNLINK, .ino = from->dir, .name = from->name});
+    lead(r, from, &m->to, &(struct trace){.when = r->change->when, .left = LEFT_MOVED});
     return err;
 }
 
@@ -114,7 +136,7 @@ static enum err move(struct replay *r, struct move *m)
     bool unseen;
     enum err err = look_up(r, m->to.dir, m->to.name, &there);
     if (err != OK || there == m->to.ino)
-        return err;
+        return err ? err : join_names(r, m);
     if (m->quiet && m->inode.nlink)
         err = version_last(r, m->to.ino, &when, &unseen);
     if (err == OK)
@@ -141,116 +163,185 @@ static enum err move(struct replay *r, struct move *m)
     return OK;
 }
 
-enum err version_put(struct replay *r, struct link *to)
+enum err move_put(struct replay *r, const struct link *from, struct link *to)
 {
-    struct move m;
-    enum err err = open_by_inode(r, to->ino, &m);
+    struct move m = {.from.where = WHERE_GONE};
+    enum err err = from->name.len ? move_open(r, from, &m) : OK;
+    if (err == OK && m.from.where == WHERE_GONE)
+        err = open_by_inode(r, to->ino, &m);
     m.to = *to;
     m.quiet = true;
     if (err == OK && m.from.where == WHERE_GONE && m.inode.nlink > 0)
         return OK; /* it has a name, which is not known */
+    struct link wanted = m.from.link;
     if (err == OK)
         err = enter(r, &m.to.dir);
+    if (err == OK && m.from.where == WHERE_HERE)
+        err = contest_name(r, &wanted);
+    if (err == OK && !same_place(&wanted, &m.from.link) && same_place(&wanted, &m.to)) {
+        *to = m.from.link;
+        return contest_renew(r, to->ino);
+    }
     if (err == OK)
         err = move(r, &m);
     *to = m.to;
     return err;
 }
 
+enum err version_put(struct replay *r, struct link *to)
+{
+    return move_put(r, &(struct link){0}, to);
+}
+
 /* --- saves --- */
 
-/* What the author replaces or removes: its version, or the heir of that. */
-struct victim {
-    struct move at;
-    uint64_t own;
-    bool there, changed; /* changed: in ways that the author has not seen */
-};
-
-static enum err open_victim(struct replay *r, const struct link *link, struct victim *out)
+enum err victim_open(struct replay *r, const struct link *link, struct victim *out)
 {
-    struct trace contents = {0};
-    uint64_t heir;
     *out = (struct victim){.own = link->ino};
-    enum err err = version_heir(r, link->ino, &heir);
+    enum err err = open_heir(r, link, &out->at);
+    bool heir = out->at.to.ino != link->ino;
     if (err == OK)
-        err =
-            open_move(r, &(struct link){link->dir, link->name, heir ? heir : link->ino}, &out->at);
-    if (err == OK)
-        err = get_contents(r, out->at.inode.ino, &contents);
+        err = get_contents(r, out->at.inode.ino, &out->contents);
+    if (err == OK && !heir && !seen(r, &out->contents))
+        err = version_is_unwanted(r, &out->at.inode, &out->unwanted);
     out->there = err == OK && out->at.from.where == WHERE_HERE;
-    out->changed = heir || !seen(r, &contents);
+    out->changed = heir || (!seen(r, &out->contents) && !out->unwanted);
     if (err == OK && (heir || !out->there))
         err = contest_leave(r, link->ino, link); /* it may be hidden */
     return err == ERR_STALE ? OK : err;
 }
 
-/* Was the file new to whoever moved the victim? Else two files that both knew were moved. */
+bool writer_saw(struct replay *r, const struct trace *contents, const struct trace *change)
+{
+    const struct past writer = trace_past(r, contents);
+    return r->change->past ? !seen(r, contents) && past_has(&writer, change->other)
+                           : saw_cause(r, change);
+}
+
+/* Was the file new to whoever moved or wrote the victim? Else both knew two files. */
 static enum err is_draft(struct replay *r, const struct inode *file, const struct victim *v,
                          bool *yes)
 {
-    struct trace born;
-    struct past mover;
+    struct trace born, move = {0}, older = {0};
     enum err err = trace_get(r->ws, file->ino, TRACE_BORN, &born);
-    if (err == OK)
-        err = get_mover(r, v->at.inode.ino, &mover);
+    if (err == OK && r->change->past && v->at.from.moved.time)
+        err = trace_get(r->ws, v->at.inode.ino, TRACE_MOVER, &move);
+    /* The author's own save has followed the move: only what it made since is new. */
+    if (err == OK && r->change->past && v->at.from.moved.time && seen(r, &move))
+        err = trace_get(r->ws, v->at.inode.ino, TRACE_BORN, &older);
+    const struct past mover = seen(r, &move) ? (struct past){0} : trace_past(r, &move);
     *yes = err == OK && inode_is_file(file) && inode_is_file(&v->at.inode) && file->nlink == 1 &&
-           trace_is(&born) && r->change->links == 1 &&
-           (r->change->past ? !v->at.from.moved.time || !past_has(&mover, born.other)
-                            : !saw_cause(r, &born));
+           trace_is(&born) && r->change->links == 1 && !writer_saw(r, &v->contents, &born) &&
+           !(r->change->past && past_has(&mover, born.other)) &&
+           !(seen(r, &older) && later(older.when, born.when));
     return err;
 }
 
-/* The victim goes, though it is not where its heir will be. */
-static enum err retire(struct replay *r, const struct victim *v, uint64_t heir)
+enum err note_gone_from(struct replay *r, const struct link *home)
+{
+    struct trace gone;
+    enum err err = trace_get(r->ws, home->ino, TRACE_GONE, &gone);
+    if (err != OK || !trace_is(&gone))
+        return err;
+    gone.dir = home->dir;
+    gone.name = home->name;
+    trace_put(r->ws, home->ino, TRACE_GONE, &gone);
+    trace_put(r->ws, home->dir, trace_name(&home->name, home->ino), &gone);
+    trace_put(r->ws, home->ino, TRACE_PLACE, /* as if it had always been there */
+              &(struct trace){.when = {1, 0}, .dir = home->dir, .name = home->name});
+    return OK;
+}
+
+void note_heir(struct replay *r, uint64_t ino, uint64_t heir)
+{
+    struct trace alias = trace_here(r);
+    alias.ino = heir;
+    alias.left = LEFT_REMOVED;
+    trace_put(r->ws, ino, TRACE_ALIAS, &alias);
+}
+
+enum err victim_retire(struct replay *r, const struct victim *v, uint64_t heir)
 {
     const struct link *link = &v->at.from.link;
+    INVARIANT(v->there && link->ino != heir);
     struct fs_op op = {.code = inode_is_dir(&v->at.inode) ? FS_RMDIR : FS_UNLINK,
                        .ino = link->dir,
                        .name = link->name};
-    struct trace alias = trace_here(r);
     enum err err = act(r, &op);
-    alias.ino = heir;
-    alias.left = LEFT_REMOVED;
-    if (err == OK && v->at.inode.nlink == 1)
-        trace_put(r->ws, link->ino, TRACE_ALIAS, &alias);
+    if (err == OK && heir && v->at.inode.nlink == 1)
+        note_heir(r, link->ino, heir);
     return err;
 }
 
-/* m->inode is the new version of the victim. */
-static enum err succeed(struct replay *r, const struct victim *v, const struct move *m)
+enum err victim_succeed(struct replay *r, const struct victim *v, const struct move *m)
 {
+    INVARIANT(inode_is_file(&m->inode) && inode_is_file(&v->at.inode));
     enum err err = v->changed ? version_keep_ancestor(r, v->own) : OK;
     if (err == OK)
         err = rights_inherit(r, m->inode.ino, v->at.inode.ino);
     struct trace contest = {0};
     if (err == OK)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_CONTEST, &contest);
-    if (err == OK && (v->changed || trace_is(&contest)))
+    if (err == OK && (v->changed || trace_is(&contest) || v->at.inode.nlink > 1))
         err = contest_relate(r, m->inode.ino, v->at.inode.ino);
     return err;
 }
 
-/* Of a rename onto a name that the author saw in use. */
-static enum err replace(struct replay *r, struct move *m)
+enum err victim_forsake(struct replay *r, const struct victim *v)
+{
+    bool differs = !r->change->past || v->changed;
+    return differs && r->change->links == 1 && v->own == v->at.inode.ino
+               ? version_forsake(r, v->own)
+               : OK;
+}
+
+void move_redirect(struct replay *r, const struct link *from, const struct link *to,
+                   const struct whereabouts *by)
+{
+    if (!same_place(from, to))
+        lead(r, from, to,
+             &(struct trace){.when = by->moved, .other = by->cause, .left = LEFT_MOVED});
+}
+
+/* The new file of a save goes where others have moved the old one. */
+static enum err follow_victim(struct replay *r, const struct victim *v, struct move *m)
+{
+    const struct link asked = m->to;
+    struct link home = v->at.from.link;
+    enum err err = v->there ? contest_name(r, &home) : enter(r, &home.dir);
+    m->to = (struct link){home.dir, home.name, m->inode.ino};
+    if (err == OK)
+        move_redirect(r, &asked, &m->to, &v->at.from);
+    return err;
+}
+
+/* Of a rename onto a name that the author saw in use. `holds` false: the rename has lost. */
+static enum err replace(struct replay *r, struct move *m, bool holds)
 {
     struct victim v;
-    bool draft = false, goes = false, named;
-    enum err err = open_victim(r, &(struct link){m->to.dir, m->to.name, r->change->replaced}, &v);
-    if (err != OK || !v.there || v.at.inode.ino == m->inode.ino)
+    bool draft = false, goes = false;
+    enum err err = victim_open(r, &(struct link){m->to.dir, m->to.name, r->change->replaced}, &v);
+    if (err != OK || !v.at.inode.ino || v.at.inode.ino == m->inode.ino)
         return err;
-    err = is_draft(r, &m->inode, &v, &draft);
-    if (err == OK && draft && v.at.from.moved.time) {
-        err = version_home(r, v.at.inode.ino, &m->to, &named);
-        m->to.ino = m->inode.ino;
-    }
-    if (err == OK && draft)
-        err = succeed(r, &v, m);
-    if (err == OK && !draft && !v.at.from.moved.time && v.own == v.at.inode.ino)
-        err = may_go(r, &v.at.from.link, r->change->links, &goes);
+    struct trace gone = {0};
+    if (!v.there)
+        err = trace_get(r->ws, v.at.inode.ino, TRACE_GONE, &gone);
+    if (err == OK && holds && (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
+        err = is_draft(r, &m->inode, &v, &draft);
+    if (err == OK && draft && v.at.from.moved.time)
+        err = follow_victim(r, &v, m);
+    if (err != OK || !v.there)
+        return err == OK && draft ? rights_inherit(r, m->inode.ino, v.at.inode.ino) : err;
     if (draft)
+        err = victim_succeed(r, &v, m);
+    else if (!v.at.from.moved.time && v.own == v.at.inode.ino)
+        err = may_go(r, &v.at.from.link, r->change->links, &goes);
+    if (draft || v.unwanted)
         goes = !v.changed || v.at.inode.nlink > 1 || MUTANT(apart_removes_changed);
-    m->replaces = goes && same_place(&v.at.from.link, &m->to);
-    return err == OK && goes && !m->replaces ? retire(r, &v, m->inode.ino) : err;
+    if (err == OK && (!goes || v.at.inode.nlink > 1))
+        err = victim_forsake(r, &v);
+    m->replaces = holds && goes && same_place(&v.at.from.link, &m->to);
+    return err == OK && goes && !m->replaces ? victim_retire(r, &v, holds ? m->inode.ino : 0) : err;
 }
 
 /* --- renaming --- */
@@ -258,17 +349,22 @@ static enum err replace(struct replay *r, struct move *m)
 /* Of two moves of one inode the later holds. The other one is listed, and remembered. */
 static enum err override(struct replay *r, const struct move *m, bool mine_holds)
 {
-    const struct link *lost = mine_holds ? &m->from.link : &m->to;
+    INVARIANT(m->from.moved.time && m->from.where == WHERE_HERE);
+    struct link lost = mine_holds ? m->from.link : m->to;
     struct trace trace = trace_here(r);
-    enum err err = mine_holds ? trace_get(r->ws, m->inode.ino, TRACE_PLACE, &trace) : OK;
-    if (err != OK || !trace_is(&trace) || same_place(&m->from.link, &m->to))
+    enum err err = contest_name(r, &lost);
+    if (err != OK || same_place(&m->from.link, &m->to))
         return err;
-    trace.dir = lost->dir;
-    trace.name = lost->name;
+    if (mine_holds) {
+        trace.when = m->from.moved;
+        trace.other = m->from.cause;
+    }
+    trace.dir = lost.dir;
+    trace.name = lost.name;
     trace_put(r->ws, m->inode.ino, TRACE_OVERRIDDEN, &trace);
     list_put(r, mine_holds ? &m->to : &m->from.link, APART_OVERRULED, m->from.moved);
-    if (!mine_holds) /* its author will ask for it there */
-        lead(r, &m->to, &m->from.link, &(struct trace){.when = m->from.moved, .left = LEFT_MOVED});
+    if (!mine_holds)
+        move_redirect(r, &m->to, &m->from.link, &m->from);
     return OK;
 }
 
@@ -304,12 +400,21 @@ static enum err move_along(struct replay *r, struct link *to)
     return err;
 }
 
+enum err move_kin(struct replay *r, const struct whereabouts *at, struct trace_list *out)
+{
+    struct link has, wants;
+    enum err err = contest_place(r, at->link.ino, &has, &wants);
+    *out = (struct trace_list){0};
+    bool other_name = has.ino && !same_place(&has, &at->link);
+    return err != OK || other_name ? err : contest_kin(r, at->link.ino, out);
+}
+
 static enum err move_with_kin(struct replay *r, struct move *m)
 {
     const struct link to = m->to;
     struct trace_list kin;
     struct trace gone = {0};
-    enum err err = contest_kin(r, m->inode.ino, &kin);
+    enum err err = move_kin(r, &m->from, &kin);
     if (err == OK && !m->inode.nlink && !kin.count)
         err = trace_get(r->ws, m->inode.ino, TRACE_GONE, &gone);
     if (err == OK)
@@ -327,26 +432,53 @@ static void note_from(struct replay *r, uint64_t ino)
     struct trace from = trace_here(r);
     from.dir = r->change->op.ino;
     from.name = r->change->op.name;
+    from.ino = trace_name(&r->change->op.name2, r->change->op.ino2);
     trace_put(r->ws, ino, TRACE_FROM | from.when.node, &from);
+}
+
+/* What the rename replaced goes all the same, as it does when the later move comes later. */
+static enum err lose(struct replay *r, struct move *m)
+{
+    struct apart_outcome outcome = {.fate = APART_NOTHING, .other = m->from.moved};
+    bool no = !r->change->replaced;
+    enum err err = no ? OK : forbidden(r, m->to.dir, PERM_W | PERM_X, &no);
+    if (err == OK && !no)
+        err = replace(r, m, false);
+    *r->out = outcome;
+    return err == OK || err == ERR_STALE ? override(r, m, false) : err;
+}
+
+/* Others may have moved it to the very name that the author gave it before. */
+static enum err note_same_move(struct replay *r, struct whereabouts *at)
+{
+    struct trace place, own = {0};
+    enum err err = trace_get(r->ws, at->link.ino, TRACE_PLACE, &place);
+    if (err != OK || at->moved.time || place.left != LEFT_MOVED || seen(r, &place) ||
+        !same_place(&at->link, &(struct link){place.dir, place.name, 0}))
+        return err;
+    err = trace_get(r->ws, at->link.ino, TRACE_FROM | r->change->when.node, &own);
+    if (own.ino == trace_name(&place.name, place.dir)) {
+        at->moved = place.when;
+        at->cause = place.other;
+    }
+    return err;
 }
 
 enum err version_rename(struct replay *r)
 {
     const struct fs_op *op = &r->change->op;
     struct move m;
-    uint64_t heir;
     bool no = false;
-    enum err err = version_heir(r, r->change->subject, &heir);
-    if (err == OK)
-        err = open_move(r, &(struct link){op->ino, op->name, heir ? heir : r->change->subject}, &m);
+    enum err err = open_heir(r, &(struct link){op->ino, op->name, r->change->subject}, &m);
+    if (err == OK && m.inode.ino == r->change->subject)
+        err = note_same_move(r, &m.from);
     if (err != OK)
         return err;
     m.to = (struct link){op->ino2, op->name2, m.inode.ino};
     bool met = m.from.moved.time && m.from.where == WHERE_HERE;
     if (met && later(m.from.moved, r->change->when) && !MUTANT(apart_moves_back)) {
-        tell_fate(r, APART_NOTHING, m.from.moved);
         note_from(r, m.inode.ino);
-        return override(r, &m, false);
+        return lose(r, &m);
     }
     err = enter(r, &m.to.dir);
     if (err == OK)
@@ -354,7 +486,7 @@ enum err version_rename(struct replay *r)
     if (err == OK && !no && m.from.where == WHERE_HERE)
         err = forbidden(r, m.from.link.dir, PERM_W | PERM_X, &no);
     if (err == OK && !no && r->change->replaced)
-        err = replace(r, &m);
+        err = replace(r, &m, true);
     if (err == OK && !no)
         err = drop_twin(r, &m, &no);
     if (err == OK && !no && met)
@@ -364,128 +496,4 @@ enum err version_rename(struct replay *r)
     if (err == OK && !no)
         note_from(r, m.inode.ino);
     return err;
-}
-
-/* --- removing --- */
-
-/* The new file that the author has made where it had moved this one from; ino 0: there is none. */
-static enum err find_draft(struct replay *r, const struct victim *v, struct move *out)
-{
-    struct trace from, born = {0};
-    uint64_t there = 0;
-    *out = (struct move){0};
-    if (!inode_is_file(&v->at.inode) || r->change->links != 1)
-        return OK;
-    enum err err = trace_get(r->ws, v->at.inode.ino, TRACE_FROM | r->change->when.node, &from);
-    if (err == OK && trace_is(&from))
-        err = look_up(r, from.dir, from.name, &there);
-    if (err == OK && there)
-        err = trace_get(r->ws, there, TRACE_BORN, &born);
-    if (err == OK && born.when.node == from.when.node && later(born.when, from.when))
-        err = open_move(r, &(struct link){from.dir, from.name, there}, out);
-    if (!inode_is_file(&out->inode))
-        out->inode.ino = 0;
-    return err == ERR_STALE ? OK : err;
-}
-
-/* Another's version, which went along with the old file. That was no change of it. */
-static enum err move_back(struct replay *r, const struct link *home, uint64_t ino)
-{
-    struct trace place, head;
-    enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
-    if (err == OK)
-        err = version_head(r->ws, ino, &head);
-    if (err != OK)
-        return err;
-    head.dir = place.dir;
-    head.name = place.name;
-    if (trace_is(&head) && trace_is(&place))
-        trace_put(r->ws, ino, TRACE_PLACE, &head);
-    return version_put(r, &(struct link){home->dir, home->name, ino});
-}
-
-/* The old file was moved away, a new one made in its place, and now the old one is removed. */
-static enum err finish_save(struct replay *r, const struct victim *v, struct move *draft,
-                            const struct trace *overridden)
-{
-    struct link home = draft->from.link;
-    struct trace_list kin;
-    bool named;
-    enum err err = contest_kin(r, v->at.inode.ino, &kin);
-    if (err == OK)
-        err = succeed(r, v, draft);
-    if (err == OK && !seen(r, overridden))
-        home = (struct link){overridden->dir, overridden->name, 0};
-    else if (err == OK && v->at.from.moved.time)
-        err = version_home(r, v->at.inode.ino, &home, &named);
-    if (!seen(r, overridden) || v->at.from.moved.time)
-        list_drop(r, v->at.inode.ino, APART_OVERRULED);
-    if (err == OK && !v->changed)
-        err = retire(r, v, draft->inode.ino);
-    if (err == OK)
-        err = version_put(r, &(struct link){home.dir, home.name, draft->inode.ino});
-    if (err == OK && v->changed)
-        err = move_back(r, &home, v->at.inode.ino);
-    for (uint32_t i = 0; err == OK && i < kin.count; i++)
-        err = move_back(r, &home, kin.traces[i].ino);
-    return err;
-}
-
-/* `rm -r` of a directory that somebody moved takes nothing that the mover saw in it. */
-static enum err keep(struct replay *r, const struct victim *v, const struct trace *overridden)
-{
-    struct link at = v->at.from.link;
-    struct past mover;
-    enum err err = OK;
-    if (!seen(r, overridden) && !v->at.from.moved.time) { /* the author's own move had won */
-        at = (struct link){overridden->dir, overridden->name, at.ino};
-        list_drop(r, at.ino, APART_OVERRULED);
-        err = version_put(r, &at);
-    }
-    if (err == OK && inode_is_dir(&v->at.inode) && r->change->past &&
-        (v->at.from.moved.time || !seen(r, overridden))) {
-        err = get_mover(r, at.ino, &mover);
-        r->mover = &mover;
-        if (err == OK)
-            err = bring_back_rest(r, at.ino);
-        r->mover = NULL;
-    }
-    tell_fate(r, APART_KEPT, v->at.from.moved.time ? v->at.from.moved : r->out->other);
-    if (!r->change->part)
-        list_put(r, &at, APART_KEPT, r->out->other);
-    return err;
-}
-
-enum err version_remove(struct replay *r)
-{
-    struct fs_op op = r->change->op;
-    struct trace overridden = {0};
-    struct victim v;
-    struct move draft = {0};
-    bool no = false, goes = false, carried = false;
-    enum err err = open_victim(r, &(struct link){op.ino, op.name, r->change->subject}, &v);
-    if (err != OK || !v.there) {
-        tell_fate(r, APART_NOTHING, STAMP_ZERO);
-        return err;
-    }
-    const struct link *link = &v.at.from.link;
-    err = forbidden(r, link->dir, PERM_W | PERM_X, &no);
-    if (err == OK && !no)
-        err = trace_get(r->ws, link->ino, TRACE_OVERRIDDEN, &overridden);
-    if (err == OK && !no)
-        err = find_draft(r, &v, &draft);
-    if (err != OK || no || draft.inode.ino)
-        return err != OK || no ? err : finish_save(r, &v, &draft, &overridden);
-    if (r->change->part)
-        err = was_carried_off(r, link->dir, &carried);
-    carried |= v.at.from.moved.time || !seen(r, &overridden) || v.own != link->ino;
-    if (err == OK && !carried && r->change->tree)
-        err = remove_all_seen(r, link->ino);
-    if (err == OK)
-        err = may_go(r, link, r->change->links, &goes);
-    if (err != OK || !goes || carried)
-        return err ? err : keep(r, &v, &overridden);
-    op.ino = link->dir;
-    op.name = link->name;
-    return act(r, &op);
 }

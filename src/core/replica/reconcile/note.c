@@ -68,6 +68,7 @@ static void note_moved(const struct noting *n, const struct fs_op *op,
     struct trace origin = n->trace;
     origin.dir = from.dir;
     origin.name = from.name;
+    origin.ino = trace_name(&to.name, to.dir);
     if (n->versions)
         trace_put(n->ws, to.ino, TRACE_FROM | origin.when.node, &origin);
     if (op->flags & FS_RENAME_EXCHANGE) {
@@ -133,6 +134,8 @@ void apart_note(const struct apart *apart, struct stamp when, const struct fs_op
         break;
     case FS_LINK:
         note_place(&n, &(struct link){op->ino2, op->name2, op->ino}, LEFT_MOVED);
+        if (!apart->cause.time) /* only an offline client removes whole trees */
+            note(&n, op->ino, trace_linked(&op->name2, op->ino2));
         break;
     case FS_UNLINK:
     case FS_RMDIR:

@@ -67,6 +67,7 @@ struct whereabouts {
     enum where where;
     struct link link;
     struct stamp moved; /* by whom its author had not seen; ZERO: nobody */
+    struct stamp cause; /* of that move */
 };
 
 /* Has the author seen this? */
@@ -121,7 +122,8 @@ enum err bring_back(struct replay *r, const struct link *link, bool whole);
 /* The directory that the author means, alive; where there is nothing left of it, one for such
  * cases. */
 enum err enter(struct replay *r, uint64_t *dir);
-/* Who looks for the one name of an inode is led to the other. */
+/* Who looks for the one name of an inode is led to the other. why->other: the cause, unless that is
+ * this change. */
 void lead(struct replay *r, const struct link *from, const struct link *to,
           const struct trace *why);
 /* AP5: link->ino, put there at `when`, wants a name: it becomes free, or link->name another one. */
@@ -171,6 +173,9 @@ enum err remove_all_seen(struct replay *r, uint64_t dir);
 
 /* Who changed the contents last; or of two that did, one whom the author has not seen. */
 enum err get_contents(struct replay *r, uint64_t ino, struct trace *out);
+/* Was the file removed, unseen, after this change of its contents? *gone: by that change. */
+enum err was_given_up(struct replay *r, uint64_t ino, const struct trace *theirs,
+                      struct trace *gone, bool *yes);
 /* Where the author's contents of this file went, since it was away; and which part of the file's
  * traces says so. */
 uint64_t beside_part(const struct replay *r);

@@ -69,17 +69,45 @@ static enum err find_own(struct replay *r, struct link *link)
     return err;
 }
 
+/* Does the author mean this name of a file? Not one that others gave it, nor one that was spared
+ * when the author removed it by itself. */
+static enum err is_meant(struct replay *r, const struct link *link, bool *yes)
+{
+    struct trace linked, born = {0}, spared = {0};
+    struct trace_list moves = {0};
+    ws_want(r->ws, trace_key(link->ino, TRACE_BORN));
+    ws_want(r->ws, trace_key(link->ino, TRACE_SPARED));
+    enum err err = trace_get(r->ws, link->ino, trace_linked(&link->name, link->dir), &linked);
+    if (err == OK)
+        err = trace_get(r->ws, link->ino, TRACE_BORN, &born);
+    if (err == OK)
+        err = trace_get(r->ws, link->ino, TRACE_SPARED, &spared);
+    if (err == OK)
+        err = trace_each(r->ws, link->ino, TRACE_FROM, &moves);
+    *yes = err == OK && seen(r, &linked) && seen(r, &born) && saw_cause(r, &spared);
+    for (uint32_t i = 0; *yes && i < moves.count; i++)
+        *yes =
+            seen(r, &moves.traces[i]) || moves.traces[i].ino != trace_name(&link->name, link->dir);
+    return err;
+}
+
 static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
 {
     bool is_dir = (entry->attr.mode & FS_TYPE) == FS_DIR, goes;
     struct trace place;
     enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
-    if (err != OK || !seen(r, &place) || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
+    bool known = seen(r, &place);
+    if (err == OK && !is_dir && place.left == LEFT_MOVED && !saw_cause(r, &place) &&
+        keeps_versions(r))
+        err = is_meant(r, &(struct link){dir, entry->name, entry->attr.ino}, &known);
+    if (err != OK || !known || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
         return err; /* its author does not know that it is here, nor wants what is below to go */
     err = is_dir ? remove_all_seen(r, entry->attr.ino) : OK;
     if (err == OK)
         err = may_go(r, &(struct link){dir, entry->name, entry->attr.ino}, 1, &goes);
     struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
+    if (err == OK && keeps_versions(r) && (!goes || !seen(r, &place)))
+        err = version_forsake(r, entry->attr.ino);
     return err == OK && goes ? act(r, &op) : err;
 }
 
@@ -89,6 +117,31 @@ void want_entry(struct replay *r, uint64_t ino)
     ws_want(r->ws, trace_key(ino, TRACE_PLACE));
     ws_want(r->ws, trace_key(ino, TRACE_CONTENTS));
     ws_want(r->ws, trace_key(ino, TRACE_APPENDED));
+}
+
+/* The author has removed this name, too, but others have moved its inode away. */
+static enum err list_escaped(struct replay *r, const struct trace *left)
+{
+    struct whereabouts at = {.where = WHERE_GONE};
+    struct trace born;
+    if (left->left != LEFT_MOVED || seen(r, left))
+        return OK;
+    enum err err = trace_get(r->ws, left->ino, TRACE_BORN, &born);
+    if (err == OK && seen(r, &born))
+        err = version_follow(r, &(struct link){left->dir, left->name, left->ino}, &at);
+    if (err != OK || at.where != WHERE_HERE)
+        return err;
+    list_put(r, &at.link, APART_KEPT, left->when);
+    return version_forsake(r, left->ino);
+}
+
+static enum err list_all_escaped(struct replay *r, uint64_t dir)
+{
+    struct trace_list left = {0};
+    enum err err = keeps_versions(r) ? trace_each(r->ws, dir, TRACE_LEFT, &left) : OK;
+    for (uint32_t i = 0; err == OK && i < left.count; i++)
+        err = list_escaped(r, &left.traces[i]);
+    return err;
 }
 
 enum err remove_all_seen(struct replay *r, uint64_t dir)
@@ -109,7 +162,7 @@ enum err remove_all_seen(struct replay *r, uint64_t dir)
             return err;
         end = list.end || !list.entry_count;
     }
-    return OK;
+    return list_all_escaped(r, dir);
 }
 
 enum err replay_remove(struct replay *r)

@@ -74,6 +74,31 @@ void drop_trace(struct replay *r, uint64_t ino, uint64_t part)
         ws_delete(r->ws, trace_key(ino, part));
 }
 
+/* Clients take a file's change time for its version. But the parts of an offline change all have
+ * one time, and a concurrent change may have an earlier one than the file. */
+static enum err renew_version(struct replay *r, const struct fs_attr *attr)
+{
+    struct object_version supplied;
+    struct trace theirs = {0};
+    struct inode inode = {0};
+    if ((attr->mode & FS_TYPE) != FS_REG || is_legacy(r->apart) ||
+        !ws_supplied(r->ws, key_inode(attr->ino), &supplied) || !supplied.present)
+        return OK;
+    enum err err = inode_decode(&r->ws->arena, attr->ino, supplied.value, &inode);
+    int64_t before = inode.ctime;
+    if (err != OK || attr->ctime > before || before == INT64_MAX)
+        return err;
+    if (r->change->past) /* else its author has had the answer with that time */
+        err = get_contents(r, attr->ino, &theirs);
+    if (err != OK || (r->change->past && seen(r, &theirs)))
+        return err;
+    err = get_inode(r, attr->ino, &inode);
+    inode.ctime = before + 1;
+    if (err == OK)
+        inode_put(&r->call, &inode);
+    return err;
+}
+
 enum err act_quietly(struct replay *r, struct fs_op *op)
 {
     op->cred = r->plain.cred;
@@ -82,7 +107,8 @@ enum err act_quietly(struct replay *r, struct fs_op *op)
     do
         err = fs_apply(r->ws, r->apart->volume, op, &r->result);
     while (err == OK && r->result.again);
-    return err;
+    bool renews = err == OK && !fs_only_reads(op) && !(op->set & FS_SET_CTIME);
+    return renews ? renew_version(r, &r->result.attr) : err;
 }
 
 enum err act_as(struct replay *r, struct fs_op *op, struct stamp when)
@@ -163,8 +189,16 @@ static enum err route(struct replay *r, struct apart_change *change)
     bool removes = code == FS_UNLINK || code == FS_RMDIR || code == FS_RENAME;
     if (fs_makes_inode(code) || change->nameless)
         return OK;
-    enum err err = version_route(r, removes ? &change->subject : &change->op.ino);
-    return err == OK && change->replaced ? version_route(r, &change->replaced) : err;
+    if (!removes)
+        return version_route(r, &change->op.ino);
+    struct link from = {change->op.ino, change->op.name, change->subject};
+    struct link to = {change->op.ino2, change->op.name2, change->replaced};
+    enum err err = version_route_name(r, &from);
+    if (err == OK && to.ino)
+        err = version_route_name(r, &to);
+    change->subject = from.ino;
+    change->replaced = to.ino;
+    return err;
 }
 
 /* Conflict copies are named after the node. */
@@ -179,15 +213,6 @@ static enum err note_machine(struct replay *r)
     if (err == OK && !same_bytes(trace.name, versions->machine))
         trace_put(r->ws, 0, part, &(struct trace){.when = {1, 0}, .name = versions->machine});
     return err;
-}
-
-#define NO_INODE (2 * APART_INO - 1)
-
-/* For its author the old file has no name any more. Who still has that open must not write into the
- * new one, and is led to a number that nothing has. */
-static bool is_folded_save(const struct replay *r)
-{
-    return !r->change->past && r->change->subject && r->change->subject != r->named;
 }
 
 static enum err replay_one(struct replay *r, struct apart_change *change)
@@ -206,7 +231,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
     err = replay_kind(r);
     r->change = change;
     if (err == OK && r->wrote && change->op.code == FS_WRITE && !is_legacy(r->apart))
-        err = version_reroute(r, r->named, is_folded_save(r) ? NO_INODE : r->wrote);
+        err = is_folded_save(r) ? version_forsake(r, r->named)
+                                : version_reroute(r, r->named, r->wrote);
     if (err == OK && in_set)
         err = together_leave(r);
     return err == OK ? contests_settle(r) : err;

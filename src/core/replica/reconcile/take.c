@@ -12,6 +12,7 @@
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/reconcile/travellers.h"
+#include "core/replica/reconcile/versions.h"
 
 #define BATCH_FORM  1u
 #define BATCH_TELLS 2u /* the form of one with what its machine says of itself */
@@ -425,6 +426,7 @@ enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct f
     if (err != OK || awaited)
         return err;
     struct fs_op known = *op;
+    uint64_t mark = ws_mark(apart->ws);
     err = fs_apply(apart->ws, apart->volume, &known, result);
     for (uint32_t i = 0; err == ERR_STALE && i < 16; i++) {
         err = find_again(apart, &known);
@@ -435,7 +437,11 @@ enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct f
         return err;
     if (fs_settles(op->code))
         return settle(apart);
+    const struct stamp when = {time_of(apart, op), op->life};
     if (!fs_only_reads(op))
-        apart_note(apart, (struct stamp){time_of(apart, op), op->life}, &known, result);
-    return OK;
+        apart_note(apart, when, &known, result);
+    err = op->code == FS_UNLINK ? version_note_unlink(apart, when, &known, &result->attr) : OK;
+    if (err != OK)
+        ws_rollback(apart->ws, mark);
+    return err;
 }

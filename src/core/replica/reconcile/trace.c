@@ -33,6 +33,11 @@ uint64_t trace_name(const struct bytes *name, uint64_t ino)
     return TRACE_LEFT | (checksum64(name->data, name->len, spread) & TRACE_HASH);
 }
 
+uint64_t trace_linked(const struct bytes *name, uint64_t dir)
+{
+    return TRACE_LINKED | (trace_name(name, dir) & TRACE_HASH);
+}
+
 uint64_t trace_attribute(const struct bytes *name)
 {
     return TRACE_ATTRIBUTE | (checksum64(name->data, name->len, 0) & TRACE_HASH);

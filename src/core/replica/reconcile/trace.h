@@ -36,6 +36,7 @@ enum trace_part {
     TRACE_KEPT_FOR,     /* it is the ancestor in the contest of `ino` */
     TRACE_COPY_OF,      /* fork.c */
     TRACE_JOURNAL_OF,   /* it belongs to the database `ino` */
+    TRACE_SPARED,       /* this change did not take a name that its author thought one of several */
     TRACE_JOURNAL = 32, /* + 0 to 2: `ino` is one of its journals */
 };
 /* Parts of which there may be many. */
@@ -48,13 +49,14 @@ enum trace_part {
 #define TRACE_SET     (UINT64_C(5) << 60)
 #define TRACE_BRANCH  (UINT64_C(6) << 60)  /* + an inode: a branch of this root */
 #define TRACE_MEMBER  (UINT64_C(7) << 60)  /* + an inode: contest.c */
-#define TRACE_FROM    (UINT64_C(8) << 60)  /* + an author: where it moved the inode from */
+#define TRACE_FROM    (UINT64_C(8) << 60)  /* + an author: where it moved it from; moves.c */
 #define TRACE_APPENDS (UINT64_C(9) << 60)  /* + an author: write.c */
 #define TRACE_WISH    (UINT64_C(10) << 60) /* + an inode: rights.c */
 #define TRACE_COPY    (UINT64_C(11) << 60) /* + a hash: its copy in a branch of a set is `ino` */
 #define TRACE_REROUTED \
-    (UINT64_C(12) << 60) /* + an author: its writes of this inode went to `ino` */
-#define TRACE_HASH (TRACE_BESIDE - 1)
+    (UINT64_C(12) << 60)                  /* + an author: its writes of this inode went to `ino` */
+#define TRACE_LINKED (UINT64_C(13) << 60) /* + a hash: a further name that it got */
+#define TRACE_HASH   (TRACE_BESIDE - 1)
 
 /* Under the number 0: */
 #define TRACE_BASE    10u                 /* of a copy alone: rejoin.h */
@@ -110,6 +112,8 @@ struct trace_list {
 enum err trace_each(struct workspace *ws, uint64_t ino, uint64_t kind, struct trace_list *out);
 /* The part of one of them. */
 uint64_t trace_name(const struct bytes *name, uint64_t ino);
+/* The part of a further name of an inode. */
+uint64_t trace_linked(const struct bytes *name, uint64_t dir);
 /* The part of an extended attribute. */
 uint64_t trace_attribute(const struct bytes *name);
 

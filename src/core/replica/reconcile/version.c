@@ -101,6 +101,7 @@ enum err version_route(struct replay *r, uint64_t *ino)
     const struct apart_known *known = known_of(r, *ino);
     struct trace_list branches;
     uint64_t root;
+    INVARIANT(!is_legacy(r->apart)); /* release 0.2 has no branches */
     enum err err = resolve(r, ino);
     if (err == OK)
         err = version_root(r, *ino, &root);
@@ -119,32 +120,45 @@ enum err version_route(struct replay *r, uint64_t *ino)
     return *ino == named && known && known->base.time ? find_by_head(r, &branches, known, ino) : OK;
 }
 
+enum err version_route_name(struct replay *r, struct link *link)
+{
+    struct link named = *link, has, wants;
+    struct whereabouts at;
+    struct inode inode = {0};
+    enum err err = version_route(r, &link->ino);
+    if (err != OK || link->ino == named.ino)
+        return err;
+    err = locate(r, &named, &at);
+    if (err == OK && at.where == WHERE_HERE)
+        err = get_inode(r, named.ino, &inode);
+    if (err != OK || !inode_is_file(&inode) || inode.nlink < 2)
+        return err;
+    err = contest_name(r, &at.link);
+    if (err == OK)
+        err = contest_place(r, link->ino, &has, &wants);
+    if (err == OK && !same_place(&wants, &at.link))
+        link->ino = named.ino;
+    return err;
+}
+
 /* --- saves --- */
 
 /* A new file was renamed over it; or it was renamed away, a new file made, and the old removed. */
 static enum err next_heir(struct replay *r, uint64_t ino, uint64_t *heir)
 {
-    struct trace alias, gone, from = {0}, born = {0};
+    struct trace alias, gone, born = {0};
     struct inode inode = {0};
-    uint64_t next = 0;
     *heir = 0;
     enum err err = trace_get(r->ws, ino, TRACE_ALIAS, &alias);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_GONE, &gone);
-    if (err != OK || seen(r, &gone))
+    if (err != OK || seen(r, &gone) || alias.left != LEFT_REMOVED)
         return err;
-    if (alias.left == LEFT_REMOVED)
-        next = alias.ino;
-    else if (!trace_is(&alias))
-        err = trace_get(r->ws, ino, TRACE_FROM | gone.when.node, &from);
-    if (err == OK && !seen(r, &from))
-        err = look_up(r, from.dir, from.name, &next);
-    if (err == OK && next)
-        err = trace_get(r->ws, next, TRACE_BORN, &born);
+    err = trace_get(r->ws, alias.ino, TRACE_BORN, &born);
     if (err == OK && !seen(r, &born))
-        err = get_inode(r, next, &inode);
+        err = get_inode(r, alias.ino, &inode);
     if (err == OK && !seen(r, &born) && !inode_is_dir(&inode))
-        *heir = next;
+        *heir = alias.ino;
     return err == ERR_STALE ? OK : err;
 }
 
@@ -168,13 +182,14 @@ enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir)
 
 /* --- places --- */
 
-/* It had lost its last name, and a change has brought it back. */
-static enum err is_revived(struct replay *r, uint64_t ino, bool *yes)
+/* It had lost its last name, and a change has brought it back; not the author's link to it. */
+static enum err is_revived(struct replay *r, uint64_t ino, const struct trace *place, bool *yes)
 {
     struct trace gone;
     struct inode inode = {0};
     enum err err = trace_get(r->ws, ino, TRACE_GONE, &gone);
-    if (err == OK && !seen(r, &gone))
+    bool linked = place->left == LEFT_MOVED && place->when.node == r->change->when.node;
+    if (err == OK && !seen(r, &gone) && !linked)
         err = get_inode(r, ino, &inode);
     *yes = err == OK && inode.nlink == 1;
     return err == ERR_STALE ? OK : err;
@@ -194,15 +209,41 @@ enum err version_locate(struct replay *r, const struct link *link, struct wherea
         err = trace_get(r->ws, link->ino, TRACE_PLACE, &place);
     bool gone = out->where == WHERE_GONE, revived = false;
     if (err == OK && gone && trace_is(&left))
-        err = is_revived(r, link->ino, &revived);
+        err = is_revived(r, link->ino, &place, &revived);
     if (err != OK || (gone && trace_is(&left) && !revived) || !trace_is(&place))
         return err;
     if (gone)
         err = locate(r, &(struct link){place.dir, place.name, link->ino}, out);
+    struct link wanted = out->link;
+    if (err == OK)
+        err = contest_name(r, &wanted);
     /* A save has moved its new file to the very name that the author knows. */
-    bool away = !same_place(&asked, &(struct link){place.dir, place.name, 0});
-    if (away && place.left == LEFT_MOVED && !seen(r, &place) && later(place.when, out->moved))
+    bool away = !same_place(&asked, &(struct link){place.dir, place.name, 0}) &&
+                !same_place(&asked, &wanted);
+    if (away && place.left == LEFT_MOVED && !seen(r, &place) && later(place.when, out->moved)) {
         out->moved = place.when;
+        out->cause = place.other;
+    }
+    return err;
+}
+
+enum err version_follow(struct replay *r, const struct link *link, struct whereabouts *out)
+{
+    uint64_t heir;
+    enum err err = version_heir(r, link->ino, &heir);
+    if (err == OK)
+        err = version_locate(r, link, out);
+    for (uint32_t i = 0; err == OK && heir && out->link.ino != heir; i++) {
+        struct whereabouts before = *out;
+        err = next_heir(r, before.link.ino, &before.link.ino);
+        INVARIANT(err != OK || (before.link.ino && i < HOPS_MOST)); /* as version_heir went */
+        if (err == OK)
+            err = version_locate(r, &before.link, out);
+        if (later(before.moved, out->moved)) {
+            out->moved = before.moved;
+            out->cause = before.cause;
+        }
+    }
     return err;
 }
 
@@ -210,18 +251,20 @@ enum err version_home(struct replay *r, uint64_t ino, struct link *out, bool *ha
 {
     const struct fs_op *op = &r->change->op;
     struct trace place, contest;
-    struct whereabouts at;
+    struct whereabouts at = {.where = WHERE_GONE};
     struct link link = {FS_ROOT_INO, bytes_from("file"), ino};
     enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_CONTEST, &contest);
     if (err != OK)
         return err;
-    if (op->code == FS_WRITE && op->name2.len)
+    if (op->code == FS_WRITE && op->name2.len) {
         link = (struct link){op->ino2, op->name2, ino};
-    if (trace_is(&place))
-        link = (struct link){place.dir, place.name, ino};
-    err = locate(r, &link, &at);
+        err = locate(r, &link, &at);
+    }
+    /* Of several names, that which the author knows. */
+    if (err == OK && (at.where == WHERE_GONE || seen(r, &place)))
+        err = locate(r, trace_is(&place) ? &(struct link){place.dir, place.name, ino} : &link, &at);
     *out = at.link;
     *has = at.where == WHERE_HERE;
     bool as_copy = r->change->versions ? r->change->versions->copy : saw_cause(r, &contest);
@@ -302,15 +345,34 @@ static enum err place_branch(struct replay *r, uint64_t parent, uint64_t ino)
     return inherit_traces(r, parent, ino, inode.nlink > 0);
 }
 
+/* Where both sides have appended, the author's append may be the last. Its open files must not take
+ * the parent for their version because of that. */
+static enum err disown(struct replay *r, uint64_t parent)
+{
+    struct trace last, theirs = {0};
+    enum err err = trace_get(r->ws, parent, TRACE_APPENDED, &last);
+    if (err == OK && r->change->past && last.fate && seen(r, &last))
+        err = get_contents(r, parent, &theirs);
+    if (err != OK || seen(r, &theirs))
+        return err;
+    theirs.fate = 1;
+    trace_put(r->ws, parent, TRACE_APPENDS | last.when.node, &last);
+    trace_put(r->ws, parent, TRACE_APPENDED, &theirs);
+    return OK;
+}
+
 enum err version_branch(struct replay *r, const struct apart_task *task, uint64_t ino)
 {
     struct trace origin = trace_here(r), branch = trace_here(r), contents = trace_here(r);
     uint8_t parent[8] = {0};
     struct cursor c = cursor_over(parent, sizeof parent);
     struct object_version mark;
+    INVARIANT(task->source != 0);
     enum err err = ws_get(r->ws, key_orphan(ino), &mark); /* it goes again at once */
     if (err == OK)
         err = version_root(r, task->source, &origin.ino);
+    if (err == OK)
+        err = disown(r, task->source);
     if (err != OK)
         return err;
     put_u64(&c, task->source);
@@ -330,6 +392,7 @@ enum err version_branch(struct replay *r, const struct apart_task *task, uint64_
 enum err version_ask(struct replay *r, const struct apart_task *task)
 {
     struct apart_task *asked = r->apart->task;
+    INVARIANT(task->kind != TASK_NONE && !task->begun);
     if (!asked)
         return ERR_NOTSUP;
     *asked = *task;
@@ -360,6 +423,11 @@ enum err version_reroute(struct replay *r, uint64_t known, uint64_t ino)
     return OK;
 }
 
+enum err version_forsake(struct replay *r, uint64_t known)
+{
+    return version_reroute(r, known, 2 * APART_INO - 1); /* no inode has that number */
+}
+
 enum err version_shown(struct workspace *ws, uint64_t *ino)
 {
     for (uint32_t i = 0; i < HOPS_MOST; i++) {
@@ -384,9 +452,9 @@ enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token
         struct cursor c = cursor_over(trace->name.data, trace->name.len);
         struct stamp base = {.time = get_u64(&c)};
         base.node = get_u32(&c);
-        bool among = token.node == trace->other.node && trace->dir <= token.time &&
-                     token.time <= trace->other.time;
-        if (among || (same_stamp(token, base) && trace->other.node >> 16 == node)) {
+        bool own = token.node == trace->other.node && token.time <= trace->other.time;
+        bool here = trace->other.node >> 16 == node;
+        if ((own && (here || trace->dir <= token.time)) || (here && same_stamp(token, base))) {
             *ino = trace->ino;
             break;
         }

@@ -4,7 +4,8 @@
  *
  *   version.c   which version a change means; branches
  *   write.c     changes of contents
- *   moves.c     renames and removals
+ *   moves.c     renames
+ *   unlink.c    removals
  *   contest.c   who has a name, and who is a conflict copy
  *   compare.c   whether two versions are equal
  *   rights.c    permissions of versions and of merged directories
@@ -60,6 +61,12 @@ static inline struct trace trace_here(const struct replay *r)
         .when = r->change->when, .order = r->apart->order, .other = r->apart->cause};
 }
 
+/* An offline client has saved the file by a rename, and tells that as a write of the old one. */
+static inline bool is_folded_save(const struct replay *r)
+{
+    return !r->change->past && r->change->subject && r->change->subject != r->named;
+}
+
 /* --- version.c --- */
 
 enum { ORIGIN_BARRED = 1 }; /* TRACE_ORIGIN.fate: its author may not write the file any more */
@@ -68,11 +75,15 @@ enum { ORIGIN_BARRED = 1 }; /* TRACE_ORIGIN.fate: its author may not write the f
 const struct apart_known *known_of(const struct replay *r, uint64_t ino);
 /* The author's version of the inode that it calls *ino. */
 enum err version_route(struct replay *r, uint64_t *ino);
+/* The same for a change of this name, which may be one that only the other version has. */
+enum err version_route_name(struct replay *r, struct link *link);
 enum err version_root(struct replay *r, uint64_t ino, uint64_t *root);
 /* What is in the place of an inode without a name, by unseen saves; 0: none. */
 enum err version_heir(struct replay *r, uint64_t ino, uint64_t *heir);
 /* As locate, also for a version that never had the name. */
 enum err version_locate(struct replay *r, const struct link *link, struct whereabouts *out);
+/* As version_locate; out->link.ino is the heir, if there is one. */
+enum err version_follow(struct replay *r, const struct link *link, struct whereabouts *out);
 /* The name that the inode has, contends for, or had last. *has: it is not the last case. */
 enum err version_home(struct replay *r, uint64_t ino, struct link *out, bool *has);
 /* Its last change that a person would name: of its place, or of its contents. */
@@ -83,6 +94,9 @@ enum err version_clone(struct replay *r, const struct inode *like, uint64_t ino)
 enum err version_branch(struct replay *r, const struct apart_task *task, uint64_t ino);
 /* The author's programs know `ino` by the number `known`. */
 enum err version_reroute(struct replay *r, uint64_t known, uint64_t ino);
+/* The file has no name for the author any more, but stays for others. The author's programs that
+ * have it open get STALE, so that they do not write into another's version. */
+enum err version_forsake(struct replay *r, uint64_t known);
 /* AGAIN: the change is replayed anew when the task is done. */
 enum err version_ask(struct replay *r, const struct apart_task *task);
 
@@ -91,17 +105,22 @@ enum err version_ask(struct replay *r, const struct apart_task *task);
 /* *ino is a version that the author has seen all of, with a name. `appends`: AV1. */
 enum err version_prepare(struct replay *r, uint64_t *ino, bool appends);
 enum err version_write(struct replay *r);
+/* It has a name only because the author has moved it: whoever wrote it last had removed it. */
+enum err version_is_unwanted(struct replay *r, const struct inode *inode, bool *yes);
 enum err version_note_contents(struct replay *r, uint64_t ino, bool appends);
 /* Keeps the author's contents of `ino` for a three-way merge; sets r->ancestor. */
 enum err version_keep_ancestor(struct replay *r, uint64_t ino);
 
-/* --- moves.c --- */
+/* --- moves.c, unlink.c --- */
 
 /* The vector clock of the author, if it has one, as the `name` of a trace; and back. */
 void trace_add_past(struct replay *r, struct trace *trace);
 struct past trace_past(struct replay *r, const struct trace *trace);
 enum err version_rename(struct replay *r);
 enum err version_remove(struct replay *r);
+/* After an unlink on the volume itself, which may be the last call of a save. */
+enum err version_note_unlink(const struct apart *apart, struct stamp when, const struct fs_op *op,
+                             const struct fs_attr *attr);
 /* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
 enum err version_put(struct replay *r, struct link *to);
 
@@ -113,8 +132,16 @@ enum err contest_claim(struct replay *r, const struct claim *claim);
 enum err contest_renew(struct replay *r, uint64_t ino);
 /* The inode loses this name; NULL: it has none. */
 enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost);
-/* The other versions of the file in its contest that the author has not seen. */
+/* The name that the inode has as a member, and the one that it wants; ino 0: it is none. */
+enum err contest_place(struct replay *r, uint64_t ino, struct link *has, struct link *wants);
+/* If it is the name of a member, it becomes the name that this wants. */
+enum err contest_name(struct replay *r, struct link *link);
+enum err contest_members(struct replay *r, const struct link *name, struct trace_list *out);
+/* The other versions of the file in its contest that the author has not seen: `ino`, where it is
+ * (no name: it is hidden), and `when` it was changed last. */
 enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out);
+/* A number that all versions of a file share, heirs too once they are related. */
+enum err contest_family(struct replay *r, uint64_t ino, uint64_t *family);
 /* Both are versions of one file. */
 enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino);
 /* AV2, AV3 for the contests that the change has touched. */

@@ -4,6 +4,7 @@
  *
  * TRACE_CONTENTS is the last change that was no append, TRACE_APPENDED the last append. Where that
  * replaces an append that its author had not seen, the other one is kept under TRACE_APPENDS.
+ * Their `name` is the author's vector clock.
  */
 #include "core/base/mutants.h"
 #include "core/fs/perm.h"
@@ -13,6 +14,7 @@ enum err version_note_contents(struct replay *r, uint64_t ino, bool appends)
 {
     struct trace mine = trace_here(r), last;
     struct trace_list others = {0};
+    INVARIANT(!is_legacy(r->apart));
     enum err err = trace_get(r->ws, ino, TRACE_APPENDED, &last);
     if (err == OK && last.fate)
         err = trace_each(r->ws, ino, TRACE_APPENDS, &others);
@@ -30,6 +32,7 @@ enum err version_note_contents(struct replay *r, uint64_t ino, bool appends)
     }
     if (!appends && trace_is(&last))
         ws_delete(r->ws, trace_key(ino, TRACE_APPENDED));
+    trace_add_past(r, &mine);
     trace_put(r->ws, ino, appends ? TRACE_APPENDED : TRACE_CONTENTS, &mine);
     return OK;
 }
@@ -55,6 +58,7 @@ static enum err branch_from_contents(struct replay *r, const struct apart_task *
 {
     struct link home;
     bool named, database = false;
+    INVARIANT(!r->change->past && r->change->contents);
     if (!r->change->contents->whole) {
         tell_fate(r, APART_WHOLE, STAMP_ZERO);
         return ERR_AGAIN;
@@ -107,9 +111,30 @@ static enum err give_to_author(struct replay *r, uint64_t ino)
     return OK;
 }
 
+/* It counts as moved by whoever has moved its heir, so that an earlier move does not take both. */
+static enum err inherit_move(struct replay *r, const struct whereabouts *heir, uint64_t ino)
+{
+    struct trace moved, place = {0};
+    enum err err = trace_get(r->ws, heir->link.ino, TRACE_PLACE, &moved);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_PLACE, &place);
+    if (err != OK || moved.left != LEFT_MOVED || (!seen(r, &moved) && !heir->moved.time))
+        return err;
+    if (!seen(r, &moved)) { /* that may be the time of a save */
+        moved.when = heir->moved;
+        moved.other = heir->cause;
+    }
+    moved.dir = place.dir;
+    moved.name = place.name;
+    if (trace_is(&place) && (place.left != LEFT_MOVED || later(moved.when, place.when)))
+        trace_put(r->ws, ino, TRACE_PLACE, &moved);
+    return OK;
+}
+
 /* The version gets a name: where its heir is, or where it was last. */
 static enum err resurface(struct replay *r, uint64_t ino)
 {
+    struct whereabouts at;
     struct link home;
     uint64_t heir;
     bool named;
@@ -120,11 +145,17 @@ static enum err resurface(struct replay *r, uint64_t ino)
         return err == OK ? revive(r, ino) : err;
     err = r->ancestor ? OK : version_keep_ancestor(r, ino);
     if (err == OK)
+        err = version_home(r, ino, &home, &named);
+    if (err == OK)
+        err = version_follow(r, &home, &at);
+    if (err == OK)
         err = version_home(r, heir, &home, &named);
     if (err == OK)
         err = contest_relate(r, heir, ino);
     home.ino = ino;
-    return err == OK ? version_put(r, &home) : err;
+    if (err == OK)
+        err = version_put(r, &home);
+    return err == OK ? inherit_move(r, &at, ino) : err;
 }
 
 /* That which the branch of this very change began with. */
@@ -137,47 +168,98 @@ static enum err recall_ancestor(struct replay *r, uint64_t ino)
     return err;
 }
 
-/* An offline client's move has brought the file back, with contents that were removed by somebody
- * who had seen them. They need no conflict copy. */
-static enum err was_revived_in_vain(struct replay *r, const struct inode *inode,
-                                    const struct trace *theirs, bool *yes)
+enum err version_is_unwanted(struct replay *r, const struct inode *inode, bool *yes)
 {
-    struct trace gone, place, contest, origin;
+    struct trace head, gone = {0}, place = {0}, contest = {0}, origin = {0};
+    bool given_up = false;
     *yes = false;
-    if (r->change->past || !r->change->contents->whole || inode->nlink != 1)
+    if (!inode_is_file(inode) || inode->nlink != 1 || r->change->set)
         return OK;
-    enum err err = trace_get(r->ws, inode->ino, TRACE_GONE, &gone);
-    if (err == OK)
-        err = trace_get(r->ws, inode->ino, TRACE_PLACE, &place);
+    enum err err = version_head(r->ws, inode->ino, &head);
+    if (err == OK && !seen(r, &head))
+        err = was_given_up(r, inode->ino, &head, &gone, &given_up);
+    if (err != OK || !given_up || gone.when.node != head.when.node)
+        return err;
+    err = trace_get(r->ws, inode->ino, TRACE_PLACE, &place);
     if (err == OK)
         err = trace_get(r->ws, inode->ino, TRACE_CONTEST, &contest);
     if (err == OK)
         err = trace_get(r->ws, inode->ino, TRACE_ORIGIN, &origin);
-    *yes = err == OK && !seen(r, &gone) && gone.when.node == theirs->when.node &&
-           gone.order >= theirs->order && seen(r, &place) && !trace_is(&contest) &&
-           !trace_is(&origin);
+    *yes = err == OK && seen(r, &place) && !trace_is(&contest) && !trace_is(&origin);
     return err;
+}
+
+/* A new branch needs no conflict copy of contents that their own author has removed. */
+static enum err drop_unwanted_root(struct replay *r, uint64_t branch)
+{
+    struct trace origin, gone = {0};
+    struct inode root = {0};
+    struct link home;
+    bool unwanted = false, named = false;
+    enum err err = trace_get(r->ws, branch, TRACE_ORIGIN, &origin);
+    bool fresh = origin.order == r->apart->order && same_stamp(origin.when, r->change->when);
+    if (err != OK || !fresh || origin.fate == ORIGIN_BARRED)
+        return err;
+    err = get_inode(r, origin.ino, &root);
+    if (err == OK)
+        err = version_is_unwanted(r, &root, &unwanted);
+    if (err == OK && unwanted)
+        err = trace_get(r->ws, root.ino, TRACE_GONE, &gone);
+    if (err == OK && unwanted)
+        err = version_home(r, root.ino, &home, &named);
+    if (err != OK || !named)
+        return err == ERR_STALE ? OK : err;
+    list_drop(r, root.ino, APART_KEPT);
+    list_put(r, &(struct link){home.dir, home.name, branch}, APART_KEPT, gone.when);
+    return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = home.dir, .name = home.name});
+}
+
+/* A save replaces one name. The names that others have given the file meanwhile keep the old one.
+ * *done: it was such a save, and *ino is the new file. */
+static enum err detach_save(struct replay *r, const struct inode *inode, uint64_t *ino, bool *done)
+{
+    const struct fs_op *op = &r->change->op;
+    struct whereabouts at = {.where = WHERE_GONE};
+    struct trace place = {0};
+    bool may = is_folded_save(r) && inode->nlink > 1 && op->name2.len && r->change->contents->whole;
+    enum err err = may ? trace_get(r->ws, inode->ino, TRACE_PLACE, &place) : OK;
+    if (err == OK && !seen(r, &place))
+        err = locate(r, &(struct link){op->ino2, op->name2, inode->ino}, &at);
+    *done = err == OK && at.where == WHERE_HERE;
+    if (!*done)
+        return err;
+    err = branch_from_contents(r, &(struct apart_task){.source = inode->ino}, inode, ino);
+    if (err == OK)
+        err = act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at.link.dir, .name = at.link.name});
+    if (err != OK)
+        return err;
+    place = trace_here(r);
+    place.dir = at.link.dir;
+    place.name = at.link.name;
+    trace_put(r->ws, *ino, TRACE_PLACE, &place);
+    at.link.ino = *ino;
+    return version_put(r, &at.link);
 }
 
 enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
 {
     struct apart_task task = {.kind = TASK_BRANCH, .source = *ino};
-    struct trace theirs;
+    struct trace theirs = {0};
     struct inode inode = {0};
-    bool unwanted = false;
+    bool detached = false;
     enum err err = get_inode(r, *ino, &inode);
     if (err == OK)
         err = is_barred(r, &inode, &task);
     if (err == OK)
         err = appends ? trace_get(r->ws, *ino, TRACE_CONTENTS, &theirs)
                       : get_contents(r, *ino, &theirs);
-    if (err == OK && !appends && !seen(r, &theirs))
-        err = was_revived_in_vain(r, &inode, &theirs, &unwanted);
-    if (err != OK)
+    if (err == OK && !task.barred)
+        err = detach_save(r, &inode, ino, &detached);
+    if (err != OK || detached)
         return err;
     if (!seen(r, &theirs))
         task.rival = theirs.other;
-    if (task.barred || (!seen(r, &theirs) && !unwanted && !MUTANT(apart_loses_version))) {
+    if (task.barred || (!seen(r, &theirs) && !MUTANT(apart_loses_version))) {
         if (!r->change->past)
             err = branch_from_contents(r, &task, &inode, ino);
         else if ((err = version_keep_ancestor(r, *ino)) == OK)
@@ -187,6 +269,8 @@ enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
     if (err != OK || inode.nlink > 0)
         return err;
     err = recall_ancestor(r, *ino);
+    if (err == OK)
+        err = drop_unwanted_root(r, *ino);
     return err == OK ? resurface(r, *ino) : err;
 }
 
@@ -206,6 +290,7 @@ enum err version_write(struct replay *r)
     const struct apart_contents *contents = r->change->contents;
     uint64_t ino = r->change->op.ino;
     struct trace theirs;
+    INVARIANT(contents && keeps_versions(r));
     struct inode inode = {0};
     bool done = false;
     enum err err = was_appended(r, ino, &done);
