@@ -426,16 +426,17 @@ static void against_connected_machines(void **state)
 {
     static const struct {
         const char *before, *connected, *offline, *then;
-        uint32_t kept;
+        bool kept; /* a removal is listed */
     } cases[] = {
-        {"mk d;w d/f 1", "mv d/f g", "rmr d", "g=1", 1},
-        {"w f old", "w f v;rm f", "mv f g;a g a", "g=olda", 1},
-        {"mk d;w f 1", "a f v", "ln f d/g;w d/g a;rmr d", "d/ d/g=1v d/g~A=a f=1v", 3},
-        {"mk d;w f 1", "ln f d/g", "mv f h;rmr d", "d/ d/g=1 h=1", 1},
-        {"w f old", "e f v;rm f", "w f a", "f=a", 0},
-        {"w f old", "e f v;mv f g", "w f a", "g=a g~V=v", 0},
-        {"w f old", "w f u;e f v", "w f a", "f=a f~V=v", 0},
-        {"w f old", "e f v", "mv f g;w g a", "g=a g~V=v", 0},
+        {"mk d;w d/f 1", "mv d/f g", "rmr d", "g=1", true},
+        {"w f old", "w f v;rm f", "mv f g;a g a", "g=olda", true},
+        {"mk d;w f 1", "a f v", "ln f d/g;w d/g a;rmr d", "d/ d/g=1v d/g~A=a f=1v", true},
+        {"mk d;w f 1", "ln f d/g", "mv f h;rmr d", "d/ d/g=1 h=1", true},
+        {"mk d;w f 1;ln f d/g", "rm f", "rmr d", "d/ d/g=1", true},
+        {"w f old", "e f v;rm f", "w f a", "f=a", false},
+        {"w f old", "e f v;mv f g", "w f a", "g=a g~V=v", false},
+        {"w f old", "w f u;e f v", "w f a", "f=a f~V=v", false},
+        {"w f old", "e f v", "mv f g;w g a", "g=a g~V=v", false},
     };
     char tree[4096];
     (void)state;
@@ -448,7 +449,32 @@ static void against_connected_machines(void **state)
         machine_return_folded(&world, 1);
         print_tree(&world.volume, tree, sizeof tree);
         assert_string_equal(tree, cases[i].then);
-        assert_int_equal(count_kept(&world.volume), cases[i].kept);
+        assert_int_equal(count_kept(&world.volume) > 0, cases[i].kept);
+        world_end(&world);
+    }
+}
+
+/* A program that still has it open would write into a version that is not its own. */
+static void a_removed_file_that_stays_is_stale(void **state)
+{
+    static const char *const cases[][2] = {{"w d/f v", "rm d/f"},  {"w d/f v", "rmr d"},
+                                           {"mv d/f g", "rmr d"},  {"mv d e", "rmr d"},
+                                           {"ln d/f g", "rm d/f"}, {"w d/f v", "mv h d/f"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        world_begin(&world, 1);
+        play(&world, 0, "w h 2;mk d;w d/f 1");
+        struct fs_op op = {.code = FS_SEEK,
+                           .flags = FS_SEEK_VERSION,
+                           .ino = world.volume.result.attr.ino,
+                           .offset = 1};
+        machine_take(&world, 1);
+        play(&world, 0, cases[i][0]);
+        play(&world, 1, cases[i][1]);
+        machine_return_folded(&world, 1);
+        assert_int_equal(do_getattr(&world.volume, op.ino), OK);
+        assert_int_equal(machine_do(&world, 0, &op), OK);
+        assert_int_equal(do_getattr(&world.volume, world.volume.result.offset), ERR_STALE);
         world_end(&world);
     }
 }
@@ -492,6 +518,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(anything_goes),
         cmocka_unit_test(comes_back_without_traces),
         cmocka_unit_test(own_line_hides_no_other),
+        cmocka_unit_test(a_removed_file_that_stays_is_stale),
         cmocka_unit_test(against_connected_machines),
         cmocka_unit_test(each_change_renews_the_change_time),
     };

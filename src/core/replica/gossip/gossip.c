@@ -15,7 +15,8 @@
  *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
  *        This outlasts a restart, so a partition does not change it.
  *   LG6  A replica that has heard no majority for twice `failover` numbers its updates after those
- *        of the majority. So they are replayed as an offline client's are, and as Bayou commits them.
+ *        of the majority. So they are replayed last, as an offline client's are, and as Bayou
+ *        commits them.
  *
  * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
  * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log

@@ -69,22 +69,18 @@ static enum err find_own(struct replay *r, struct link *link)
     return err;
 }
 
-/* Does the author mean this name of a file? Not one that others gave it, nor one that was spared
- * when the author removed it by itself. */
-static enum err is_meant(struct replay *r, const struct link *link, bool *yes)
+/* Of a file that has got a name since the author left: is this one that the author knows? */
+static enum err is_known_name(struct replay *r, const struct link *link, bool *yes)
 {
-    struct trace linked, born = {0}, spared = {0};
+    struct trace linked, born = {0};
     struct trace_list moves = {0};
     ws_want(r->ws, trace_key(link->ino, TRACE_BORN));
-    ws_want(r->ws, trace_key(link->ino, TRACE_SPARED));
     enum err err = trace_get(r->ws, link->ino, trace_linked(&link->name, link->dir), &linked);
     if (err == OK)
         err = trace_get(r->ws, link->ino, TRACE_BORN, &born);
     if (err == OK)
-        err = trace_get(r->ws, link->ino, TRACE_SPARED, &spared);
-    if (err == OK)
         err = trace_each(r->ws, link->ino, TRACE_FROM, &moves);
-    *yes = err == OK && seen(r, &linked) && seen(r, &born) && saw_cause(r, &spared);
+    *yes = err == OK && seen(r, &linked) && seen(r, &born);
     for (uint32_t i = 0; *yes && i < moves.count; i++)
         *yes =
             seen(r, &moves.traces[i]) || moves.traces[i].ino != trace_name(&link->name, link->dir);
@@ -94,12 +90,16 @@ static enum err is_meant(struct replay *r, const struct link *link, bool *yes)
 static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
 {
     bool is_dir = (entry->attr.mode & FS_TYPE) == FS_DIR, goes;
-    struct trace place;
+    struct trace place, spared = {0};
     enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
+    if (err == OK && keeps_versions(r))
+        err = trace_get(r->ws, entry->attr.ino, TRACE_SPARED, &spared);
+    if (err != OK || !saw_cause(r, &spared))
+        return err;
     bool known = seen(r, &place);
     if (err == OK && !is_dir && place.left == LEFT_MOVED && !saw_cause(r, &place) &&
         keeps_versions(r))
-        err = is_meant(r, &(struct link){dir, entry->name, entry->attr.ino}, &known);
+        err = is_known_name(r, &(struct link){dir, entry->name, entry->attr.ino}, &known);
     if (err != OK || !known || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
         return err; /* its author does not know that it is here, nor wants what is below to go */
     err = is_dir ? remove_all_seen(r, entry->attr.ino) : OK;
@@ -144,25 +144,56 @@ static enum err list_all_escaped(struct replay *r, uint64_t dir)
     return err;
 }
 
-enum err remove_all_seen(struct replay *r, uint64_t dir)
+static enum err each_entry(struct replay *r, uint64_t dir,
+                           enum err (*visit)(struct replay *, uint64_t, const struct fs_entry *))
 {
     uint64_t from = 0;
     for (bool end = false; !end;) {
         struct fs_op op = {.code = FS_READDIR, .ino = dir, .offset = from, .length = LISTED};
         enum err err = act_quietly(r, &op);
         struct fs_result list = r->result;
-        for (uint32_t i = 0; err == OK && i < list.entry_count; i++)
+        for (uint32_t i = 0; err == OK && i < list.entry_count; i++) {
             want_entry(r, list.entries[i].attr.ino);
+            if (!keeps_versions(r))
+                continue;
+            ws_want(r->ws, trace_key(list.entries[i].attr.ino, TRACE_SPARED));
+            ws_want(r->ws,
+                    trace_key(list.entries[i].attr.ino, TRACE_REROUTED | r->change->when.node));
+        }
         for (uint32_t i = 0; err == OK && i < list.entry_count; i++) {
             from = list.entries[i].cookie;
             if (!name_is_dot(list.entries[i].name) && !name_is_up(list.entries[i].name))
-                err = remove_entry(r, dir, &list.entries[i]);
+                err = visit(r, dir, &list.entries[i]);
         }
         if (err != OK)
             return err;
         end = list.end || !list.entry_count;
     }
-    return list_all_escaped(r, dir);
+    return OK;
+}
+
+enum err remove_all_seen(struct replay *r, uint64_t dir)
+{
+    enum err err = each_entry(r, dir, remove_entry);
+    return err == OK ? list_all_escaped(r, dir) : err;
+}
+
+static enum err forsake_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
+{
+    struct trace place;
+    struct inode inode = {0};
+    (void)dir;
+    enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
+    if (err == OK && seen(r, &place))
+        err = get_inode(r, entry->attr.ino, &inode);
+    if (err == OK && inode_is_dir(&inode))
+        return forsake_all_seen(r, inode.ino);
+    return err == OK && inode.nlink == 1 ? version_forsake(r, inode.ino) : err;
+}
+
+enum err forsake_all_seen(struct replay *r, uint64_t dir)
+{
+    return each_entry(r, dir, forsake_entry);
 }
 
 enum err replay_remove(struct replay *r)

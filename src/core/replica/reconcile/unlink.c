@@ -230,8 +230,8 @@ static enum err remove_victim(struct replay *r, const struct victim *v,
     bool goes = false, carried = false;
     enum err err = r->change->part ? was_carried_off(r, link->dir, &carried) : OK;
     carried |= v->at.from.moved.time || !seen(r, overridden) || v->own != link->ino;
-    if (err == OK && !carried && r->change->tree)
-        err = remove_all_seen(r, link->ino);
+    if (err == OK && r->change->tree)
+        err = carried ? forsake_all_seen(r, link->ino) : remove_all_seen(r, link->ino);
     if (err == OK)
         err = may_go(r, link, r->change->links, &goes);
     if (err == OK && !carried)
