@@ -3,7 +3,7 @@ test('chaos_merge_oracle', python, suite: 'chaos', args: files('merge_oracle_tes
 
 if is_variable('pactfs')
   # The part of `make chaos` that has to be clean, with deadlines that a loaded machine keeps. It leaves out:
-  # - the experimental presets: offline, edge and calendar still lose data when both sides of a partition change the same files;
+  # - the experimental presets offline, edge and calendar;
   # - slow-link and starve, whose verdicts depend on what else runs on the machine;
   # - local, and the other faults and targets, for lack of time.
   test('chaos_short', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,

@@ -93,7 +93,8 @@ class TwoSides(Deployment):
             machine.cut()
         try:
             for user in self.users[:len(away) + 1]:
-                self.mark(user)
+                # A mount that was using a remote replica loses what it wrote there last, until the partition ends.
+                self.expect(f'{user.name} works alone', lambda user=user: self.mark(user))
             yield
         finally:
             for machine in away:

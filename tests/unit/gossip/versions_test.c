@@ -256,6 +256,41 @@ static void an_appender_follows_its_own_overwrite(void **state)
     }
 }
 
+static enum err ask_in_session(void *ctx, struct workspace *ws)
+{
+    const struct fs_op *op = ctx;
+    struct replica *r = &w.replicas[op->life - 1];
+    const struct update_call call = {.session = 7, .serial = 1 + op->offset};
+    return journal_apply(r->journal, ws, op, &call, &r->result);
+}
+
+/* A mount resends a write that its replica has not answered to another one, and goes on there. */
+static void a_resent_write_is_no_conflict(void **state)
+{
+    static const uint32_t writes[][2] = {{1, 0}, {1, 1}, {2, 0}, {2, 1}, {2, 2}}; /* node, offset */
+    (void)state;
+    for (uint32_t variant = 0; variant < 2 * SHIFTS; variant++) {
+        diverge(&(struct row){.before = "w f old", .a = "", .b = ""}, variant);
+        scripted_idle(&w, 1 + variant / 2 % 2, variant / 2);
+        for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+            struct replica *r = &w.replicas[writes[i][0] - 1];
+            struct fs_op op = {.code = FS_WRITE,
+                               .cred.checked = true,
+                               .now = (int64_t)w.now,
+                               .life = r->number,
+                               .ino = scripted_find(&w, 1, "f"),
+                               .offset = writes[i][1],
+                               .value = {(const uint8_t *)"NEW" + writes[i][1], 1}};
+            assert_int_equal(fixture_run(&r->volume, ask_in_session, &op), OK);
+            journal_committed(r->journal);
+        }
+        scripted_meet(&w);
+        assert_true(holds("f", "NEW"));
+        assert_string_equal(copy_name(""), "");
+        world_end(&w);
+    }
+}
+
 /* The inode that the only entry of the list names as the ancestor. */
 static uint64_t listed_ancestor(const struct fixture *f)
 {
@@ -304,6 +339,7 @@ int main(void)
         cmocka_unit_test(equal_versions_are_one),
         cmocka_unit_test(an_open_file_keeps_its_version),
         cmocka_unit_test(an_appender_follows_its_own_overwrite),
+        cmocka_unit_test(a_resent_write_is_no_conflict),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),
         cmocka_unit_test(no_version_is_mixed_or_lost),
     };

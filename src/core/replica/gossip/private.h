@@ -175,6 +175,7 @@ enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key 
 /* --- trial.c, whole.c --- */
 
 struct trial {
+    uint32_t client; /* apart.client */
     struct apart_outcome outcome;
     struct write_set writes; /* of j->lab */
     struct touches touches;  /* the caller's */

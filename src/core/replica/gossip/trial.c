@@ -187,6 +187,25 @@ static void list_copy(struct journal *j, const struct apart_change *change, stru
                                             .name = renames ? op->name2 : op->name});
 }
 
+static uint32_t client_of(const struct update *update)
+{
+    uint64_t session = update->call.session;
+    return session ? (uint32_t)checksum64(&session, sizeof session, 0) | 1 : 0;
+}
+
+/* LZ6. Else the client's next write at the second replica would conflict with its own last one. */
+static enum err try_repeat(struct journal *j, struct workspace *ws, const struct update *update,
+                           const struct apart_change *change)
+{
+    struct apart apart = apart_of(j, change, update->id);
+    enum err err;
+    apart.client = client_of(update);
+    while ((err = apart_repeat(&apart, change)) == ERR_NEED)
+        if ((err = trial_supply(j, ws, &j->lab)) != OK)
+            break;
+    return err;
+}
+
 /* The next step of the update's task; without one, the update itself, which may ask for one. */
 static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t at,
                              const struct apart_change *change, struct trial *out)
@@ -194,6 +213,7 @@ static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t a
     const struct record *record = j->records[at];
     struct apart apart = apart_of(j, change, record->id);
     apart.task = &out->task;
+    apart.client = out->client;
     if (j->plan.stepping.seq == record->seq)
         out->task = j->plan.stepping.task;
     enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
@@ -404,7 +424,10 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
     if (err == OK && update.call.session)
         err = look_at_call(j, ws, &update, &change, &recall);
     bool several = err == OK && bundle_is(update.change);
-    if (several && !recall.again)
+    out->client = err == OK ? client_of(&update) : 0;
+    if (err == OK && recall.again && change.versions && change.op.code == FS_WRITE)
+        err = try_repeat(j, ws, &update, &change);
+    else if (several && !recall.again)
         err = try_bundle(j, ws, at, &update, &out->outcome);
     else if (err == OK && !recall.again && change.versions)
         err = try_versions(j, ws, at, &change, out);

@@ -207,7 +207,7 @@ enum err contest_renew(struct replay *r, uint64_t ino)
     err = trace_get(r->ws, number_of(&name), TRACE_MEMBER | ino, &member);
     if (err != OK)
         return err;
-    bool as_copy = r->change->versions
+    bool as_copy = r->change->versions && r->apart->task /* a transaction does not say it */
                        ? r->change->versions->copy
                        : saw_cause(r, &member) && !same_bytes(member.name, name.name);
     if (!as_copy)

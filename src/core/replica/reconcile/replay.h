@@ -196,6 +196,7 @@ struct apart {
     uint64_t trimmed;    /* up to this order they may be missing: who has not seen that is late */
     bool sets;           /* AP10: the author's machine knows what APART_SET asks for */
     bool versions;       /* with `cause`: the change has apart_change.versions */
+    uint32_t client;     /* with `cause`: a hash of the session that asked for it; or 0 */
     struct apart_task *task; /* with `cause`; NULL: what needs one is impossible */
 };
 
@@ -213,6 +214,10 @@ void apart_note(const struct apart *apart, struct stamp when, const struct fs_op
 /* One step of apart->task, whose kind is NONE after the last. */
 enum err apart_fork_step(const struct apart *apart, const struct apart_change *change,
                          const struct apart_view *view);
+
+/* The change repeats a write that the same client had sent to another replica, and that has taken
+ * effect. Whoever has seen the repetition has seen that. */
+enum err apart_repeat(const struct apart *apart, const struct apart_change *change);
 
 /* The last change of an inode's contents. */
 struct trace;

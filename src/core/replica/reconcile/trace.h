@@ -84,7 +84,8 @@ struct trace {
     uint32_t fate; /* TOLD: enum apart_fate, */
     struct stamp
         other;      /* and the change that it met. Else the cause, where there is one: replay.h */
-    uint32_t asker; /* TOLD: 1 + the user who is to know, whoever owns `ino`; or 0 */
+    uint32_t asker; /* TOLD: 1 + the user who is to know, whoever owns `ino`; or 0.
+                       Of contents: apart.client */
 };
 
 struct object_key trace_key(uint64_t ino, uint64_t part);

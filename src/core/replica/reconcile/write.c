@@ -33,8 +33,30 @@ enum err version_note_contents(struct replay *r, uint64_t ino, bool appends)
     if (!appends && trace_is(&last))
         ws_delete(r->ws, trace_key(ino, TRACE_APPENDED));
     trace_add_past(r, &mine);
+    mine.asker = r->apart->client;
     trace_put(r->ws, ino, appends ? TRACE_APPENDED : TRACE_CONTENTS, &mine);
     return OK;
+}
+
+enum err apart_repeat(const struct apart *apart, const struct apart_change *change)
+{
+    static const uint64_t parts[] = {TRACE_CONTENTS, TRACE_APPENDED};
+    struct apart_outcome outcome;
+    struct trace traces[2];
+    struct replay r;
+    uint64_t ino = change->op.ino;
+    INVARIANT(change->op.code == FS_WRITE && apart->client);
+    replay_begin(&r, apart, change, &outcome);
+    enum err err = version_route(&r, &ino);
+    for (uint32_t i = 0; err == OK && i < 2; i++)
+        err = trace_get(r.ws, ino, parts[i], &traces[i]);
+    for (uint32_t i = 0; err == OK && i < 2; i++) {
+        if (traces[i].asker != apart->client || seen(&r, &traces[i]))
+            continue;
+        traces[i].other = apart->cause; /* the first replica still finds it its own */
+        trace_put(r.ws, ino, parts[i], &traces[i]);
+    }
+    return err;
 }
 
 /* An offline client's ancestor is in the old versions of the volume. */
