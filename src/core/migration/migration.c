@@ -127,6 +127,11 @@ bool migration_follows(uint64_t last, const struct ring_location *pointer)
     return pointer->number > last;
 }
 
+struct view migration_awaiting(const struct migration *out)
+{
+    return view_away(out && migration_decided(out) ? out->other.number : 1, 0);
+}
+
 const char *migration_refuses(const struct contract *contract)
 {
     const struct traits *traits = contract_traits(contract);

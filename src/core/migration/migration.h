@@ -74,6 +74,9 @@ static inline bool migration_decided(const struct migration *migration)
 bool migration_forwards(const struct migration *out, const struct migration *in);
 /* MG5: may a client that has followed the pointer `last` (0: none) follow this one? */
 bool migration_follows(uint64_t last, const struct ring_location *pointer);
+/* MG5: the view of a cell at which the volume is arriving; `out` as above. Clients that are still
+ * there may learn it, so it must not be later than the pointer that they have yet to follow. */
+struct view migration_awaiting(const struct migration *out);
 /* NULL: a volume with this contract can move. Otherwise the reason; static. */
 const char *migration_refuses(const struct contract *contract);
 

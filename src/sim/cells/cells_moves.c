@@ -138,11 +138,10 @@ static void begin_move(struct cells *cells, uint32_t from, const struct migratio
 
 static void admit(struct cells *cells, uint32_t from, const struct migration *out)
 {
-    struct migration record = *out;
-    struct view view;
+    struct migration record = *out, last;
+    const struct view view =
+        migration_awaiting(cells_record(cells, out->other.cell[0], MIGRATION_OUT, &last));
     record.other.cell[0] = (uint8_t)from;
-    INVARIANT(cluster_view(cells->clusters[from], &view));
-    view = view_away(view.number, 0);
     write_record(cells, out->other.cell[0], MIGRATION_IN, &record, &view);
 }
 

@@ -15,7 +15,7 @@
 #include "node/discovery/ring_peer.h"
 
 #define ROOM_EXTRA   (UINT64_C(64) << 20) /* bytes, beside the volume and a quarter for its log */
-#define VIEWS_UNSEEN (UINT64_C(1) << 20)  /* more than the source has made since the offer */
+#define VIEWS_UNSEEN (UINT64_C(1) << 20)  /* more than other cells have made */
 
 void migration_code_digest(const uint8_t secret[16], char out[65])
 {
@@ -160,7 +160,7 @@ static void put_volume(struct admission *admission)
     struct record_volume volume = admission->volume;
     const uint8_t *uuid = volume.identity.uuid;
     const struct cell_volume *old = volume_of(edit->cell, uuid);
-    const struct view away = view_away((uint64_t)json_get_integer(admission->offer, "view"), 0);
+    const struct view away = migration_awaiting(move_out(move_of(edit->cell, uuid)));
     char key[REGISTRY_KEY_MAX + 1], digits[33];
     volume.made_by = edit->cell->file.node;
     volume.deleted = 0;
@@ -191,6 +191,7 @@ static enum err admit_make(struct edit *edit)
     admission->record.changed = cell_wall(edit->cell);
     edit_expect(edit, admission->key, admission->invite_revision);
     edit_put(edit, admission->key, record_encode_invite(&admission->invite, &edit->arena));
+    move_expect(edit, MIGRATION_OUT, uuid);
     put_volume(admission);
     edit_put_text(edit, record_key_uuid(key, MIGRATION_LINK, uuid), credentials);
     move_store(edit, MIGRATION_IN, &admission->record);
