@@ -224,9 +224,7 @@ void anything_elsewhere(void **state);
 
 /* --- journey_sets.c: files that belong together --- */
 
-void sets_are_one(void **state);
-void databases_are_one(void **state);
-void sets_of_earlier_versions(void **state);
+int run_sets_tests(void); /* how many have failed */
 
 /* --- journey_trim.c: what is remembered for machines that are away --- */
 

@@ -772,9 +772,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(part_from_earlier_versions),
         cmocka_unit_test(anything_in_part),
         cmocka_unit_test(anything_elsewhere),
-        cmocka_unit_test(sets_are_one),
-        cmocka_unit_test(databases_are_one),
-        cmocka_unit_test(sets_of_earlier_versions),
         cmocka_unit_test(traces_go),
         cmocka_unit_test(traces_stay_for_who_is_away),
         cmocka_unit_test(traces_end_with_the_last_machine),
@@ -793,5 +790,5 @@ int main(int argc, char **argv)
     choose_test(argc, argv);
     if (!mutant_options(argc, argv))
         return 2;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL) + run_sets_tests();
 }

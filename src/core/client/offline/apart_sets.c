@@ -281,7 +281,9 @@ static void add_below(struct whole *w, uint64_t dir, uint32_t depth)
 
 static void add_database(struct whole *w, const struct apart_change *set)
 {
-    add_one(w, set->set_dir, set->set_name, set->set);
+    /* After a save by a rename the hoard has the database under another number. */
+    bool saved = set->op.code == FS_WRITE && set->op.ino == set->set && w->like.source;
+    add_one(w, set->set_dir, set->set_name, saved ? w->like.source : set->set);
     for (uint32_t i = 0; i < 2; i++) {
         struct bytes name = with_end(w->l, set->set_name, ends[i]);
         uint64_t ino = find(w->l, set->set_dir, name);

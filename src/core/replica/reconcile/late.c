@@ -38,6 +38,19 @@ static enum err find_here(struct replay *r, uint64_t ino, uint64_t *there)
     return err == ERR_STALE ? OK : err;
 }
 
+/* AP10: what the author has made and the volume never had, its programs know by that number. What
+ * the volume has stays itself, whichever machine has given it its number. */
+static enum err adopt_number(struct replay *r, uint64_t ino, uint64_t there)
+{
+    struct inode inode;
+    enum err err = ino >= APART_INO ? get_inode(r, ino, &inode) : OK;
+    if (err != ERR_STALE)
+        return err;
+    stand_for(r, ino, there);
+    stands_here(r, there, there);
+    return OK;
+}
+
 /* --- directories --- */
 
 /* A number that no machine gives. */
@@ -241,11 +254,10 @@ enum err late_contents(struct replay *r)
     if (err != OK)
         return err;
     stands_here(r, ino, link.ino);
-    if (ino == op->ino && ino >= APART_INO && r->aside) { /* its programs know it by that number */
-        stand_for(r, ino, link.ino);
-        stands_here(r, link.ino, link.ino);
-    }
-    err = write_contents(r, link.ino, r->change->contents);
+    if (ino == op->ino && r->aside)
+        err = adopt_number(r, ino, link.ino);
+    if (err == OK)
+        err = write_contents(r, link.ino, r->change->contents);
     tell_room(r);
     return err;
 }
@@ -278,12 +290,8 @@ static enum err make_aside(struct replay *r)
     if (err != OK)
         return err;
     stands_here(r, ino, op.new_ino);
-    if (ino >= APART_INO) {
-        stand_for(r, ino, op.new_ino);
-        stands_here(r, op.new_ino, op.new_ino);
-    }
     tell_room(r);
-    return OK;
+    return adopt_number(r, ino, op.new_ino);
 }
 
 static enum err late_make(struct replay *r, struct apart_change *change)

@@ -2,6 +2,7 @@
  *
  * removal.c: AP4: a removal takes what its author saw, where it was.
  */
+#include "core/replica/reconcile/sets.h"
 #include "core/replica/reconcile/versions.h"
 
 #define LISTED 256u
@@ -102,7 +103,12 @@ static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_ent
         err = is_known_name(r, &(struct link){dir, entry->name, entry->attr.ino}, &known);
     if (err != OK || !known || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
         return err; /* its author does not know that it is here, nor wants what is below to go */
-    err = is_dir ? remove_all_seen(r, entry->attr.ino) : OK;
+    bool kept;
+    err = set_is_kept(r, &(struct link){dir, entry->name, entry->attr.ino}, &kept);
+    if (err == OK && kept)
+        return is_dir ? forsake_all_seen(r, entry->attr.ino) : version_forsake(r, entry->attr.ino);
+    if (err == OK && is_dir)
+        err = remove_all_seen(r, entry->attr.ino);
     if (err == OK)
         err = may_go(r, &(struct link){dir, entry->name, entry->attr.ino}, 1, &goes);
     struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
@@ -156,6 +162,8 @@ static enum err each_entry(struct replay *r, uint64_t dir,
             want_entry(r, list.entries[i].attr.ino);
             if (!keeps_versions(r))
                 continue;
+            set_want(r, &(struct link){dir, list.entries[i].name, list.entries[i].attr.ino},
+                     (list.entries[i].attr.mode & FS_TYPE) == FS_DIR);
             ws_want(r->ws, trace_key(list.entries[i].attr.ino, TRACE_SPARED));
             ws_want(r->ws,
                     trace_key(list.entries[i].attr.ino, TRACE_REROUTED | r->change->when.node));

@@ -2,6 +2,7 @@
  *
  * replay.c: one change of a machine that was apart; the law is in replay.h.
  */
+#include "core/replica/reconcile/sets.h"
 #include "core/replica/reconcile/versions.h"
 
 const char *apart_fate_text(enum apart_fate fate)
@@ -166,7 +167,7 @@ static enum err replay_kind(struct replay *r)
     case FS_LINK:
         return replay_link(r);
     case FS_RENAME:
-        return replay_rename(r);
+        return set_rename(r);
     case FS_UNLINK:
     case FS_RMDIR:
         return versions ? version_remove(r) : replay_remove(r);
@@ -226,6 +227,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
         err = together_enter(r, change);
     if (err == OK && !asked && keeps_versions(r))
         err = route(r, change);
+    if (err == OK && !asked)
+        err = set_ask_for_database(r, &asked);
     if (err != OK || asked)
         return err;
     err = replay_kind(r);

@@ -6,6 +6,8 @@
  * The set's trace of a machine says that the machine's version lies beside, and whether all of it
  * is there. From then on whatever the machine changes in the set goes there, as in late.c.
  */
+#include "core/replica/reconcile/sets.h"
+
 #include "core/replica/reconcile/versions.h"
 
 #define LISTED 4096u
@@ -97,14 +99,24 @@ static enum err look_with_end(struct replay *r, const struct link *link, const c
 {
     struct bytes name = name_with_end(&r->ws->arena, link->name, end);
     *ino = 0;
-    return name.len > FS_NAME_MAX ? OK : look_up(r, link->dir, name, ino);
+    enum err err = name.len > FS_NAME_MAX ? OK : look_up(r, link->dir, name, ino);
+    return err == ERR_STALE ? OK : err;
 }
 
+static void want_beside(struct replay *r, const struct link *link)
+{
+    for (uint32_t i = 0; i < sizeof beside / sizeof *beside; i++)
+        place_want(&r->call, link->dir, name_with_end(&r->ws->arena, link->name, beside[i]));
+}
+
+enum { WITH_DATABASE, JOURNALS_ONLY }; /* where look_beside begins in `beside` */
+
 /* Of a database: `link` is its file. */
-static enum err look_beside(struct replay *r, const struct link *link, bool *yes)
+static enum err look_beside(struct replay *r, const struct link *link, uint32_t first, bool *yes)
 {
     enum err err = OK;
-    for (uint32_t i = 0; err == OK && i < sizeof beside / sizeof *beside; i++) {
+    want_beside(r, link);
+    for (uint32_t i = first; err == OK && i < sizeof beside / sizeof *beside; i++) {
         uint64_t ino;
         err = look_with_end(r, link, beside[i], &ino);
         if (err == OK && ino)
@@ -132,16 +144,22 @@ static enum err is_touched(struct replay *r, uint64_t set, bool *yes)
     uint32_t looked = 0;
     *yes = false;
     enum err err = get_inode(r, set, &inode);
-    if (err == ERR_STALE || (err == OK && inode.nlink == 0)) {
-        *yes = err == OK; /* somebody has removed it; or its author is making it */
+    if (err == ERR_STALE && !r->change->set_file)
+        return OK; /* its author is making it */
+    if (err == OK && inode.nlink == 0) {
+        *yes = true; /* somebody has removed it */
         return OK;
     }
     if (err == OK && inode_is_dir(&inode))
         return look_below(r, set, &looked, yes);
-    const struct link link = {r->change->set_dir, r->change->set_name, set};
-    if (err == OK)
+    /* A database that its author is making may meet another one of that name. */
+    const struct fs_op *op = &r->change->op;
+    struct link link = {r->change->set_dir, r->change->set_name, set};
+    if (op->code == FS_RENAME && r->change->subject == r->change->set)
+        link = (struct link){op->ino, op->name, set};
+    if (err == OK || err == ERR_STALE)
         err = locate(r, &link, &at);
-    return err == OK ? look_beside(r, &at.link, yes) : err;
+    return err == OK ? look_beside(r, &at.link, WITH_DATABASE, yes) : err;
 }
 
 /* --- where its author's version is --- */
@@ -202,20 +220,35 @@ static void note_untouched(const struct replay *r, uint64_t set)
     sets[0] = set;
 }
 
+/* A set that its author has made becomes an alias of its copy, but keeps the trace. */
+static enum err get_set(struct replay *r, uint64_t *set, struct trace *trace)
+{
+    enum err err = trace_get(r->ws, *set, part_of(r), trace);
+    if (err != OK || !saw_cause(r, trace))
+        return err;
+    err = resolve(r, set);
+    return err == OK ? trace_get(r->ws, *set, part_of(r), trace) : err;
+}
+
+static bool removes_set(const struct apart_change *change)
+{
+    return change->op.code == FS_RMDIR && change->subject == change->set;
+}
+
 enum err replay_in_set(struct replay *r, bool *asked)
 {
     uint64_t set = r->change->set;
     struct trace trace;
     bool touched = false;
     *asked = false;
-    enum err err = resolve(r, &set);
-    if (err == OK)
-        err = trace_get(r->ws, set, part_of(r), &trace);
+    enum err err = get_set(r, &set, &trace);
     if (err != OK)
         return err;
     bool there = trace_is(&trace) && !saw_cause(r, &trace);
     if (there && r->change->last && trace.fate == COMING)
         note_set(r, set, trace.ino, WHOLE);
+    if (!there && removes_set(r->change))
+        return OK; /* its author has no version of it: set_is_kept */
     r->set = set;
     r->aside = there || r->change->aside;
     if (!r->aside && is_untouched(r, set))
@@ -228,5 +261,150 @@ enum err replay_in_set(struct replay *r, bool *asked)
     if (*asked) /* a mere `git status` gives way */
         tell_fate(r, touched && together_is_minor(r->change) ? APART_NOTHING : APART_SET,
                   STAMP_ZERO);
+    return err;
+}
+
+/* --- sets that the author could not name: sets.h --- */
+
+static bool is_unnamed(const struct replay *r)
+{
+    return r->apart->sets && keeps_versions(r) && (!r->change->set || removes_set(r->change)) &&
+           !MUTANT(apart_mixes_sets);
+}
+
+/* Is it a file whose journal others have changed? *at: where it is now. */
+static enum err has_changed_journal(struct replay *r, const struct link *link,
+                                    struct whereabouts *at, bool *yes)
+{
+    struct inode inode;
+    *yes = false;
+    want_beside(r, link);
+    enum err err = get_inode(r, link->ino, &inode);
+    if (err != OK || !inode_is_file(&inode))
+        return err == ERR_STALE ? OK : err;
+    err = locate(r, link, at);
+    return err == OK && at->where == WHERE_HERE ? look_beside(r, &at->link, JOURNALS_ONLY, yes)
+                                                : err;
+}
+
+enum err set_ask_for_database(struct replay *r, bool *asked)
+{
+    const struct fs_op *op = &r->change->op;
+    struct whereabouts at;
+    *asked = false;
+    if (!is_unnamed(r) || op->code != FS_WRITE || r->change->nameless || !op->name2.len)
+        return OK;
+    enum err err = has_changed_journal(r, &(struct link){op->ino2, op->name2, op->ino}, &at, asked);
+    if (err == OK && *asked)
+        tell_fate(r, APART_SET, STAMP_ZERO);
+    return err;
+}
+
+enum err set_rename(struct replay *r)
+{
+    const struct link link = {r->change->op.ino, r->change->op.name, r->change->subject};
+    struct whereabouts from, to;
+    bool follows = false;
+    enum err err = is_unnamed(r) ? has_changed_journal(r, &link, &from, &follows) : OK;
+    if (err == OK)
+        err = replay_rename(r);
+    if (err != OK || !follows)
+        return err;
+    err = locate(r, &from.link, &to);
+    if (err != OK || to.where != WHERE_HERE || same_place(&from.link, &to.link))
+        return err;
+    return together_follow(r, &from.link, &to.link);
+}
+
+static struct link database_of(const struct link *link)
+{
+    struct bytes name = {link->name.data, link->name.len - set_journal_end(link->name)};
+    return (struct link){link->dir, name, 0};
+}
+
+static enum err is_database_kept(struct replay *r, const struct link *link, bool *yes)
+{
+    struct link database = database_of(link);
+    if (database.name.len == link->name.len)
+        return look_beside(r, &database, JOURNALS_ONLY, yes);
+    enum err err = look_with_end(r, &database, "", &database.ino);
+    return err == OK && database.ino ? look_beside(r, &database, WITH_DATABASE, yes) : err;
+}
+
+static struct object_key key_of_mark(const struct replay *r, uint64_t dir)
+{
+    return (struct object_key){OBJECT_XATTR, dir,
+                               name_hash(r->apart->volume, bytes_from("user.pactfs.together"))};
+}
+
+/* As client/offline/apart_sets.c decides it. */
+static enum err is_set(struct replay *r, const struct inode *dir, bool *yes)
+{
+    struct object_version mark = {0};
+    uint64_t git = 0;
+    set_want(r, &(struct link){.ino = dir->ino}, true);
+    enum err err = look_up(r, dir->parent, bytes_from(".git"), &git);
+    if (err == OK)
+        err = ws_get(r->ws, key_of_mark(r, dir->ino), &mark);
+    *yes = git == dir->ino || mark.present;
+    return err;
+}
+
+/* A large set is removed in many changes: the answer is remembered, whichever it is. */
+static enum err is_directory_kept(struct replay *r, const struct inode *dir, bool *yes)
+{
+    struct trace spared;
+    uint32_t looked = 0;
+    bool set = false;
+    enum err err = dir->nlink && !is_untouched(r, dir->ino) ? is_set(r, dir, &set) : OK;
+    if (err != OK || !set)
+        return err;
+    err = trace_get(r->ws, dir->ino, TRACE_SPARED, &spared);
+    *yes = err == OK && !saw_cause(r, &spared);
+    if (err != OK || *yes)
+        return err;
+    err = look_below(r, dir->ino, &looked, yes);
+    spared = trace_here(r);
+    if (err == OK && *yes)
+        trace_put(r->ws, dir->ino, TRACE_SPARED, &spared);
+    else if (err == OK)
+        note_untouched(r, dir->ino);
+    return err;
+}
+
+void set_want(struct replay *r, const struct link *link, bool is_dir)
+{
+    const struct link database = database_of(link);
+    if (!is_unnamed(r))
+        return;
+    if (is_dir)
+        ws_want(r->ws, key_of_mark(r, link->ino));
+    else
+        want_beside(r, &database);
+}
+
+enum err set_is_kept(struct replay *r, const struct link *link, bool *yes)
+{
+    struct inode inode;
+    *yes = false;
+    if (!is_unnamed(r))
+        return OK;
+    enum err err = get_inode(r, link->ino, &inode);
+    if (err == OK && inode_is_dir(&inode))
+        return is_directory_kept(r, &inode, yes);
+    return err == OK && inode_is_file(&inode) ? is_database_kept(r, link, yes) : err;
+}
+
+enum err set_is_kept_above(struct replay *r, uint64_t dir, bool *yes)
+{
+    enum err err = OK;
+    *yes = false;
+    while (err == OK && !*yes && dir != FS_ROOT_INO && is_unnamed(r)) {
+        struct inode inode = {0};
+        err = get_inode(r, dir, &inode);
+        if (err == OK)
+            err = is_directory_kept(r, &inode, yes);
+        dir = inode.parent;
+    }
     return err;
 }

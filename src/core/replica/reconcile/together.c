@@ -8,7 +8,7 @@
  * index with its lock. The author names them, and they are put where its version of the set is.
  */
 #include "core/base/bytes.h"
-#include "core/replica/reconcile/versions.h"
+#include "core/replica/reconcile/moves.h"
 
 static const char *const journal_ends[] = {"-wal", "-journal", "-shm"};
 static const char *const index_names[] = {"index", "index.lock"};
@@ -114,12 +114,14 @@ static enum err find_journal(struct replay *r, const struct link *database, size
 enum err together_follow(struct replay *r, const struct link *from, const struct link *to)
 {
     enum err err = OK;
-    for (size_t i = 0; err == OK && r->change->past && i < ENDS; i++) {
+    for (size_t i = 0; err == OK && (r->change->past || r->apart->sets) && i < ENDS; i++) {
+        struct link at = {from->dir, name_with_end(&r->ws->arena, from->name, journal_ends[i]), 0};
         struct link journal = {to->dir, name_with_end(&r->ws->arena, to->name, journal_ends[i]), 0};
         if (journal.name.len <= FS_NAME_MAX)
             err = find_journal(r, from, i, &journal.ino);
-        if (err == OK && journal.ino)
-            err = version_put(r, &journal);
+        at.ino = journal.ino;
+        if (err == OK && journal.ino) /* on an offline volume no trace may say where it is */
+            err = r->change->past ? version_put(r, &journal) : move_put(r, &at, &journal);
     }
     return err;
 }

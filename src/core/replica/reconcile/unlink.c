@@ -5,6 +5,7 @@
  */
 #include "core/fs/perm.h"
 #include "core/replica/reconcile/moves.h"
+#include "core/replica/reconcile/sets.h"
 
 /* The author's move of the inode to the name that it now removes; none, if it made none. */
 static enum err get_from(struct replay *r, uint64_t ino, struct trace *out)
@@ -230,6 +231,10 @@ static enum err remove_victim(struct replay *r, const struct victim *v,
     bool goes = false, carried = false;
     enum err err = r->change->part ? was_carried_off(r, link->dir, &carried) : OK;
     carried |= v->at.from.moved.time || !seen(r, overridden) || v->own != link->ino;
+    if (err == OK && !carried) /* AP10: a set that others have changed stays whole, too */
+        err = set_is_kept_above(r, link->dir, &carried);
+    if (err == OK && !carried)
+        err = set_is_kept(r, link, &carried);
     if (err == OK && r->change->tree)
         err = carried ? forsake_all_seen(r, link->ino) : remove_all_seen(r, link->ino);
     if (err == OK)
