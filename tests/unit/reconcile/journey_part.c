@@ -75,7 +75,7 @@ static uint64_t size_of(struct machine *m, uint64_t ino)
 /* It is listed, renamed, removed and replaced, and never read or changed in part. */
 void contents_are_elsewhere(void **state)
 {
-    struct journey *j = journey_in_part(21);
+    struct journey *j = journey_in_part(22); /* write-through: KP4 would keep the contents */
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     uint64_t note = machine_make(other, "note"), moved = machine_make(other, "moved"), ino = 0;
     (void)state;

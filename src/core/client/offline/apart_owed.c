@@ -62,11 +62,16 @@ static void supply(struct apart_agent *a)
         remote_set_numbers(a->options.remote, first + 3, last + 1);
 }
 
-void owed_tick(struct apart_agent *a)
+static void look_at_room(struct apart_agent *a)
 {
     struct env_space left;
     store_left(a->options.store, &left);
     a->roomy = left.available >= APART_ROOM;
+}
+
+void owed_tick(struct apart_agent *a)
+{
+    look_at_room(a);
     supply(a);
 }
 
@@ -165,6 +170,7 @@ void owed_begin(struct apart_agent *a)
 {
     const struct remote_heir heir = {.ready = is_ready, .takes = takes, .loses = loses, .ctx = a};
     a->owed_end = &a->owed;
+    look_at_room(a); /* P9 holds as soon as the copy suffices, which may be before a tick */
     remote_set_heir(a->options.remote, &heir);
     follower_guard(a->options.follower, may_follow, a);
     follower_set_debtor(a->options.follower, owes, a);

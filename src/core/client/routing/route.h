@@ -78,13 +78,14 @@ struct route {
     uint64_t where_ns;                     /* not before: the next question around */
     uint64_t probe_ns;                     /* not before: the next question to the primary */
     uint64_t heard_ns;                     /* the primary, last, whatever it said */
-    uint64_t lost_ns;                      /* not before: the next loss is asked about at once */
-    uint64_t trial_ns;                     /* not before: the next change while cautious */
-    uint64_t near_ns;                      /* not before: the replica nearby is asked again */
-    bool serves;                           /* the primary answers, as far as is known */
-    bool cautious;                         /* see remote.c */
-    uint32_t way;      /* the replica by way of which the primary is asked; 0: itself */
-    uint32_t next_way; /* route_relay.c: the member that is tried next */
+    uint64_t refusing_ns; /* since then it has only turned this client away; 0: it has not */
+    uint64_t lost_ns;     /* not before: the next loss is asked about at once */
+    uint64_t trial_ns;    /* not before: the next change while cautious */
+    uint64_t near_ns;     /* not before: the replica nearby is asked again */
+    bool serves;          /* the primary answers, as far as is known */
+    bool cautious;        /* see remote.c */
+    uint32_t way;         /* the replica by way of which the primary is asked; 0: itself */
+    uint32_t next_way;    /* route_relay.c: the member that is tried next */
     /* route_any.c; `way` is the one in favour */
     struct candidate candidates[NODES_MAX];
     uint32_t candidate_count;

@@ -207,6 +207,7 @@ void primary_learned(struct remote *remote, bool same)
     route->way = 0;
     route->cautious = false;
     route->heard_ns = now;
+    route->refusing_ns = 0;
     slots_unsend(remote, 0);
     agent_locks_view_changed(remote);
     route->probe_ns = 0;

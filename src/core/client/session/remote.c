@@ -80,8 +80,12 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
 {
     if (remote->postponed)
         postponed_go_on(remote);
-    if (remote->route.ops->speaks(remote, from))
+    if (remote->route.ops->speaks(remote, from)) {
         remote->route.heard_ns = remote_now(remote);
+        if (message->kind == MESSAGE_OPENED || message->kind == MESSAGE_RENEWED ||
+            message->kind == MESSAGE_REPLY)
+            remote->route.refusing_ns = 0;
+    }
     uint64_t *noted = remote_noted(remote, from);
     if (*noted < message->visit.noted)
         *noted = message->visit.noted;
@@ -302,7 +306,8 @@ bool remote_strays(const struct remote *remote)
 
 uint64_t remote_unheard(const struct remote *remote)
 {
-    return remote_now(remote) - remote->route.heard_ns;
+    const struct route *route = &remote->route;
+    return remote_now(remote) - (route->refusing_ns ? route->refusing_ns : route->heard_ns);
 }
 
 void remote_give_locks(struct remote *remote, void (*each)(void *ctx, const struct lock *lock),

@@ -172,7 +172,8 @@ uint64_t remote_numbers_left(const struct remote *remote);
 /* May something happen yet that ended here without an answer? No more when enough has been asked
  * and answered since. */
 bool remote_strays(const struct remote *remote);
-/* For how long nothing was heard of the primary, whether or not anything was asked. */
+/* For how long nothing was heard of the primary, whether or not anything was asked. One that
+ * only turns this client away, as it does on the minority side of a partition, is not heard. */
 uint64_t remote_unheard(const struct remote *remote);
 /* The locks that programs here hold are somebody else's to remember from now on. */
 void remote_give_locks(struct remote *remote, void (*each)(void *ctx, const struct lock *lock),
