@@ -100,6 +100,9 @@ All presets but *local* and *strong* are experimental.
 *cache* = write-through+invalidate, write-back, write-through+update, expire(5s)
 	The write policy and coherence of the clients' caches.
 
+*page-cache* = off, on
+	Whether the kernel caches the contents of files that are not changing.
+
 *failover* = a time, as 2s
 	The longest pause until another replica takes over. It is fixed when the volume is created.
 
@@ -241,6 +244,14 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 - *write-through+update*: the same, and other clients fetch the new state at once.
 - *expire(5s)*: write-through, and a client keeps what it has read for that time, 100ms to 1h. Reads can be that stale; a
   machine sees its own writes at once, and no writer waits for other clients.
+
+## page-cache
+
+With *on*, the kernel caches the contents of files that are opened read-only and
+have not changed for 2s. No read that begins after a change returns an older
+state; one that overlaps it can mix both versions, or contain zeros. The default
+is *off*. It needs *replicate = primary*, *access = cache*, *share = unix*,
+*apart = no* and Linux 6.6.
 
 ## failover
 

@@ -52,6 +52,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         "replicate = primary\nshare = unix\nversions = none\n",
         "replicate = gossip\n",
         "preset = offline\nreplicas = 2\n",
+        "preset = strong\npage-cache = on\n",
         "preset = strong\napart = yes\ncache = write-through+update\n",
         "preset = strong\nreplicas = 5\nleast = 3\nread = one\nfailover = 500ms\nreplace = 1h\n",
         "preset = strong\nreplicas = 2\nreplace = never\naccess = remote\n",

@@ -9,7 +9,7 @@
  * every {a} and {b} in an argument replaced, unmounts, and exits as COMMAND did. --pages: files go
  * through the kernel's pages, as on kernels before 6.6. --leases: answers may be kept, and each
  * change waits until the other mount has let go of what it changes. Whoever changes attributes has
- * the answer later than others can see the effect.
+ * the answer later than others can see the effect. The page cache is on.
  *
  * Looking up the name "stick" cuts that mount off from the volume, for good: this and all that is
  * asked from then on has no answer until the mount gives up.
@@ -381,6 +381,7 @@ static void open_side(struct side *side, const char *where, const char *name, bo
     if (agent_new(world.env, &side->gate.executor, &limits, &side->agent) != OK ||
         mount_open(world.env, side->agent, &options, &side->mount, &error) != OK)
         die("the mount", error.text);
+    mount_cache_pages(side->mount, world.leases);
     world.open_sides++;
 }
 

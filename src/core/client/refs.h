@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * refs.h: how often a kernel knows each inode, 48 bytes an inode.
+ * refs.h: how often a kernel knows each inode, 56 bytes an inode.
  *
  * From inode number to a count and a mark: REFS_PARTS open-addressing tables. Inode 0 is the empty
  * place.
@@ -18,15 +18,17 @@
 /* What a mount notes of an inode for as long as the kernel knows it: see kept.c, names.c and
  * places.c in io/fuse. */
 struct ref_note {
-    uint32_t changed;      /* when the last change of this mount ended, in its own count */
-    uint16_t changes;      /* of this mount, under way */
-    bool attributes : 1;   /* the kernel keeps them */
-    bool finished : 1;     /* its contents never change again, as it was told */
-    bool shm : 1, wal : 1; /* it had a name with that suffix: see io/fuse/shm.c */
-    uint8_t number;        /* of a directory: how often it got another */
+    uint32_t changed;          /* when the last change of this mount ended, in its own count */
+    uint16_t changes;          /* of this mount, under way */
+    bool attributes : 1;       /* the kernel keeps them */
+    bool finished : 1;         /* its contents never change again, as it was told */
+    bool shm : 1, wal : 1;     /* it had a name with that suffix: see io/fuse/shm.c */
+    bool mixed : 1, paged : 1; /* it was told several versions; it was cached: io/fuse/pages.c */
+    uint8_t number;            /* of a directory: how often it got another */
     uint32_t named;   /* until when its name, or one in it, is kept: milliseconds; 0: it is not */
     uint32_t growing; /* when it was told last of a file that was not finished, likewise */
     uint64_t place;   /* the parent that the kernel has it in; 0: not known */
+    int64_t version;  /* of a file: the change time that the kernel was told last */
 };
 
 struct ref {

@@ -124,6 +124,8 @@ uint32_t contract_since(const struct contract *contract)
                contract->conflict == CONFLICT_SERIAL;
     if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
+    if (contract->page_cache)
+        return 3;
     return new ? 2 : 1;
 }
 
@@ -259,6 +261,8 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return values[c->access];
     case KEY_CACHE:
         return c->cache == CACHE_EXPIRE ? print_expire(c->expire_ns, buf) : values[c->cache];
+    case KEY_PAGES:
+        return values[c->page_cache];
     case KEY_SHARE:
         return values[c->share];
     case KEY_SERVER:
@@ -310,6 +314,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return kept_any(c->snapshots);
     if (key == KEY_GUESTS) /* likewise */
         return c->guests != GUESTS_NONE;
+    if (key == KEY_PAGES) /* likewise */
+        return c->page_cache;
     if (key == KEY_APART) /* likewise */
         return c->apart || c->preset == PRESET_OFFLINE;
     if (key == KEY_SYNC)

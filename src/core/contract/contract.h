@@ -126,6 +126,7 @@ struct contract {
     enum contract_durable durable; /* of several copies */
     enum contract_mount mount;     /* likewise */
     enum contract_guests guests;   /* likewise */
+    bool page_cache;               /* REPLICATE_PRIMARY, with leases and SHARE_UNIX */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
     uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */
@@ -157,9 +158,8 @@ struct contract_fault {
     char text[480]; /* a sentence without its full stop: what is wrong, and what would be right */
 };
 
-/* The contract of a preset with nothing changed; contract_default: of `local`. */
-struct contract contract_of(enum contract_preset preset);
-struct contract contract_default(void);
+struct contract contract_of(enum contract_preset preset);      /* with nothing changed */
+struct contract contract_default(void);                        /* of `local` */
 const char *contract_preset_name(enum contract_preset preset); /* "strong"; static */
 /* One word for a contract: its preset, or its scheme where that is another one. Static. */
 const char *contract_name(const struct contract *contract);

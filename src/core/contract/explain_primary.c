@@ -144,6 +144,11 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
             "another machine waits until these are called back (access = %s). A machine that "
             "does not answer is waited for until its lease has ended, for %s at most.",
             c->access == ACCESS_CACHE ? "cache" : "whole-file", t->suspect);
+    if (c->page_cache)
+        say(s, "From Linux 6.6 on, the kernel caches the contents of files that are opened "
+               "read-only and have not changed for 2s (page-cache = on). No read that begins after "
+               "a change sees an older state. A read that overlaps a change can mix both versions, "
+               "or contain zeros; splice and sendfile can lag behind for a moment, like mappings.");
     if (c->access == ACCESS_WHOLE_FILE)
         explain_whole_file(s, c);
     if (c->access != ACCESS_REMOTE && c->cache == CACHE_UPDATE)

@@ -21,6 +21,7 @@ enum rule_key {
     KEY_SHARE,
     KEY_ACCESS,
     KEY_CACHE,
+    KEY_PAGES,
     KEY_FAILOVER,
     KEY_REPLACE,
     KEY_VERSIONS,

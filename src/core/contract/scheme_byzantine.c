@@ -63,6 +63,7 @@ const struct scheme scheme_byzantine = {
                             "the replicas remember nothing of the machines that use the volume"},
             [KEY_MOUNT] = {LEGAL(MOUNT_EXPLICIT),
                            "a mount needs the key of the volume's owner, which is on few machines"},
+            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
                             "a mount needs the key of the volume's owner, which guests do not "
                             "have"},

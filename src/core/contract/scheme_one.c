@@ -33,6 +33,7 @@ const struct scheme scheme_one = {
             [KEY_SERVER] = {LEGAL(SERVER_STATEFUL), "the node knows what its one mount has open"},
             [KEY_MOUNT] = {LEGAL(MOUNT_EXPLICIT),
                            "a volume is mounted by pactfs up or pactfs mount"},
+            [KEY_PAGES] = {0, "the kernel always caches a local volume"},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
                             "it belongs to no cell that guests could join (preset strong does)"},
             [KEY_ISOLATE] = {0, "each operation is a transaction of its own, one after another"},

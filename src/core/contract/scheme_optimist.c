@@ -52,6 +52,7 @@ const struct scheme scheme_optimist = {
                             "any replica may have to go on alone, and none remembers the machines "
                             "that use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
+            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE), "guests send no vector clock, so they could read "
                                                 "an older state at another replica"},
             [KEY_ISOLATE] = {0, "the scheme has only optimistic concurrency control, which "

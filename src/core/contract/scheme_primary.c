@@ -203,6 +203,25 @@ static enum err check_whole_file(struct reading *r)
     return OK;
 }
 
+/* All programs of a machine share its pages, so they must all see the newest version of a file. */
+static enum err check_page_cache(struct reading *r)
+{
+    const struct contract *c = &r->contract;
+    const char *obstacle =
+        c->access == ACCESS_REMOTE    ? "clients have no leases (access = remote)"
+        : c->cache == CACHE_EXPIRE    ? "cache = expire uses the page cache by itself"
+        : c->share == SHARE_IMMUTABLE ? "finished files of share = immutable are always cached"
+        : c->share != SHARE_UNIX || c->apart
+            ? "an open file can keep an older version, unless share = unix and apart = no"
+            : NULL;
+    if (!c->page_cache || !obstacle)
+        return OK;
+    r->number = r->where[KEY_PAGES];
+    return contract_refuse(
+        r, "'page-cache = on' is not legal here: %s; the nearest legal line is 'page-cache = off'",
+        obstacle);
+}
+
 /* What several keys must be together. */
 static enum err check_together(struct reading *r)
 {
@@ -217,6 +236,8 @@ static enum err check_together(struct reading *r)
         err = check_durable(r);
     if (err == OK)
         err = check_apart(r);
+    if (err == OK)
+        err = check_page_cache(r);
     return err == OK ? scheme_check_least(r) : err;
 }
 
@@ -241,6 +262,7 @@ const struct scheme scheme_primary = {
             [KEY_CACHE] = {LEGAL_ALL,
                            "a change is written through or written back; other clients' caches are "
                            "invalidated first, or (expire(5s)) expire after that time"},
+            [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},

@@ -178,6 +178,7 @@ const struct scheme scheme_quorum = {
                             "where replicas vote, any of them takes any request, and none "
                             "remembers the machines that use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
+            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {0, "where replicas vote, there are no transactions over several "
                                 "operations yet"},

@@ -148,6 +148,7 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
     contract->share = SHARE_UNIX;
     contract->access = ACCESS_CACHE;
     contract->cache = CACHE_EXPIRE;
+    contract->page_cache = false;
     contract->expire_ns = expire_ns;
     contract->server = SERVER_STATEFUL;
     contract->durable = DURABLE_ANSWERED;

@@ -39,16 +39,24 @@ static void came_back(struct call *call)
         ahead_note(call);
 }
 
+void call_reply(struct call *call)
+{
+    if (!call->answered) {
+        mount_answers(call->mount);
+        call->reply(call);
+        return;
+    }
+    if (call->opens_pages) /* no RELEASE follows */
+        pages_release(call->mount, call->request.op.ino, OPENED_CACHED);
+    call_end(call);
+}
+
 static void call_done(struct request *request)
 {
     struct call *call = request->ctx;
     came_back(call);
-    if (call->answered) {
-        call_end(call);
-        return;
-    }
-    mount_answers(call->mount);
-    call->reply(call);
+    if (call->answered || !pages_hold(call))
+        call_reply(call);
 }
 
 static struct call *take(struct mount *mount)
@@ -75,6 +83,7 @@ static struct call *take(struct mount *mount)
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
     call->since_ns = mount->now_ns;
     call->interrupted = call->answered = call->looks = call->opening = call->syncs = false;
+    call->reads_pages = call->opens_pages = call->writes_page = false;
     memset(call->changes, 0, sizeof call->changes);
     shared_begun(call);
     call->who = ((const struct fuse_in_header *)(const void *)mount->current->data)->pid;
@@ -149,7 +158,8 @@ void call_run(struct call *call, void (*reply)(struct call *call))
     if (!agent_execute(call->mount->agent, &call->request))
         return;
     came_back(call);
-    reply(call);
+    if (!pages_hold(call))
+        reply(call);
 }
 
 void call_sync(struct call *call, void (*reply)(struct call *call))

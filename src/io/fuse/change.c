@@ -130,8 +130,10 @@ void change_accessed(struct call *call)
 double change_keep(struct call *call, const struct fs_attr *attr)
 {
     making_told(call->mount, attr);
-    if (call->mount->options.shared)
+    if (call->mount->options.shared) {
+        pages_told(call->mount, attr);
         return kept_attributes(call, attr);
+    }
     bool settled = agent_told(call->mount->agent, attr, call->who);
     return settled && call->request.op.code != FS_LINK ? FOREVER_S : 0;
 }

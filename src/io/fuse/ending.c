@@ -80,6 +80,7 @@ void mount_sever(struct mount *mount)
     replace_descriptor(fuse_session_fd(mount->mounter));
     agent_on_ready(mount->agent, NULL, NULL);
     agent_forget_all(mount->agent);
+    pages_sever(mount);
     await_calls(mount);
     try_free(mount);
 }
@@ -109,6 +110,7 @@ static void handle_closed(uv_handle_t *handle)
     opened_free(mount);
     if (mount->current)
         shared_unref(&mount->current->shared);
+    pages_free(mount);
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);
     pool_free(mount->pool);

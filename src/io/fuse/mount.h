@@ -116,6 +116,10 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled);
  * it stays the caller's. NULL: no more. Not with editions, which do that themselves. */
 void mount_number_closes(struct mount *mount, const char *machine);
 
+/* From now on, files that are opened may be read through the kernel's page cache (pages.h). Only
+ * for a volume whose reads are linearisable, and leased. */
+void mount_cache_pages(struct mount *mount, bool on);
+
 struct mount_status {
     uint64_t messages; /* from the kernel */
     uint64_t bytes_read, bytes_written;

@@ -34,7 +34,7 @@ static void reply_lookup(struct call *call)
 
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-    if (handle_looks(req, parent, name))
+    if (handle_looks(req, parent, name) || pages_lookup(req, parent, name))
         return;
     struct call *call = call_new(req, FS_LOOKUP, parent);
     call_name(call, name);
@@ -59,6 +59,7 @@ void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forg
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_GETATTR, ino);
+    pages_getattr(call, fi);
     shared_looks(call);
     own_version_follow(call, fi);
     call_run(call, reply_attr);

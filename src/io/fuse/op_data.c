@@ -84,6 +84,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
     op->offset = (uint64_t)offset;
     op->value = (struct bytes){(const uint8_t *)data, size};
     op->length = size;
+    call->writes_page = fi->writepage;
     if (pool_in_use(mount->pool) < BUFFERS_LENT)
         op->owner = &call->buffer->shared;
     if (mount->options.shared)

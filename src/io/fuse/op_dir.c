@@ -15,7 +15,8 @@ static bool is_dots(struct bytes name)
  * attributes here: a guest may read the directory, but not search it. */
 static bool is_held(const struct call *call, const struct fs_entry *entry)
 {
-    return !is_dots(entry->name) && entry->attr.nlink && place_is_known(call, &entry->attr);
+    return !is_dots(entry->name) && entry->attr.nlink && place_is_known(call, &entry->attr) &&
+           pages_may_list(call->mount, &entry->attr);
 }
 
 static const char *terminated(const struct fs_entry *entry, char name[FS_NAME_MAX + 1])

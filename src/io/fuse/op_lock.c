@@ -314,6 +314,7 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     closing_ended(mount, fi->fh);
     judged_closed(mount, fi->fh);
     fetching_ended(mount, fi->fh);
+    pages_release(mount, ino, fi->fh);
     if (!user_of(mount, ino)) {
         fuse_reply_err(req, 0);
         return;

@@ -37,6 +37,7 @@ static void reply_create(struct call *call)
     entry_param(mount, &call->request.result.attr, &e);
     agent_ref(mount->agent, ino);
     shm_named(mount, ino, call->request.op.name);
+    pages_told(mount, &call->request.result.attr);
     making_begun(mount, fi.fh, ino);
     session_made(call, &fi);
     closing_begun(mount, &fi, ino, call->who);

@@ -20,6 +20,8 @@ struct edition;
 
 /* In the number of an open file: it was opened with O_SYNC or O_DSYNC. */
 #define OPENED_SYNC (UINT64_C(1) << 63)
+/* Likewise: it reads through the page cache (pages.c). */
+#define OPENED_CACHED (UINT64_C(1) << 62)
 
 struct opened {
     RB_ENTRY(opened) link;

@@ -24,7 +24,9 @@
 #include "io/fuse/names.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
+#include "io/fuse/pages.h"
 #include "io/fuse/places.h"
+#include "io/fuse/point.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/session.h"
 #include "io/fuse/settled.h"
@@ -43,8 +45,6 @@ struct loser {
 };
 
 #define LOSERS 64u /* a power of two */
-
-#define MOUNT_PATH_MAX 4096u
 
 /* Where a thread found an inode last: see session.c; and what it opened: closing.c. */
 struct session_looked {
@@ -74,8 +74,9 @@ struct call {
     bool looks, syncs; /* at the attributes of the root; it only asks that all is on the disks */
     uint64_t parent2, victim; /* places.c: of a rename; the directory that loses its name */
     /* shared: see kept.c */
-    uint64_t changes[CHANGES_MAX]; /* inodes; 0: none */
-    uint32_t began;                /* in the mount's count of changes */
+    uint64_t changes[CHANGES_MAX];              /* inodes; 0: none */
+    uint32_t began;                             /* in the mount's count of changes */
+    bool reads_pages, opens_pages, writes_page; /* see pages.c */
     /* see session.c */
     struct publishing publishing;
     void (*published)(struct call *call);
@@ -130,6 +131,8 @@ struct mount {
     struct accessed accessed;
     struct settlings settlings; /* see settled.c */
     struct ahead *ahead;        /* NULL: not shared */
+    struct pages *pages;        /* NULL: the page cache has never been on */
+    struct rounds rounds;
     struct siblings siblings;
     struct renewals *renewals; /* NULL: what was recalled is asked for when it is wanted */
     bool promised;             /* the agent has given a promise once */
@@ -148,6 +151,8 @@ void call_groups(struct call *call);
 /* Hands it to the agent; reply(call) runs once and must answer, and then call_end it. */
 void call_run(struct call *call, void (*reply)(struct call *call));
 void call_sync(struct call *call, void (*reply)(struct call *call));
+/* Runs call->reply, unless the call was interrupted and has its answer. */
+void call_reply(struct call *call);
 void call_end(struct call *call);
 
 /* Replies that several operations share. Each ends the call. */
@@ -216,6 +221,7 @@ ssize_t wire_read(int fd, void *buf, size_t len, void *userdata);
 /* Makes the kernel drop an inode's attributes and ACLs, and with an offset of 0 or more its pages
  * from there on: these it waits for. 0 or an errno; ENOENT: it does not know the inode. */
 int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset);
+int wire_invalidate_on(int device, uint64_t ino, int64_t offset);
 /* Tells the kernel that its copy of an inode's attributes is out of date, and that answers on their
  * way are void. It waits for an inode that is being evicted: only for one that a request of which
  * the answer is still due holds on to. */
@@ -232,19 +238,5 @@ void wire_attributes_changed_later(struct call *call);
 void wire_write_back(struct call *call, void (*flushed)(struct call *call));
 /* The arguments of the request being dispatched. */
 const void *wire_arguments(const struct mount *mount);
-
-/* --- point.c --- */
-
-/* A sentence and a code when nothing can be mounted on `dir`. `hides`: it may hold something. */
-enum err point_check(const char *dir, bool hides, struct store_error *error);
-/* Device number of what is mounted on `dir`, from the kernel's table. */
-bool point_device(const char *dir, uint32_t *major, uint32_t *minor);
-/* Another place where that device is mounted (mount --bind), the last one first. False: none. */
-bool point_elsewhere(const char *dir, uint32_t major, uint32_t minor, char path[MOUNT_PATH_MAX]);
-/* The same of what is mounted somewhere in what is mounted on `dir`. */
-bool point_inside(const char *dir, char path[MOUNT_PATH_MAX]);
-/* Blocking. 0 or an errno. `lazy`: also when it is in use, whose users get errors then, as far as
- * this user can bring that about. */
-int point_unmount(const char *dir, bool lazy);
 
 #endif

@@ -107,7 +107,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     struct mount *mount = fuse_req_userdata(req);
     if (making_refuses_open(mount, fi)) {
         fuse_reply_err(req, EPERM);
-    } else if (session_opens(req, ino, fi) || judged_opens(req, ino, fi)) {
+    } else if (session_opens(req, ino, fi) || judged_opens(req, ino, fi) ||
+               pages_open(req, ino, fi)) {
         return;
     } else if (mount->options.shared) {
         shared_opened(mount, fi);

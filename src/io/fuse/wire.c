@@ -207,13 +207,18 @@ static void reply_raw_status(struct call *call)
 
 /* --- asking the kernel for what it holds --- */
 
-int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset)
+int wire_invalidate_on(int device, uint64_t ino, int64_t offset)
 {
     struct fuse_notify_inval_inode_out body = {.ino = ino, .off = offset};
     struct fuse_out_header out = {.len = sizeof out + sizeof body,
                                   .error = FUSE_NOTIFY_INVAL_INODE};
     struct iovec iov[2] = {{&out, sizeof out}, {&body, sizeof body}};
-    return writev(mount->fd, iov, 2) < 0 ? errno : 0;
+    return writev(device, iov, 2) < 0 ? errno : 0;
+}
+
+int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset)
+{
+    return wire_invalidate_on(mount->fd, ino, offset);
 }
 
 void wire_attributes_changed(struct mount *mount, uint64_t ino)

@@ -492,6 +492,8 @@ static enum err open_mount(struct mounting *mounting)
     if (err == OK)
         err = mount_open(mounting->connection.env, mounting->agent, &options, &mounting->mount,
                          &mounting->connection.error);
+    if (err == OK)
+        sharing_follow(mounting);
     if (err == OK && mounting->options->background)
         setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     return err;

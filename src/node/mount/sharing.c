@@ -43,6 +43,9 @@ const char *sharing_closer(const struct mounting *mounting)
 
 void sharing_follow(struct mounting *mounting)
 {
+    /* A transaction's mount, and one of an earlier state, have no leases. */
+    if (!mounting->transacting && !mounting->as_of)
+        mount_cache_pages(mounting->mount, mounting->connection.contract.page_cache);
     if (mounting->editions)
         editions_number(mounting->editions,
                         mounting->connection.contract.versions == VERSIONS_CLOSE);

@@ -15,7 +15,7 @@ struct mounting;
 bool sharing_begin(struct mounting *mounting);
 /* This machine's name, where the mount has to say when a file is closed; or NULL. */
 const char *sharing_closer(const struct mounting *mounting);
-/* The contract may say something else of `versions` by now. */
+/* The contract may say something else of `versions` and `page-cache` by now. */
 void sharing_follow(struct mounting *mounting);
 /* As remote_options.recalled, when there are editions; then mounting_recalled. */
 void sharing_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t count,

@@ -478,8 +478,8 @@ static void lists_keys(void **state)
             assert_string_equal(key.values, "none, write(7d), close(30d)");
     }
     assert_string_equal(all, "replicate replicas* witness votes least* read* write share access* "
-                             "cache* failover replace* versions* snapshots* size* server mount* "
-                             "isolate* commit* durable conflict* guests* apart* ");
+                             "cache* page-cache* failover replace* versions* snapshots* size* "
+                             "server mount* isolate* commit* durable conflict* guests* apart* ");
     for (unsigned place = 0; contract_next_key(PRESET_LOCAL, &place, &key);)
         assert_string_equal(key.name, "size");
 }

@@ -120,11 +120,27 @@ static void preset_vm(void **state)
     assert_int_equal(contract_since(&c), 3);
 }
 
+static void page_cache_needs_leases_and_one_version(void **state)
+{
+    static const char *const obstacles[] = {"preset = offline", "preset = mirror", "read = one",
+                                            "share = session", "cache = expire(5s)"};
+    struct contract c;
+    (void)state;
+    assert_true(compose("preset = vm", "page-cache=on", &c) && c.page_cache);
+    assert_true(compose("", "page-cache=on", &c) && contract_since(&c) == 3);
+    for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
+        assert_true(compose(obstacles[i], NULL, &c));
+        assert_false(compose(obstacles[i], "page-cache=on", &c));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(features_match_the_parser),
                                        cmocka_unit_test(other_keys_are_named_as_the_cause),
-                                       cmocka_unit_test(summaries), cmocka_unit_test(preset_vm),
+                                       cmocka_unit_test(summaries),
+                                       cmocka_unit_test(preset_vm),
+                                       cmocka_unit_test(page_cache_needs_leases_and_one_version),
                                        cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

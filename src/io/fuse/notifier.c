@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * notifier.c: the mount's side of the notifier; see notifier.h.
+ *
+ * Invariants
+ *   NF1  A job is in the queue or in one slot, until it is done. The channel has room for all
+ *        slots, so sending never waits.
+ *   NF2  Jobs are in slots only while there is a channel. When it breaks, all jobs fail.
+ *   NF3  Only the notifier knows its names, and each is answered with an inode once for each job:
+ *        the LOOKUP passes by the permissions of the file's directories.
+ */
+#include "io/fuse/notifier.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+#include "core/base/text.h"
+#include "io/fuse/notifier_process.h"
+
+/* The connection to one process. */
+struct channel {
+    uv_poll_t poll; /* first */
+    int fd;
+};
+
+struct notifier {
+    uv_loop_t *loop;
+    int device;
+    const char *dir;
+    char secret[48];         /* a name is this, and a slot's digit */
+    struct channel *channel; /* NULL: there is no process */
+    struct notifier_job *slots[NOTIFIER_SLOTS];
+    STAILQ_HEAD(jobs, notifier_job) queue;
+};
+
+struct notifier *notifier_new(uv_loop_t *loop, int device, const char *dir)
+{
+    struct notifier *notifier = zalloc(sizeof *notifier);
+    uint64_t random[2];
+    const ssize_t got = getrandom(random, sizeof random, 0);
+    INVARIANT(got == (ssize_t)sizeof random);
+    *notifier = (struct notifier){.loop = loop, .device = device, .dir = dir};
+    snprintf(notifier->secret, sizeof notifier->secret, ".pactfs-%016" PRIx64 "%016" PRIx64 "-",
+             random[0], random[1]);
+    STAILQ_INIT(&notifier->queue);
+    return notifier;
+}
+
+static void free_channel(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+/* NF2. A job's `done` may start another process, and give it jobs. */
+static void disconnect(struct notifier *notifier, int error)
+{
+    struct jobs failed = STAILQ_HEAD_INITIALIZER(failed);
+    if (notifier->channel) {
+        uv_close((uv_handle_t *)&notifier->channel->poll, free_channel);
+        close(notifier->channel->fd);
+        notifier->channel = NULL;
+    }
+    for (uint32_t slot = 0; slot < NOTIFIER_SLOTS; slot++) {
+        if (notifier->slots[slot])
+            STAILQ_INSERT_TAIL(&failed, notifier->slots[slot], link);
+        notifier->slots[slot] = NULL;
+    }
+    STAILQ_CONCAT(&failed, &notifier->queue);
+    for (struct notifier_job *job; (job = STAILQ_FIRST(&failed));) {
+        STAILQ_REMOVE_HEAD(&failed, link);
+        job->error = error;
+        job->done(job);
+    }
+}
+
+/* NF1. If the process is gone, the channel says so next. */
+static void fill_slots(struct notifier *notifier)
+{
+    INVARIANT(notifier->channel != NULL);
+    for (uint32_t slot = 0; slot < NOTIFIER_SLOTS && !STAILQ_EMPTY(&notifier->queue); slot++) {
+        if (notifier->slots[slot])
+            continue;
+        struct notifier_job *job = notifier->slots[slot] = STAILQ_FIRST(&notifier->queue);
+        STAILQ_REMOVE_HEAD(&notifier->queue, link);
+        const struct notifier_message message = {.ino = job->ino, .task = job->task, .slot = slot};
+        if (send(notifier->channel->fd, &message, sizeof message, MSG_NOSIGNAL) < 0)
+            shutdown(notifier->channel->fd, SHUT_RDWR);
+    }
+}
+
+static void readable(uv_poll_t *poll, int status, int events)
+{
+    struct notifier *notifier = poll->data;
+    struct notifier_message result;
+    (void)events;
+    const ssize_t got = recv(notifier->channel->fd, &result, sizeof result, MSG_DONTWAIT);
+    if (got < 0 && errno == EAGAIN && status == 0)
+        return;
+    if (got != (ssize_t)sizeof result || status != 0) {
+        disconnect(notifier, EPIPE);
+        return;
+    }
+    INVARIANT(result.slot < NOTIFIER_SLOTS && notifier->slots[result.slot] != NULL);
+    struct notifier_job *job = notifier->slots[result.slot];
+    notifier->slots[result.slot] = NULL;
+    fill_slots(notifier);
+    job->error = result.error;
+    job->size = result.size;
+    job->done(job);
+}
+
+int notifier_start(struct notifier *notifier)
+{
+    struct text path = {0};
+    int fd = -1;
+    if (notifier->channel)
+        return 0;
+    text_add(&path, "%s/%s", notifier->dir, notifier->secret);
+    const int error = notifier_process_start(notifier->device, text_string(&path), &fd);
+    text_free(&path);
+    if (error)
+        return error;
+    notifier->channel = zalloc(sizeof *notifier->channel);
+    notifier->channel->fd = fd;
+    int problem = uv_poll_init(notifier->loop, &notifier->channel->poll, fd);
+    notifier->channel->poll.data = notifier;
+    if (problem == 0)
+        problem = uv_poll_start(&notifier->channel->poll, UV_READABLE, readable);
+    INVARIANT(problem == 0);
+    return 0;
+}
+
+void notifier_run(struct notifier *notifier, struct notifier_job *job)
+{
+    INVARIANT(job->done != NULL && job->ino != 0);
+    job->looked = false;
+    STAILQ_INSERT_TAIL(&notifier->queue, job, link);
+    fill_slots(notifier);
+}
+
+void notifier_free(struct notifier *notifier)
+{
+    disconnect(notifier, ECANCELED);
+    INVARIANT(notifier->channel == NULL);
+    free(notifier);
+}
+
+bool notifier_lookup(struct notifier *notifier, const char *name, struct notifier_job **job)
+{
+    const size_t length = strlen(notifier->secret);
+    if (strncmp(name, notifier->secret, length) != 0)
+        return false;
+    const uint32_t slot = (uint32_t)(name[length] - '0');
+    struct notifier_job *running = slot < NOTIFIER_SLOTS ? notifier->slots[slot] : NULL;
+    *job = running && running->task == NOTIFIER_LOOK && !running->looked ? running : NULL;
+    if (*job)
+        running->looked = true; /* NF3 */
+    return true;
+}

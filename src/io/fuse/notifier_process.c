@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * notifier_process.c: see notifier_process.h.
+ *
+ * Invariants
+ *   NP1  The process holds its end of the channel and a clone of the device, and no other file.
+ *   NP2  It reads requests only after the channel has closed, and ends when its workers have.
+ */
+#include "io/fuse/notifier_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+#include "io/fuse/notifier.h"
+#include "io/fuse/private.h"
+#include "io/os/process.h"
+
+#define DRAIN_MS 5
+
+struct process {
+    int channel, device;
+    const char *path;
+    atomic_uint workers;
+};
+
+/* The first walk makes the kernel take the attributes; the second gets ENOENT, so that the name
+ * does not keep the inode in the kernel. */
+static int look(const struct process *process, struct notifier_message *job)
+{
+    char path[PATH_MAX];
+    struct statx kernel, gone;
+    const int flags = AT_STATX_DONT_SYNC | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
+    INVARIANT(job->slot < NOTIFIER_SLOTS);
+    if (snprintf(path, sizeof path, "%s%u", process->path, job->slot) >= (int)sizeof path)
+        return ENAMETOOLONG;
+    if (statx(AT_FDCWD, path, flags, STATX_SIZE, &kernel) != 0)
+        return errno;
+    job->size = kernel.stx_size;
+    (void)statx(AT_FDCWD, path, flags, 0, &gone);
+    return 0;
+}
+
+static void *work(void *argument)
+{
+    struct process *process = argument;
+    struct notifier_message job;
+    while (recv(process->channel, &job, sizeof job, 0) == (ssize_t)sizeof job) {
+        job.error = job.task == NOTIFIER_DROP ? wire_invalidate_on(process->device, job.ino, 0)
+                                              : look(process, &job);
+        (void)send(process->channel, &job, sizeof job, MSG_NOSIGNAL);
+    }
+    atomic_fetch_sub(&process->workers, 1);
+    return NULL;
+}
+
+/* NP2. The kernel ignores the answer to a request that takes none. */
+static void refuse_requests(struct process *process)
+{
+    struct fuse_in_header *request = allocated(malloc(BUFFER_SIZE));
+    struct pollfd device = {.fd = process->device, .events = POLLIN};
+    while (atomic_load(&process->workers) > 0) {
+        if (read(process->device, request, BUFFER_SIZE) >= (ssize_t)sizeof *request) {
+            const struct fuse_out_header answer = {
+                .len = sizeof answer, .error = -ENOTCONN, .unique = request->unique};
+            (void)!write(process->device, &answer, sizeof answer);
+        } else {
+            (void)poll(&device, errno == EAGAIN ? 1 : 0, DRAIN_MS);
+        }
+    }
+    free(request);
+}
+
+/* NP1. A signal to the mount's group or service must not end this process before the mount's. */
+static void detach(struct process *process)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setsid();
+    prctl(PR_SET_NAME, "pactfs-notifier");
+    const unsigned channel = (unsigned)process->channel, device = (unsigned)process->device;
+    const unsigned low = channel < device ? channel : device, high = channel + device - low;
+    if (low > 0)
+        close_range(0, low - 1, 0);
+    if (high > low + 1)
+        close_range(low + 1, high - 1, 0);
+    close_range(high + 1, UINT_MAX, 0);
+    (void)!chdir("/");
+}
+
+static _Noreturn void serve(struct process *process)
+{
+    detach(process);
+    for (uint32_t i = 0; i < NOTIFIER_SLOTS; i++) {
+        pthread_t thread;
+        atomic_fetch_add(&process->workers, 1);
+        if (pthread_create(&thread, NULL, work, process) != 0)
+            _exit(EXIT_FAILURE);
+    }
+    struct pollfd channel = {.fd = process->channel}; /* POLLHUP alone */
+    while (poll(&channel, 1, -1) < 0)
+        ;
+    refuse_requests(process);
+    _exit(EXIT_SUCCESS);
+}
+
+static int clone_device(int device, int *clone)
+{
+    uint32_t original = (uint32_t)device;
+    *clone = open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+    if (*clone < 0)
+        return errno;
+    if (ioctl(*clone, FUSE_DEV_IOC_CLONE, &original) == 0)
+        return 0;
+    const int error = errno;
+    close(*clone);
+    return error;
+}
+
+/* Twice, so that nobody here has to wait for the process. */
+static int fork_away(struct process *process)
+{
+    const pid_t child = fork();
+    if (child < 0)
+        return errno;
+    if (child > 0)
+        return process_wait(child) == 0 ? 0 : EAGAIN;
+    const pid_t grandchild = fork();
+    if (grandchild == 0)
+        serve(process);
+    _exit(grandchild < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
+}
+
+int notifier_process_start(int device, const char *path, int *channel)
+{
+    struct process process = {.path = path};
+    int ends[2];
+    int error = clone_device(device, &process.device);
+    if (error)
+        return error;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+        error = errno;
+    } else {
+        process.channel = ends[1];
+        error = fork_away(&process);
+        close(ends[1]);
+        if (error)
+            close(ends[0]);
+        else
+            *channel = ends[0];
+    }
+    close(process.device);
+    return error;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * notifier_process.h: the notifier's own side (see notifier.h), and its messages.
+ */
+#ifndef PACTFS_IO_FUSE_NOTIFIER_PROCESS_H
+#define PACTFS_IO_FUSE_NOTIFIER_PROCESS_H
+
+#include <stdint.h>
+
+/* Jobs at once: one slow file does not delay the others. A slot's number is one digit. */
+#define NOTIFIER_SLOTS 4u
+
+/* A job, and then its result. Both processes run the same program. */
+struct notifier_message {
+    uint64_t ino, size;
+    uint32_t task, slot;
+    int32_t error, unused;
+};
+
+/* Forks a process that serves the jobs from *channel, a SOCK_SEQPACKET socket, until the caller
+ * closes that. It is not the caller's child. NOTIFIER_LOOK uses `path` followed by the slot's
+ * digit. Returns 0 or an errno. */
+int notifier_process_start(int device, const char *path, int *channel);
+
+#endif

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * rounds.c: see rounds.h.
+ *
+ * Before each cached read(2) the kernel checks the file's attributes, and sends a GETATTR if a
+ * recall has dropped them. It ignores a reply if it has been notified, or has accepted another
+ * reply, since it asked; the reader then goes on with the pages and the size that are there. So
+ * both must be right before the reader gets its reply. A round sees to that:
+ *
+ *   1  fetch  the file's attributes: the target
+ *   2  drop   the pages, unless they are of the target's version; earlier replies become void
+ *   3  size   the notifier's LOOKUP gives the kernel the target's size, which is then checked
+ *
+ * Invariants
+ *   RO1  A target is at least as new as the results of the calls that were noted before it was
+ *        fetched. Only noted calls, and those that the file's state covers, are released.
+ *   RO2  A reader is released only after step 3, or with an error.
+ *   RO3  Other calls are released after step 2: a larger size must not expose the zeros at the end
+ *        of an old page. They may hold locks that steps 2 and 3 need, so they wait BOUND_NS at
+ *        most. Then only a read that overlaps the change can see zeros.
+ *   RO4  A held reply has no timeout: its promise may have run out meanwhile.
+ *   RO5  While a call is held, a round runs.
+ */
+#include "io/fuse/rounds.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+
+#define BOUND_NS      UINT64_C(100000000)
+#define PAUSE_NS      UINT64_C(1000000)
+#define PROMPT_TRIES  3u
+#define RESTARTS_MOST 3u /* of a notifier that is killed, in one round */
+
+static void fetch(struct cached_file *file);
+
+static const struct fs_attr *target_of(const struct cached_file *file)
+{
+    return &file->request.result.attr;
+}
+
+bool round_covers(const struct cached_file *file, int64_t version, bool reader)
+{
+    return version != NO_VERSION && file->version == version && (file->sized || !reader);
+}
+
+struct cached_file *round_of(struct notifier_job *job)
+{
+    struct cached_file *file = OWNER(job, struct cached_file, job);
+    INVARIANT(file->phase == ROUND_SIZING);
+    return file;
+}
+
+/* --- held calls --- */
+
+static struct call *take_all(struct call **list)
+{
+    struct call *calls = *list;
+    *list = NULL;
+    return calls;
+}
+
+static void note_waiting(struct held *held)
+{
+    for (struct call *call; (call = held->waiting);) {
+        held->waiting = call->next;
+        call->next = held->noted;
+        held->noted = call;
+    }
+}
+
+/* `newer`: attributes that are at least as new as the results, or NULL. */
+static void release(struct call *calls, const struct fs_attr *newer, enum err err)
+{
+    for (struct call *call; (call = calls);) {
+        struct request *request = &call->request;
+        calls = call->next;
+        /* The kernel accepts the replies to these two whenever they come. */
+        if (newer && (request->op.code == FS_SETATTR || request->op.code == FS_LINK))
+            request->result.attr = *newer;
+        if (err != OK)
+            request->err = err;
+        request->keep_ns = 0; /* RO4 */
+        call_reply(call);
+    }
+}
+
+static void release_others(struct cached_file *file)
+{
+    struct env *env = file->mount->env;
+    env->ops->timer_stop(env, &file->bound);
+    note_waiting(&file->others);
+    release(take_all(&file->others.noted), NULL, OK);
+}
+
+static void bound_passed(struct env_timer *timer)
+{
+    struct cached_file *file = OWNER(timer, struct cached_file, bound);
+    INVARIANT(file->phase != ROUND_NONE); /* RO5 */
+    release_others(file);                 /* RO3 */
+}
+
+void round_hold(struct cached_file *file, struct call *call)
+{
+    struct env *env = file->mount->env;
+    struct held *held = call->reads_pages ? &file->readers : &file->others;
+    if (!call->reads_pages && !held->waiting && !held->noted) {
+        file->bound.fire = bound_passed;
+        env->ops->timer_start(env, &file->bound, BOUND_NS);
+    }
+    call->next = held->waiting;
+    held->waiting = call;
+    round_begin(file);
+}
+
+/* --- the end of a round --- */
+
+static void pause_over(struct env_timer *timer)
+{
+    struct cached_file *file = OWNER(timer, struct cached_file, pause);
+    struct env *env = file->mount->env;
+    INVARIANT(file->phase == ROUND_PAUSED);
+    env->ops->timer_stop(env, timer);
+    fetch(file);
+}
+
+/* From a timer, so that rounds that end at once do not nest. */
+static void again(struct cached_file *file, uint64_t after_ns)
+{
+    struct env *env = file->mount->env;
+    file->phase = ROUND_PAUSED;
+    file->pause.fire = pause_over;
+    env->ops->timer_start(env, &file->pause, after_ns);
+}
+
+/* Replies can lead to further calls at once; these wait, since the round has not ended. */
+static void finish(struct cached_file *file, enum err err)
+{
+    struct mount *mount = file->mount;
+    INVARIANT(file->phase != ROUND_NONE && (err != OK || file->sized || !file->readers.noted));
+    if (err != OK)
+        release_others(file);
+    release(take_all(&file->readers.noted), NULL, err); /* RO2 */
+    INVARIANT(file->others.noted == NULL);
+    file->tries = 0;
+    if (file->readers.waiting || file->others.waiting) {
+        again(file, 0); /* RO5 */
+        return;
+    }
+    mount->env->ops->timer_stop(mount->env, &file->bound);
+    file->phase = ROUND_NONE;
+    file->idle(file);
+    mount->rounds.running--;
+    mount->calls--;
+    mount_ended_call(mount);
+}
+
+static void notifier_failed(struct cached_file *file, int error)
+{
+    struct mount *mount = file->mount;
+    char line[MOUNT_PATH_MAX];
+    INVARIANT(error != 0);
+    if (error == EPIPE && file->tries++ < RESTARTS_MOST) {
+        again(file, PAUSE_NS);
+        return;
+    }
+    if (!mount->severed && !mount->rounds.broken) {
+        snprintf(line, sizeof line,
+                 "the page cache of %.900s cannot be kept coherent (%s): was the mount detached, "
+                 "moved or covered? Changed files must be opened again",
+                 mount->dir, strerror(error));
+        mount->env->ops->log(mount->env, line);
+        mount->rounds.broken = true;
+    }
+    finish(file, ERR_STALE);
+}
+
+static void notify(struct cached_file *file, enum notifier_task task,
+                   void (*done)(struct notifier_job *job))
+{
+    struct notifier *notifier = file->mount->rounds.notifier;
+    const int error = notifier ? notifier_start(notifier) : ECANCELED;
+    if (error) {
+        notifier_failed(file, error);
+        return;
+    }
+    file->phase = task == NOTIFIER_DROP ? ROUND_DROPPING : ROUND_SIZING;
+    file->job = (struct notifier_job){.task = task, .ino = file->ino, .done = done};
+    notifier_run(notifier, &file->job);
+}
+
+/* --- its steps, from the last to the first --- */
+
+/* A recall or a change of this mount can make the kernel ignore the notifier's reply, too. */
+static void sized(struct notifier_job *job)
+{
+    struct cached_file *file = round_of(job);
+    if (job->error) {
+        notifier_failed(file, job->error);
+    } else if (!job->looked || job->size != target_of(file)->size) {
+        again(file, file->tries++ < PROMPT_TRIES ? 0 : PAUSE_NS);
+    } else {
+        INVARIANT(file->version == target_of(file)->ctime);
+        file->sized = true;
+        finish(file, OK);
+    }
+}
+
+/* A writer that is alone with idle descriptors is spared step 3. */
+static void size(struct cached_file *file)
+{
+    INVARIANT(file->version == target_of(file)->ctime);
+    const bool for_others = file->others.noted != NULL;
+    release(take_all(&file->others.noted), target_of(file), OK); /* RO3 */
+    if (file->sized || (for_others && !file->readers.noted))
+        finish(file, OK);
+    else
+        notify(file, NOTIFIER_LOOK, sized);
+}
+
+static void dropped(struct notifier_job *job)
+{
+    struct cached_file *file = OWNER(job, struct cached_file, job);
+    INVARIANT(file->phase == ROUND_DROPPING);
+    if (job->error && job->error != ENOENT) { /* ENOENT: the kernel has forgotten the inode */
+        notifier_failed(file, job->error);
+        return;
+    }
+    file->version = target_of(file)->ctime;
+    file->sized = false;
+    size(file);
+}
+
+static void fetched(struct request *request)
+{
+    struct cached_file *file = request->ctx;
+    INVARIANT(file->phase == ROUND_FETCHING);
+    if (request->err != OK)
+        finish(file, request->err);
+    else if (file->version == target_of(file)->ctime)
+        size(file);
+    else
+        notify(file, NOTIFIER_DROP, dropped);
+}
+
+static void fetch(struct cached_file *file)
+{
+    struct request *request = &file->request;
+    note_waiting(&file->readers); /* RO1 */
+    note_waiting(&file->others);
+    file->phase = ROUND_FETCHING;
+    if (file->mount->severed) {
+        finish(file, ERR_STALE);
+        return;
+    }
+    request_end(request);
+    request_begin(request);
+    request->op = (struct fs_op){.code = FS_GETATTR, .ino = file->ino, .cred = {.checked = true}};
+    request->done = fetched;
+    request->ctx = file;
+    if (agent_execute(file->mount->agent, request))
+        fetched(request);
+}
+
+void round_begin(struct cached_file *file)
+{
+    if (file->phase != ROUND_NONE)
+        return;
+    INVARIANT(file->readers.noted == NULL && file->others.noted == NULL);
+    file->mount->rounds.running++;
+    file->mount->calls++; /* the mount is not freed meanwhile, and can give the round up */
+    fetch(file);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * rounds.h: revalidating the kernel's pages and size of one file. Private to pages.c and rounds.c.
+ */
+#ifndef PACTFS_IO_FUSE_ROUNDS_H
+#define PACTFS_IO_FUSE_ROUNDS_H
+
+#include "io/fuse/notifier.h"
+#include "io/fuse/private.h"
+
+/* A version is a file's change time, which every change renews and no program can set. Clocks of
+ * machines differ, so versions are compared for equality only. */
+#define NO_VERSION INT64_C(0)
+
+enum round_phase { ROUND_NONE, ROUND_FETCHING, ROUND_DROPPING, ROUND_SIZING, ROUND_PAUSED };
+
+/* Held calls, linked by `next`. */
+struct held {
+    struct call *waiting; /* for a round that begins later */
+    struct call *noted;   /* the present round began after the agent had answered them */
+};
+
+/* A file with cached descriptors, or with a round. */
+struct cached_file {
+    struct mount *mount;
+    uint64_t ino;
+    uint32_t opens;  /* cached descriptors, with those whose OPEN is held */
+    int64_t version; /* no page in the kernel is older, and no reply that it will still accept */
+    bool sized;      /* nor is the kernel's size */
+    struct held readers; /* GETATTRs for a read, and OPENs: they need pages and size */
+    struct held others;  /* other replies that carry the size: they need the pages only */
+    struct env_timer bound;
+    /* The round */
+    enum round_phase phase;
+    uint32_t tries;
+    struct request request; /* its result is the round's target */
+    struct notifier_job job;
+    struct env_timer pause;
+    void (*idle)(struct cached_file *file); /* after the last round; may free the file */
+};
+
+/* Are the kernel's pages of this version or newer, and for a reader also its size? */
+bool round_covers(const struct cached_file *file, int64_t version, bool reader);
+/* Holds the call until a round has covered its result; it may be answered before this returns. */
+void round_hold(struct cached_file *file, struct call *call);
+/* Begins a round unless one runs. It may end, and `idle` run, before this returns. */
+void round_begin(struct cached_file *file);
+/* The file of a NOTIFIER_LOOK. */
+struct cached_file *round_of(struct notifier_job *job);
+
+#endif
