@@ -31,7 +31,7 @@ class Records(volume.Case):
         self.assertEqual(self.records('get', 'db', 'bolt'), b'007\n')
         listed = self.records('scan', 'db')
         self.assertEqual(listed.decode(), 'Z\t" "\nbolt\t007\nbolt-m4\t1e3\nböse\t"a\tb"\nnut\t2\n')
-        self.assertEqual(self.records('load', 'copy', '--no-header', feed=listed), b'Loaded 5 records into copy\n')
+        self.assertEqual(self.records('load', 'copy', feed=listed), b'Loaded 5 records into copy\n')
         self.assertEqual(self.records('scan', 'copy'), listed)
         self.assertEqual(self.keys('--from', 'bolt-m4', '--to', 'nut'), ['bolt-m4', 'böse', 'nut'])
         self.assertEqual(self.keys('--prefix', 'b', '--from', 'bolt-', '--to', 'z'), ['bolt-m4', 'böse'])
@@ -71,7 +71,7 @@ class Records(volume.Case):
         for words, feed, code, says in (
                 ('load db', b'a,1\nb,2\na,3\n', 1, "line 3: the key 'a' has another value in line 1"),
                 ('load new', b'a,1\nb\n', 1, 'line 2: the row has no separator'),
-                ('load db', b'name,city\nanna,Oslo\n', 1, 'line 1: this row has only words'),
+                ('load db', b'name,city\nanna,Oslo\n', 1, 'line 1: this row looks like a header'),
                 ('load new missing', b'', 1, 'missing cannot be read'),
                 ('load new .', b'', 1, 'Is a directory'),
                 ('load text db', b'', 1, 'is not UTF-8'),

@@ -203,6 +203,16 @@ static bool names_key_and_value(const struct csv_row *row)
     return column_named(row, "key") < CSV_FIELDS_MAX && column_named(row, "value") < CSV_FIELDS_MAX;
 }
 
+static bool has_column_name(const struct csv_row *row)
+{
+    static const char *const usual[] = {"key",  "value", "id",         "name",
+                                        "code", "title", "description"};
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
+        if (column_named(row, usual[i]) < CSV_FIELDS_MAX)
+            return true;
+    return false;
+}
+
 /* The other columns become a JSON object, in which a repeated name would hide a value. */
 static bool check_names(struct import *im)
 {
@@ -237,13 +247,11 @@ static bool choose_header(struct import *im, const struct survey *survey, size_t
         im->width = im->header.filled > 2 ? im->header.filled : 2;
         return check_width(im, &im->header) && check_names(im);
     }
-    if (unknown && survey->header_likely && check_width(im, &im->header))
+    bool likely = survey->header_likely ||
+                  (survey->rows > 1 && !survey->first_digit && has_column_name(&im->header));
+    if (unknown && likely && check_width(im, &im->header))
         return fail(im, im->row_line,
                     "this row looks like a header; add --header if it is one, or else --no-header");
-    if (unknown && survey->rows > 1 && !survey->first_digit && check_width(im, &im->header))
-        return fail(im, im->row_line,
-                    "this row has only words, so it could be a header; add --header if it is one, "
-                    "or else --no-header");
     if (unknown && survey->rows > 1 && !survey->first_number)
         im->doubtful_line = im->row_line;
     im->header.count = 0;

@@ -25,7 +25,7 @@ enum import_header { IMPORT_HEADER_UNKNOWN, IMPORT_HEADER_YES, IMPORT_HEADER_NO 
 struct import_options {
     struct csv_dialect dialect; /* separator 0: it is detected */
     enum import_header header;  /* UNKNOWN: there is one if it names "key" and "value". Another
-                                   first row is a record only if it is alone or has a digit */
+                                   first row that looks like one is a fault */
     const char *key;            /* the key's column in the header; NULL: "key", or the first */
     uint64_t skip;              /* lines before the table */
     /* Returns the next bytes; fewer than `room` only at the end. */
