@@ -34,7 +34,7 @@ static struct cell_volume *movable(struct ask *ask)
                  name, name);
     else if (why)
         ask_fail(ask, ERR_NOTSUP,
-                 "The volume '%s' cannot move to another cell while it is in use: %s. Create a "
+                 "The volume '%s' cannot move to another cell: %s. Create a "
                  "volume there, and copy the files.",
                  name, why);
     else if (volume->record.move.to)
