@@ -305,11 +305,11 @@ void pages_free(struct mount *mount)
     struct pages *pages = mount->pages;
     if (!pages)
         return;
-    while (pages->files.count > 0) {
-        struct cached_file *file = file_at(pages, 0);
+    for (uint32_t i = 0; i < pages->files.count; i++) {
+        struct cached_file *file = file_at(pages, i);
         INVARIANT(file->phase == ROUND_NONE);
-        file->opens = 0;
-        free_if_unused(file);
+        request_free(&file->request);
+        free(file);
     }
     hash_free(&pages->files);
     free(pages);

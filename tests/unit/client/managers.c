@@ -159,7 +159,7 @@ static uint64_t sum_of(const struct message *message, bool lazy)
 {
     struct message copy = *message;
     if (lazy)
-        copy.body.len = copy.visit.noted = 0;
+        copy.body.len = copy.visit.noted = copy.visit.moves = 0;
     struct arena arena;
     arena_init(&arena);
     copy.number = 0;

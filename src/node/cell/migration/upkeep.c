@@ -50,7 +50,7 @@ static enum err retire_make(struct edit *edit)
     struct record_volume record = volume->record;
     record.deleted = cell_wall(edit->cell);
     if (move->in_revision > move->out_revision)
-        record.deleted -= CELL_DELETED_S * SECOND_NS;
+        record.deleted -= SECOND_NS * (int64_t)CELL_DELETED_S;
     edit_expect(edit, record_key_uuid(key, "view", move->uuid), volume->view_revision);
     edit_expect(edit, record_key_uuid(key, "volume", move->uuid), volume->revision);
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
