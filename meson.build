@@ -12,6 +12,11 @@ add_project_arguments(
     '-Wpointer-arith', '-Wundef', '-fno-strict-aliasing'),
   language: 'c')
 
+if get_option('buildtype') == 'debugoptimized'
+  # Line numbers for backtraces. Describing the variables too would make the build half as long again.
+  add_project_arguments('-g1', language: 'c')
+endif
+
 if get_option('fuzz')
   # libFuzzer steers by what an input reached, so everything under test reports that.
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
