@@ -79,7 +79,7 @@ class Places(cell.Case):
         contract = 'preset = strong\nreplicas = {}\nreplace = 2s\n'
         self.assertEqual(self.good(a, 'volume-create', name='five', contract=contract.format(5))['missing'], 2)
         self.assertEqual(self.good(a, 'volume-set', volume='five', contract=contract.format(4))['missing'], 1)
-        self.assertEqual(self.good(a, 'volume-show', volume='five')['missing'], 1)
+        self.wait_for('the node has seen the change', lambda: self.good(a, 'volume-show', volume='five')['missing'] == 1)
         self.good(a, 'volume-delete', volume='five')
         self.assertEqual(self.good(a, 'volume-create', name='kept', contract=contract.format(3), replicas=[1, 3])['missing'], 1)
         self.assertEqual(self.good(a, 'volume-set', volume='kept', contract=contract.format(2))['missing'], 0)

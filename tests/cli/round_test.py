@@ -142,7 +142,8 @@ class Round(volume.Case):
         topics = json.loads(self.good('explain', '--json', self.home))['topics']
         self.assertEqual([t['topic'] for t in topics],
                          ['see', 'durable', 'crash', 'loss', 'partition', 'versions', 'proof', 'now'])
-        self.assertEqual(self.good('explain', self.mount), live)
+        # Other programs change the disk's free space, which comes last.
+        self.assertEqual(self.good('explain', self.mount).rsplit('the disk has', 1)[0], live.rsplit('the disk has', 1)[0])
         self.down()
         self.assertIn('not running', self.good('explain', self.home))
         self.bad('explain', self.mount, says=['no PactFS home at'])
