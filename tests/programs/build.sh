@@ -5,8 +5,9 @@
 . "$(dirname "$0")/common.sh"
 SOURCE=$(realpath "${2:?the source tree}")
 need make gcc protoc-c pkg-config
-# The optimiser takes most of the time, and makes no call of the file system.
-export OPTIMISE="${LONG:+-O1}"
+# The compiler takes most of the time, so the short version builds a part, and does not optimise.
+export OPTIMISE="${LONG:+-O1}" PARTS="src/core/base src/core/store src/core/fs"
+[ -z "$LONG" ] || PARTS=src/core
 
 copy() {
     mkdir "$1"
@@ -14,7 +15,7 @@ copy() {
     mkdir "$1/gen"
     (cd "$1" && protoc-c --proto_path=proto --c_out=gen proto/*.proto)
     cat >"$1/Makefile" <<'MAKEFILE'
-sources := $(shell find src/core -name '*.c') $(wildcard gen/*.c)
+sources := $(shell find $(PARTS) -name '*.c') $(wildcard gen/*.c)
 lua := $(shell pkg-config --cflags lua5.4)
 objects := $(sources:.c=.o)
 libcore.a: $(objects)
