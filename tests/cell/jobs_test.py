@@ -328,6 +328,7 @@ class Faults(Case):
         worker = self.worker(0)
         self.sides[1].process.send_signal(signal.SIGSTOP)
         try:
+            self.mount(self.nodes[2], name='another')  # the worker looks at the machine's mounts again, and not at the silent one
             self.wait_for('the other takes it', lambda: self.job(job).get('worker') == worker.name)
             write(f'{self.work}/go', '')
             output = self.jobs('--wait', job).stdout

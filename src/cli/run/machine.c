@@ -235,10 +235,27 @@ static void add_mount(struct worker *worker, const struct mounted_volume *volume
     text_free(&mount);
 }
 
-/* Only when the mount table has changed (proc(5)): a mount that hangs would hold up the worker. */
+/* Each mount is asked once: one that hangs would hold up the worker. */
+static bool identify(const struct worker *worker, const char *identity, const char *dir,
+                     struct mounted_volume *out)
+{
+    for (uint32_t i = 0; i < worker->asked.count; i++) {
+        const char *known = worker->asked.list[i].value;
+        if (strcmp(known + JOB_UUID_LEN + 1, identity) != 0)
+            continue;
+        *out = (struct mounted_volume){0};
+        memcpy(out->uuid, known, JOB_UUID_LEN);
+        snprintf(out->dir, sizeof out->dir, "%s", dir);
+        return true;
+    }
+    return volume_holding(dir, out);
+}
+
+/* Only when the mount table has changed (proc(5)). */
 static void find_mounts(struct worker *worker)
 {
-    struct fields dirs = {0};
+    struct fields dirs = {0}, identities = {0}, asked = {0};
+    struct text known = {0};
     struct mounted_volume volume;
     if (!worker->mounts.count)
         worker->mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
@@ -246,10 +263,19 @@ static void find_mounts(struct worker *worker)
         return;
     fields_free(&worker->mounts);
     add_mount(worker, &worker->queue.volume);
-    volume_mount_points(&dirs);
-    for (uint32_t i = 0; i < dirs.count; i++)
-        if (volume_holding(dirs.list[i].value, &volume))
-            add_mount(worker, &volume);
+    volume_mount_points(&dirs, &identities);
+    for (uint32_t i = 0; i < dirs.count; i++) {
+        if (!identify(worker, identities.list[i].value, dirs.list[i].value, &volume))
+            continue;
+        add_mount(worker, &volume);
+        text_clear(&known);
+        text_add(&known, "%s %s", volume.uuid, identities.list[i].value);
+        fields_add(&asked, "mount", known.data);
+    }
+    fields_free(&worker->asked);
+    worker->asked = asked;
+    text_free(&known);
+    fields_free(&identities);
     fields_free(&dirs);
 }
 

@@ -29,7 +29,8 @@ struct mounted_volume {
 /* The mount that holds a resolved path. False: it is in none that shows a volume as it is now. */
 bool volume_holding(const char *path, struct mounted_volume *out);
 /* Adds each mount point of PactFS that root or this user has made, with the key "dir". */
-void volume_mount_points(struct fields *dirs);
+/* `identities`, unless NULL, gets for each a text that differs after a remount. */
+void volume_mount_points(struct fields *dirs, struct fields *identities);
 
 /* queue.c */
 struct queue {

@@ -42,7 +42,7 @@ static void add_mentioned_volumes(struct fields *job)
 {
     struct fields dirs = {0};
     struct mounted_volume volume;
-    volume_mount_points(&dirs);
+    volume_mount_points(&dirs, NULL);
     for (uint32_t i = 0; i < dirs.count; i++)
         if (mentions(job, dirs.list[i].value) && volume_holding(dirs.list[i].value, &volume))
             add_volume(job, &volume);

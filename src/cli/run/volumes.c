@@ -21,8 +21,9 @@ bool volume_holding(const char *path, struct mounted_volume *out)
     return false;
 }
 
-void volume_mount_points(struct fields *dirs)
+void volume_mount_points(struct fields *dirs, struct fields *identities)
 {
+    struct text identity = {0};
     struct mount_table table;
     struct mount_entry entry;
     mount_table_open(&table, 0);
@@ -31,8 +32,15 @@ void volume_mount_points(struct fields *dirs)
         if (strcmp(entry.type, "fuse.pactfs") != 0 || !user)
             continue;
         unsigned long uid = strtoul(user, NULL, 10);
-        if (uid == 0 || uid == geteuid())
-            fields_add(dirs, "dir", entry.dir);
+        if (uid != 0 && uid != geteuid())
+            continue;
+        text_clear(&identity);
+        text_add(&identity, "%lu %u:%u %s %s", entry.id, entry.major, entry.minor, entry.source,
+                 entry.dir);
+        fields_add(dirs, "dir", entry.dir);
+        if (identities)
+            fields_add(identities, "identity", identity.data);
     }
+    text_free(&identity);
     mount_table_close(&table);
 }

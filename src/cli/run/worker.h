@@ -35,6 +35,7 @@ struct worker {
     struct fields fixed;   /* of its advertisement; also "bind" and "hide" for the sandbox */
     struct fields machine; /* the part of the advertisement that machine_look finds */
     struct fields mounts;  /* "mount": a UUID, a blank and where it is mounted */
+    struct fields asked;   /* "mount": a UUID, a blank and the identity of each mount */
     int mount_table;       /* tells when they change */
     char scratch_path[HOME_PATH_MAX];
     int scratch; /* on the local disk; this user's alone */
