@@ -24,6 +24,7 @@ class IsolatedPrimary(unittest.TestCase):
             near, far = first.mount('v', 'near'), others[0].mount('v', 'far')
             cell.command(first, 'take', 'v')
             cell.expect('the view is complete', lambda: len(cell.ask(first, 'volume', 'show', 'v')['view']['members']) == 3)
+            cell.expect('the first node becomes the primary', lambda: cell.command(first, 'volume', 'move', 'v', 'a'))
             cell.expect('the first node is the primary', lambda: cell.ask(first, 'volume', 'show', 'v')['view']['primary'] == 1)
             cell.expect('it is safe to unplug', lambda: cell.ask(first, 'take', '--list')['taken'][0]['safe'])
             first.cut()
