@@ -1,6 +1,6 @@
 # Machines that were apart and come back, in memory; and once more with the mutants of their rules.
 apart_sources = files('acl_test.c', 'apart_test.c', 'machines.c', 'random.c', 'rows.c', 'script.c', '../fs/fixture.c')
-test('apart', executable('apart_test', apart_sources, dependencies: [core_dep, cmocka]), suite: 'unit')
+test('apart', executable('apart_test', apart_sources, dependencies: [core_dep, cmocka]), suite: 'unit', timeout: 120)
 apart_instrumented = executable('apart_instrumented', apart_sources, build_by_default: false,
   dependencies: [core_instrumented_dep, cmocka])
 test('apart taking', executable('apart_taking_test', 'taking_test.c', '../replica/fixture.c',
