@@ -118,7 +118,10 @@ bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct are
     out->salt = lease->salt;
     out->known = lease->known != 0;
     out->exclusive = lease->exclusive != 0;
-    return !supply || unpack_supply(lease, arena, out);
+    bool sound = !supply || unpack_supply(lease, arena, out);
+    if (!out->epoch && !out->left_ns) /* as in packing, that is no lease */
+        *out = (struct message_lease){0};
+    return sound;
 }
 
 /* --- changes that are answered before they are made --- */
