@@ -35,14 +35,10 @@
 #ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
 #define PACTFS_REPLICA_RECONCILE_VERSIONS_H
 
+#include "core/base/same_bytes.h"
 #include "core/replica/reconcile/private.h"
 
 #include <string.h>
-
-static inline bool same_bytes(struct bytes a, struct bytes b)
-{
-    return a.len == b.len && (!a.len || !memcmp(a.data, b.data, a.len));
-}
 
 static inline bool same_stamp(struct stamp a, struct stamp b)
 {
