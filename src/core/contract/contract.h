@@ -3,7 +3,7 @@
  * contract.h: what a volume promises, as `key = value` lines.
  *
  * A contract starts from a preset, a name for a set of values, and may name single keys behind it.
- * Nine are built: `local`, one copy on one node; `strong`, several copies by primary copy;
+ * Among them are: `local`, one copy on one node; `strong`, several copies by primary copy;
  * `mirror`, two copies and a witness that vote; `fast-read`, copies that all answer reads;
  * `config`, copies that do so whatever becomes of the others; `offline`, as `strong`, and machines
  * may take the volume along; `edge`, copies that each take changes alone; `calendar`, the same with
