@@ -56,13 +56,17 @@ void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forg
     fuse_reply_none(req);
 }
 
+static void run_getattr(struct call *call)
+{
+    call_run(call, reply_attr);
+}
+
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_GETATTR, ino);
     pages_getattr(call, fi);
     shared_looks(call);
-    own_version_follow(call, fi);
-    call_run(call, reply_attr);
+    own_version_describe(call, fi, run_getattr);
 }
 
 static const struct {

@@ -14,14 +14,17 @@
  *   OV1  A request through an open file goes to the version that the file has used.
  *   OV2  A GETATTR that does not follow its thread's LOOKUP is about an open file: the one that the
  *        thread used last, or else, as descriptors are inherited, the one that anybody did.
- *   OV3  For the thread that uses a moved file, the two inodes have exchanged their numbers. So the
- *        file keeps its st_ino, and a name has that number only if it leads to the file's version.
- *        SQLite relies on this before it writes a journal beside the name.
+ *   OV3  For the process that uses a moved file, the two inodes have exchanged their numbers. So
+ *        the file keeps its st_ino, and a name has that number only if it leads to the file's
+ *        version, even if the file has not been used since the merge. SQLite relies on this before
+ *        it writes a journal beside the name, and before it removes a write-ahead log there.
  *   OV4  The kernel keeps neither names nor attributes of a followed file or its version.
  */
 #include "io/fuse/own_version.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "core/base/assert.h"
 #include "core/client/refs.h"
@@ -202,6 +205,19 @@ void own_version_find(struct call *call, uint64_t file, void (*next)(struct call
         found(&question->request);
 }
 
+void own_version_describe(struct call *call, const struct fuse_file_info *fi,
+                          void (*next)(struct call *call))
+{
+    INVARIANT(call->request.op.code == FS_GETATTR);
+    own_version_follow(call, fi);
+    bool by_name = !fi && !call->follows && call->who;
+    const struct opened *opened = by_name ? described(call) : NULL;
+    if (opened && !is_moved(opened))
+        own_version_find(call, opened->file, next); /* OV3 */
+    else
+        next(call);
+}
+
 uint64_t own_version_inode(struct mount *mount, uint64_t file, uint64_t ino)
 {
     const struct opened *opened = opened_find(mount, file);
@@ -210,14 +226,22 @@ uint64_t own_version_inode(struct mount *mount, uint64_t file, uint64_t ino)
 
 /* --- what the kernel is told --- */
 
+static bool same_process(uint32_t thread, uint32_t other)
+{
+    char path[48];
+    snprintf(path, sizeof path, "/proc/%u/task/%u", (unsigned)thread, (unsigned)other);
+    return thread == other || access(path, F_OK) == 0;
+}
+
 /* OV3 */
 uint64_t own_version_number(const struct call *call)
 {
     uint64_t ino = call->request.result.attr.ino;
     const struct opened *moved = LIST_FIRST(&call->mount->versions.moved);
     for (; moved; moved = LIST_NEXT(moved, moved_link)) {
-        bool concerned = moved->user == call->who || (call->follows && moved->file == call->file);
-        if (concerned && (ino == moved->ino || ino == moved->version.ino))
+        if (ino != moved->ino && ino != moved->version.ino)
+            continue;
+        if ((call->follows && moved->file == call->file) || same_process(call->who, moved->user))
             return ino == moved->ino ? moved->version.ino : moved->ino;
     }
     return ino;

@@ -34,6 +34,9 @@ void own_version_answered(struct call *call);
 /* For an operation that cannot show a token: asks where the file's version is by now. `next` runs
  * once, maybe at once; not if the call has been answered meanwhile, which then ends. */
 void own_version_find(struct call *call, uint64_t file, void (*next)(struct call *call));
+/* As own_version_follow, for a GETATTR; `next` as above. */
+void own_version_describe(struct call *call, const struct fuse_file_info *fi,
+                          void (*next)(struct call *call));
 /* The inode that the open file has used last, or else `ino`. */
 uint64_t own_version_inode(struct mount *mount, uint64_t file, uint64_t ino);
 

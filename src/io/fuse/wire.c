@@ -192,12 +192,16 @@ void wire_answer_attr(struct call *call, const struct fs_attr *attr)
     }
 }
 
+static void run_statx(struct call *call)
+{
+    call_run(call, reply_statx);
+}
+
 static void do_statx(struct mount *mount)
 {
     struct call *call = call_new_raw(mount, FS_GETATTR);
     shared_looks(call);
-    own_version_follow(call, NULL);
-    call_run(call, reply_statx);
+    own_version_describe(call, NULL, run_statx);
 }
 
 static void reply_raw_status(struct call *call)
