@@ -33,7 +33,7 @@ def measure(scheme: str, trees: int, length: int, seed: int) -> None:
         pids = [node.pid for node in cell.nodes]
         before = megabytes(pids, 'VmRSS')
         batch = Batch(cell, performers, [histories.generate(seed + number, length) for number in range(trees)], 'short')
-        faults = sorted({kind for outcome in batch.play(0) for kind in outcome.faults})
+        faults = sorted({kind for outcome in batch.play(argparse.Namespace(sudden=False, wait=0)) for kind in outcome.faults})
         print(f'| {scheme} | {2 * trees * length} | {trees} | {batch.seconds["merge"]:.1f} | {before:.0f} | {megabytes(pids, "VmHWM"):.0f} | '
               f'{", ".join(faults) or "none"} |', flush=True)
 

@@ -21,8 +21,11 @@ from programs import GIT
 SIZE = 50_000_000 if os.environ.get('PACTFS_SOAK') else 300_000
 FILES, ROW_BYTES = 50 if os.environ.get('PACTFS_SOAK') else 4, 1000
 REPOSITORIES = ('commit', 'repack')
+BARE = 'bare'  # each side pushes to it, and one collects garbage
 # Each connection of a database begins with these lines. `wal` leaves its changes in the write-ahead log; `open` stays open during the merge.
 DATABASES = {'journal': '', 'open': '', 'wal': '.dbconfig no_ckpt_on_close on\npragma locking_mode = exclusive;\npragma journal_mode = wal;\n'}
+# In WAL mode, and open during the merge. A connection that closes removes the log by its name. The number is the side that closes first.
+OPEN_LOGS = {'log-0': 0, 'log-1': 1}
 DIGEST = '.sha3sum\n'
 # What a program sees of its open file. Each is the first use of a descriptor after the merge.
 VIEWS = {'fstat': 'b"%d" % os.fstat(fd).st_size', 'end': 'b"%d" % os.lseek(fd, 0, os.SEEK_END)', 'hole': 'b"%d" % os.lseek(fd, 0, os.SEEK_HOLE)',
@@ -49,31 +52,38 @@ def make_templates(top):
     for number in range(FILES):
         pathlib.Path(f'{top}/commit/{number}').write_bytes(rng.randbytes(SIZE // FILES))
     shell.sh(f'{top}/commit', f'{GIT} init -q --template= .; {GIT} config core.compression 0; {GIT} add .; {GIT} commit -qm first; cp -a . ../repack')
-    for name in DATABASES:
+    shell.sh(top, f'{GIT} clone -q --bare --no-hardlinks --template= commit {BARE}/r')
+    for name in (*DATABASES, *OPEN_LOGS):
         os.mkdir(f'{top}/{name}')
         sqlite(f'{top}/{name}', f'create table t (body blob);\nwith recursive n(i) as (select 1 union all select i + 1 from n where i < {SIZE // ROW_BYTES})'
-                                f' insert into t select randomblob({ROW_BYTES}) from n;\nselect 1;\n')
+                                f' insert into t select randomblob({ROW_BYTES}) from n;\n'
+                                f'pragma journal_mode = {"wal" if name in OPEN_LOGS else "delete"};\n')
 
 
 class BothSides:
     def setUp(self):
         self.top = tempfile.mkdtemp(prefix='pactfs-both-sides-')
         self.addCleanup(shutil.rmtree, self.top)
-        self.states = {name: [] for name in (*REPOSITORIES, *DATABASES)}  # of each side: its last commit, or the digest of its rows
+        self.states = {name: [] for name in (*REPOSITORIES, BARE, *DATABASES, *OPEN_LOGS)}  # of each side: its last commit, or the digest of its rows
 
     def work(self, side, mount):
-        """Returns the SQLite process that is still connected."""
+        """Returns the SQLite processes that are still connected, by their database."""
         for name in REPOSITORIES:
             repack = f'{GIT} repack -adq --window=0;' if name == 'repack' and side else ''
             script = f'echo {side} > 0; echo {side} > new-{side}; {GIT} add 0 new-{side}; {GIT} commit -qm {side}; {repack} {GIT} rev-parse HEAD'
             self.states[name].append(shell.sh(f'{mount}/work/{name}', script).decode().strip())
+        collect = f'{GIT} -C ../{BARE}/r -c pack.window=0 gc -q;' * side
+        self.states[BARE].append(shell.sh(f'{mount}/work/commit', f'{GIT} push -q ../{BARE}/r HEAD; {collect} {GIT} rev-parse HEAD').decode().strip())
         for name in DATABASES.keys() - {'open'}:
             self.states[name].append(sqlite(f'{mount}/work/{name}', DATABASES[name] + change_rows(side) + DIGEST))
-        child = shell.start(shell.script_words(f'{mount}/work/open', 'exec sqlite3 -bail data.db'), stdin=subprocess.PIPE)
+        return {name: self.connect(side, mount, name) for name in ('open', *OPEN_LOGS)}
+
+    def connect(self, side, mount, name):
+        child = shell.start(shell.script_words(f'{mount}/work/{name}', 'exec sqlite3 -bail data.db'), stdin=subprocess.PIPE)
         self.addCleanup(child.kill)
         child.stdin.write(f'{change_rows(side)}{DIGEST}'.encode())
         child.stdin.flush()
-        self.states['open'].append(child.stdout.readline().decode().strip())
+        self.states[name].append(child.stdout.readline().decode().strip())
         return child
 
     def commit_after_merge(self, side, child):
@@ -125,8 +135,10 @@ class BothSides:
             cell.barrier()
             self.check_held_files(cell, held)
             committed = []
-            for side, child in enumerate(connections):
-                committed.append(self.commit_after_merge(side, child))
+            for turn in 0, 1:
+                committed.append(self.commit_after_merge(turn, connections[turn]['open']))
+                for name, first in OPEN_LOGS.items():
+                    shell.finish(connections[first ^ turn][name], 'sqlite3')
                 cell.barrier()
             with self.subTest('the connection whose version keeps the name goes on'):
                 self.assertCountEqual(committed, [False, True])
@@ -138,7 +150,8 @@ class BothSides:
         for name, states in self.states.items():
             with self.subTest(name):
                 folder = pathlib.Path(f'{self.top}/0/{name}')
-                self.assertCountEqual((self.repositories if name in REPOSITORIES else self.databases)(folder), states, os.listdir(folder))
+                versions = self.repositories if name in REPOSITORIES else self.bare_repositories if name == BARE else self.databases
+                self.assertCountEqual(versions(folder), states, os.listdir(folder))
                 self.assertTrue(any(path.startswith(f'/work/{name}/') for path in listed), listed)
 
     def repositories(self, folder):
@@ -148,6 +161,10 @@ class BothSides:
             git = f"{GIT} --git-dir '{path}'"
             yield shell.sh(folder, f'{git} fsck --strict --no-dangling >&2; {git} diff-index --cached --exit-code HEAD; '
                                    f'{git} rev-parse HEAD').decode().strip()
+
+    def bare_repositories(self, folder):
+        for path in folder.iterdir():
+            yield shell.sh(path, f'{GIT} fsck --strict --no-dangling >&2; {GIT} rev-parse HEAD').decode().strip()
 
     def databases(self, folder):
         for path in [path for path in folder.rglob('*') if path.is_file() and not path.name.endswith(('-wal', '-shm', '-journal'))]:

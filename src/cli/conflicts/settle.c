@@ -108,7 +108,8 @@ static void note(struct settling *s, const struct conflict *one, const char *goe
 static const char *no_choice(enum version stays, bool folder, const struct fs_attr *named)
 {
     if (stays == VERSION_NEITHER)
-        return "it is not known that just one of its versions is by that machine";
+        return "it is not known that just one of its versions is by that machine; the machines "
+               "that stayed connected are called 'others'";
     if (stays == VERSION_NAMED && !named)
         return "it is the only version that is left";
     if (folder || (stays == VERSION_BESIDE && named && S_ISDIR(named->mode)))

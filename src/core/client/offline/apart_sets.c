@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
  * apart_sets.c: files that belong together (AP10 of replica/reconcile/replay.h): a directory
- * `.git`, or one with the attribute user.pactfs.together, and all below it; a database of SQLite
- * with its journal. A change says which set it is about. When others have changed anything in that,
- * the primary wants all of it, as it is on the copy.
+ * `.git`, a bare repository, or one with the attribute user.pactfs.together, and all below it; a
+ * database of SQLite with its journal. A change says which set it is about. When others have
+ * changed anything in that, the primary wants all of it, as it is on the copy.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "core/base/grow.h"
 #include "core/client/offline/apart_private.h"
 #include "core/fs/dir.h"
+#include "core/replica/reconcile/repository.h"
 
 #define DEPTH_MOST 2048u
 #define PLACES     1024u /* directories whose set is remembered */
@@ -96,6 +97,14 @@ static bool is_marked(struct looking *l, uint64_t dir)
     return get(l, (struct object_key){OBJECT_XATTR, dir, name_hash(&l->volume, name)}, &version);
 }
 
+static bool is_repository(struct looking *l, uint64_t dir)
+{
+    for (uint32_t i = 0; i < REPOSITORY_NAMES; i++)
+        if (!find(l, dir, repository_name(i)))
+            return false;
+    return true;
+}
+
 static struct bytes name_of_dir(struct looking *l, uint64_t parent, uint64_t dir)
 {
     struct listing list = {.l = l};
@@ -119,7 +128,7 @@ static struct set set_above(struct looking *l, uint64_t dir)
             return set;
         if (find(l, inode.parent, git) == dir)
             set = (struct set){.ino = dir, .dir = inode.parent, .name = git};
-        else if (is_marked(l, dir))
+        else if (is_marked(l, dir) || is_repository(l, dir))
             set = (struct set){
                 .ino = dir, .dir = inode.parent, .name = name_of_dir(l, inode.parent, dir)};
     }

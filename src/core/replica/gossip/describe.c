@@ -8,6 +8,7 @@
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/private.h"
 #include "core/replica/open_version.h"
+#include "core/replica/reconcile/repository.h"
 #include "core/replica/reconcile/trace.h"
 
 #include <stdio.h>
@@ -122,6 +123,22 @@ static enum err is_marked(struct author *a, const struct inode *dir, bool *yes)
     return dir->xattr_bytes ? ask(a, op, &result, yes) : OK;
 }
 
+/* `rm -r` takes the names that show it, and the rest of the removal belongs to the set too. Of all
+ * directories only a set has a trace of its contents. */
+static enum err is_repository(struct author *a, uint64_t dir, bool *yes)
+{
+    enum fs_code code = a->change->op.code;
+    struct fs_attr attr = {.ino = dir};
+    struct trace changed = {0};
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && attr.ino && i < REPOSITORY_NAMES; i++)
+        err = find(a, dir, repository_name(i), &attr);
+    if (err == OK && !attr.ino && (code == FS_UNLINK || code == FS_RMDIR))
+        err = get_trace(a, dir, TRACE_CONTENTS, &changed);
+    *yes = attr.ino || trace_is(&changed);
+    return err;
+}
+
 /* The uppermost directory above, or this one, that is a set. */
 static enum err find_set_above(struct author *a, uint64_t dir)
 {
@@ -139,6 +156,8 @@ static enum err find_set_above(struct author *a, uint64_t dir)
         err = find(a, inode.parent, git, &attr);
         if (err == OK)
             err = is_marked(a, &inode, &marked);
+        if (err == OK && attr.ino != dir && !marked)
+            err = is_repository(a, dir, &marked);
         if (attr.ino == dir || marked) {
             change->set = dir;
             change->set_dir = inode.parent;

@@ -174,6 +174,7 @@ enum err contest_claim(struct replay *r, const struct claim *claim)
 {
     struct link name = *claim->link, holder = name;
     struct stamp other, when = claim->when.time ? claim->when : r->change->when;
+    struct inode inode = {0};
     bool unseen;
     enum err err = look_up(r, name.dir, name.name, &holder.ino);
     if (err != OK || !holder.ino)
@@ -189,8 +190,12 @@ enum err contest_claim(struct replay *r, const struct claim *claim)
         err = join(r, &name, &holder);
     if (err == OK)
         err = join(r, &name, claim->link);
+    if (err == OK)
+        err = get_inode(r, holder.ino, &inode);
     if (err != OK)
         return err;
+    if (inode_is_file(&inode) && r->change->op.code == FS_MKNOD) /* the removal was half a save */
+        list_drop(r, holder.ino, APART_KEPT);
     INVARIANT(!same_place(&name, claim->link)); /* AV3: until the contest is settled */
     lead(r, &name, claim->link, &(struct trace){.when = r->change->when, .left = LEFT_DISPLACED});
     touch(r, &name);
@@ -271,6 +276,23 @@ enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino)
         err = version_root(r, heir, &heir);
     if (err == OK && heir != kin.ino)
         keep_trace(r, heir, TRACE_KIN, &kin);
+    return err;
+}
+
+enum err contest_note_ancestor(struct replay *r, uint64_t ino)
+{
+    struct link has = {0}, wants;
+    struct trace told = {0};
+    enum err err = r->ancestor ? contest_place(r, ino, &has, &wants) : OK;
+    if (err != OK || !has.ino)
+        return err;
+    uint64_t part = list_part(key_of_copy(&wants, ino), APART_BESIDE);
+    err = join(r, &wants, &has);
+    if (err == OK)
+        err = trace_get(r->ws, 0, part, &told);
+    told.order = r->ancestor;
+    if (err == OK && trace_is(&told))
+        keep_trace(r, 0, part, &told);
     return err;
 }
 

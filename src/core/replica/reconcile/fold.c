@@ -259,6 +259,7 @@ static bool made_there(struct folding *f, const struct known *known, uint32_t pl
     count_names(f, make, false);
     make->ino = to.ino2;
     make->name = to.name2;
+    entry_at(f, known->made)->change.when = entry_at(f, place)->change.when;
     count_names(f, make, true);
     drop(f, place);
     return true;

@@ -1,5 +1,6 @@
 core_sources += files(
   'attributes.c',
+  'backups.c',
   'change.c',
   'compare.c',
   'contents.c',

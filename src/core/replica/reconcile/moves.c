@@ -7,7 +7,7 @@
  * their last call.
  *
  * TRACE_FROM is an author's last move of an inode: from `dir` and `name`, to the name whose hash is
- * `ino`.
+ * `ino`. `fate` 1: that was a save, so no other version belongs where it came from.
  */
 #include "core/replica/reconcile/moves.h"
 #include "core/base/mutants.h"
@@ -282,6 +282,8 @@ enum err victim_succeed(struct replay *r, const struct victim *v, const struct m
     struct trace contest = {0};
     if (err == OK)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_CONTEST, &contest);
+    if (err == OK && !trace_is(&contest))
+        err = trace_get(r->ws, m->inode.ino, TRACE_CONTEST, &contest);
     if (err == OK && (v->changed || trace_is(&contest) || v->at.inode.nlink > 1))
         err = contest_relate(r, m->inode.ino, v->at.inode.ino);
     return err;
@@ -328,6 +330,7 @@ static enum err replace(struct replay *r, struct move *m, bool holds)
         err = trace_get(r->ws, v.at.inode.ino, TRACE_GONE, &gone);
     if (err == OK && holds && (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
         err = is_draft(r, &m->inode, &v, &draft);
+    m->saves = draft;
     if (err == OK && draft && v.at.from.moved.time)
         err = follow_victim(r, &v, m);
     if (err != OK || !v.there)
@@ -427,13 +430,14 @@ static enum err move_with_kin(struct replay *r, struct move *m)
 }
 
 /* Also when the move does not hold: the rest of a save may follow. */
-static void note_from(struct replay *r, uint64_t ino)
+static void note_from(struct replay *r, const struct move *m)
 {
     struct trace from = trace_here(r);
+    from.fate = m->saves;
     from.dir = r->change->op.ino;
     from.name = r->change->op.name;
     from.ino = trace_name(&r->change->op.name2, r->change->op.ino2);
-    trace_put(r->ws, ino, TRACE_FROM | from.when.node, &from);
+    trace_put(r->ws, m->inode.ino, TRACE_FROM | from.when.node, &from);
 }
 
 /* What the rename replaced goes all the same, as it does when the later move comes later. */
@@ -477,7 +481,7 @@ enum err version_rename(struct replay *r)
     m.to = (struct link){op->ino2, op->name2, m.inode.ino};
     bool met = m.from.moved.time && m.from.where == WHERE_HERE;
     if (met && later(m.from.moved, r->change->when) && !MUTANT(apart_moves_back)) {
-        note_from(r, m.inode.ino);
+        note_from(r, &m);
         return lose(r, &m);
     }
     err = enter(r, &m.to.dir);
@@ -494,6 +498,6 @@ enum err version_rename(struct replay *r)
     if (err == OK && !no)
         err = move_with_kin(r, &m);
     if (err == OK && !no)
-        note_from(r, m.inode.ino);
+        note_from(r, &m);
     return err;
 }

@@ -13,6 +13,7 @@ struct move {
     struct inode inode;
     bool replaces; /* what has the name goes */
     bool quiet;    /* no person asked for it */
+    bool saves;    /* the inode is a draft, and becomes the file that it replaces */
 };
 
 /* What the author replaces or removes: its version, or the heir of that. */
@@ -27,6 +28,8 @@ struct victim {
 enum err move_open(struct replay *r, const struct link *link, struct move *m);
 /* As version_put. `from` says which of several names moves; it may have no name. */
 enum err move_put(struct replay *r, const struct link *from, struct link *to);
+/* For another's version that went along with the old file. That was no change of it. */
+enum err move_back(struct replay *r, const struct link *at, const struct link *home);
 /* What the author of the last move had seen. */
 enum err move_get_mover(struct replay *r, uint64_t ino, struct past *out);
 enum err victim_open(struct replay *r, const struct link *link, struct victim *out);

@@ -238,6 +238,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
                                 : version_reroute(r, r->named, r->wrote);
     if (err == OK && in_set)
         err = together_leave(r);
+    if (err == OK && keeps_versions(r))
+        err = backups_settle(r);
     return err == OK ? contests_settle(r) : err;
 }
 

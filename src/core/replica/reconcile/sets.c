@@ -8,6 +8,7 @@
  */
 #include "core/replica/reconcile/sets.h"
 
+#include "core/replica/reconcile/repository.h"
 #include "core/replica/reconcile/versions.h"
 
 #define LISTED 4096u
@@ -337,6 +338,16 @@ static struct object_key key_of_mark(const struct replay *r, uint64_t dir)
                                name_hash(r->apart->volume, bytes_from("user.pactfs.together"))};
 }
 
+static enum err is_repository(struct replay *r, uint64_t dir, bool *yes)
+{
+    uint64_t ino = dir;
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && ino && i < REPOSITORY_NAMES; i++)
+        err = look_up(r, dir, repository_name(i), &ino);
+    *yes = err == OK && ino;
+    return err;
+}
+
 /* As client/offline/apart_sets.c decides it. */
 static enum err is_set(struct replay *r, const struct inode *dir, bool *yes)
 {
@@ -347,7 +358,7 @@ static enum err is_set(struct replay *r, const struct inode *dir, bool *yes)
     if (err == OK)
         err = ws_get(r->ws, key_of_mark(r, dir->ino), &mark);
     *yes = git == dir->ino || mark.present;
-    return err;
+    return err == OK && !*yes ? is_repository(r, dir->ino, yes) : err;
 }
 
 /* A large set is removed in many changes: the answer is remembered, whichever it is. */
@@ -377,10 +388,12 @@ void set_want(struct replay *r, const struct link *link, bool is_dir)
     const struct link database = database_of(link);
     if (!is_unnamed(r))
         return;
-    if (is_dir)
-        ws_want(r->ws, key_of_mark(r, link->ino));
-    else
+    if (!is_dir) {
         want_beside(r, &database);
+        return;
+    }
+    ws_want(r->ws, key_of_mark(r, link->ino));
+    place_want(&r->call, link->ino, repository_name(0));
 }
 
 enum err set_is_kept(struct replay *r, const struct link *link, bool *yes)

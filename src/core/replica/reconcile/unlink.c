@@ -12,7 +12,7 @@ static enum err get_from(struct replay *r, uint64_t ino, struct trace *out)
 {
     const struct fs_op *op = &r->change->op;
     enum err err = trace_get(r->ws, ino, TRACE_FROM | r->change->when.node, out);
-    if (out->ino != trace_name(&op->name, op->ino))
+    if (out->ino != trace_name(&op->name, op->ino) || out->fate)
         *out = (struct trace){0};
     return err == OK && trace_is(out) ? resolve(r, &out->dir) : err;
 }
@@ -84,8 +84,7 @@ enum err version_note_unlink(const struct apart *apart, struct stamp when, const
     return note_gone_from(&r, &(struct link){from.dir, from.name, attr->ino});
 }
 
-/* Another's version, which went along with the old file. That was no change of it. */
-static enum err move_back(struct replay *r, const struct link *at, const struct link *home)
+enum err move_back(struct replay *r, const struct link *at, const struct link *home)
 {
     uint64_t ino = at->ino;
     struct trace place, head;
@@ -112,6 +111,10 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
     enum err err = move_kin(r, &v->at.from, &kin);
     if (err == OK)
         err = victim_succeed(r, v, draft);
+    if (err == OK)
+        err = contest_note_ancestor(r, draft->inode.ino);
+    if (err == OK)
+        err = contest_note_ancestor(r, v->at.inode.ino);
     if (err == OK && !seen(r, overridden)) {
         home = (struct link){overridden->dir, overridden->name, 0};
         by = (struct whereabouts){.moved = overridden->when, .cause = overridden->other};

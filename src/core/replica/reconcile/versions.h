@@ -6,6 +6,7 @@
  *   write.c     changes of contents
  *   moves.c     renames
  *   unlink.c    removals
+ *   backups.c   renames that make an editor's backup
  *   contest.c   who has a name, and who is a conflict copy
  *   compare.c   whether two versions are equal
  *   rights.c    permissions of versions and of merged directories
@@ -29,7 +30,7 @@
  *   AV3  A member is hidden only while it equals the holder, or is git's index. Each other member
  *        is a conflict copy, with one entry in the list.
  *   AV4  A rename or a change of attributes applies to all versions that its author had not seen.
- *        A removal takes only its author's version.
+ *        A removal takes only its author's version, and so does a rename to a backup's name.
  *   AV5  No merge grants a permission that neither side had granted for those contents.
  */
 #ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
@@ -120,6 +121,11 @@ enum err version_note_unlink(const struct apart *apart, struct stamp when, const
 /* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
 enum err version_put(struct replay *r, struct link *to);
 
+/* --- backups.c --- */
+
+/* After any change: no version stays under a backup's name that was given without knowing it. */
+enum err backups_settle(struct replay *r);
+
 /* --- contest.c --- */
 
 /* As claim: the newcomer gets the name of a conflict copy, until contests_settle. */
@@ -140,6 +146,8 @@ enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out);
 enum err contest_family(struct replay *r, uint64_t ino, uint64_t *family);
 /* Both are versions of one file. */
 enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino);
+/* For a member that joined its contest before r->ancestor was known. */
+enum err contest_note_ancestor(struct replay *r, uint64_t ino);
 /* AV2, AV3 for the contests that the change has touched. */
 enum err contests_settle(struct replay *r);
 /* An entry in the list of conflicts, one for each inode and fate. */

@@ -236,26 +236,36 @@ static enum err drop_unwanted_root(struct replay *r, uint64_t branch)
     return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = home.dir, .name = home.name});
 }
 
+static enum err is_linked_unseen(struct replay *r, uint64_t ino, bool *yes)
+{
+    struct trace_list links = {0};
+    enum err err = trace_each(r->ws, ino, TRACE_LINKED, &links);
+    *yes = false;
+    for (uint32_t i = 0; err == OK && i < links.count; i++)
+        *yes |= !seen(r, &links.traces[i]);
+    return err;
+}
+
 /* A save replaces one name. The names that others have given the file meanwhile keep the old one.
  * *done: it was such a save, and *ino is the new file. */
 static enum err detach_save(struct replay *r, const struct inode *inode, uint64_t *ino, bool *done)
 {
     const struct fs_op *op = &r->change->op;
     struct whereabouts at = {.where = WHERE_GONE};
-    struct trace place = {0};
-    bool may = is_folded_save(r) && inode->nlink > 1 && op->name2.len && r->change->contents->whole;
-    enum err err = may ? trace_get(r->ws, inode->ino, TRACE_PLACE, &place) : OK;
-    if (err == OK && !seen(r, &place))
+    struct trace place = trace_here(r);
+    bool may = is_folded_save(r) && inode->nlink && op->name2.len && r->change->contents->whole;
+    bool linked = false;
+    enum err err = may ? is_linked_unseen(r, inode->ino, &linked) : OK;
+    if (err == OK && linked)
         err = locate(r, &(struct link){op->ino2, op->name2, inode->ino}, &at);
-    *done = err == OK && at.where == WHERE_HERE;
+    *done = err == OK && linked && (at.where == WHERE_GONE || inode->nlink > 1);
     if (!*done)
         return err;
     err = branch_from_contents(r, &(struct apart_task){.source = inode->ino}, inode, ino);
-    if (err == OK)
+    if (err == OK && at.where == WHERE_HERE)
         err = act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at.link.dir, .name = at.link.name});
     if (err != OK)
         return err;
-    place = trace_here(r);
     place.dir = at.link.dir;
     place.name = at.link.name;
     trace_put(r->ws, *ino, TRACE_PLACE, &place);
