@@ -323,6 +323,23 @@ class Soak(Cells):
             self.client(self.cells[1], 'laptop2')
             self.assertEqual(waiting.wait(cell.PATIENCE_S), 0)
 
+    def test_a_former_primary_does_not_mislead_the_new_cell(self):
+        source, target = self.new_cell('lab', 3), self.new_cell('cloud', 2)
+        self.pactfs(source[0].home, 'volume', 'create', 'work', 'replicas=2', '--on', 'lab1,lab2')
+        self.pactfs(source[0].home, 'volume', 'set', 'work', '--on', 'any')
+        self.move('work', 1, source[0])
+        first = self.stall(source, target)
+        self.pactfs(source[0].home, 'volume', 'move', 'work', '--cancel')
+        self.finish(first, 1)
+        self.good(target[-1], 'isolate', on=False)
+        self.wait_for('the new cell has discarded it', lambda: self.has_no(target[0]))
+        self.pactfs(source[0].home, 'volume', 'move', 'work', 'lab3')
+        second = self.stall(source, target)
+        source[2].end(signal.SIGKILL)
+        self.good(target[-1], 'isolate', on=False)
+        self.start_node(source[2])
+        self.finish(second, says='has moved')
+
     def test_nodes_are_killed(self):
         places, chance = self.prepare(), random.Random(1)
         for i in range(6):

@@ -259,6 +259,8 @@ static enum export_stage advance(struct departure *d)
     INVARIANT(d->record.state == MIGRATION_COPYING);
     if (rm)
         export_open(rm, true);
+    else /* the target would take this node for the primary that it once was */
+        d->point.view = (struct view){.number = 0};
     enum export_stage stage = rm ? export_step(rm, &d->point) : EXPORT_UNABLE;
     if (stage == EXPORT_UNABLE || (stage == EXPORT_SERVING && d->phase >= DEPARTURE_FREEZING))
         enter(d, DEPARTURE_WAITING); /* MG1: the view has changed */
