@@ -346,6 +346,14 @@ class Faults(Case):
             worker = self.worker(0)
         self.assertIn('3 attempts were lost', self.jobs('--wait', job, code=125).stderr)
 
+    def test_output_that_does_not_fit(self):
+        self.good(self.nodes[0], 'volume-create', name='small', contract='preset = strong\nsize = 64M\n')
+        small = self.mount(self.nodes[0], volume='small', name='small').where
+        self.queue = f'{small}/queue'
+        self.start([self.program, 'run', '--serve', self.queue], env={**os.environ, 'TMPDIR': self.top})
+        self.assertIn('its output cannot be stored: No space left', self.shell('head -c 70M /dev/zero', code=125).stderr)
+        self.assertEqual(len(self.shell('head -c 1M /dev/zero').stdout), 1 << 20)
+
     def kill_primary(self):
         self.wait_for('all replicas and the registry are there', lambda: len(self.members('v')) == 3 and
                       len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)

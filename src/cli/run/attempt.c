@@ -20,6 +20,8 @@
 #define RETRY_S  60u /* after a failed checkpoint on a machine that is in use */
 #define FENCES   8   /* more attempts than this at a time are not a worker's doing */
 #define PIPE_MAX (1u << 20)
+#define HEAD_MAX 4096 /* of each stream stays when the output has filled the volume */
+#define ROOM_S   10u  /* for that space to come back */
 
 static const char *const stream_names[2] = {"stdout", "stderr"};
 
@@ -73,10 +75,32 @@ static void give_back(struct attempt *attempt, enum job_entry kind, const char *
     attempt->phase = PHASE_ENDED;
 }
 
+/* The volume must take the cause of the loss, and other jobs. */
+static void drop_output(struct attempt *attempt)
+{
+    struct stat st;
+    INVARIANT(attempt->phase != PHASE_ENDED);
+    sandbox_stop(&attempt->box);
+    tree_remove(attempt->dir, area_names[AREA_OUT]);
+    for (int i = 0; i < 2; i++) {
+        fsync(attempt->streams[i]); /* takes the error of writes that were still under way */
+        if (fstat(attempt->streams[i], &st) == 0 && st.st_size > HEAD_MAX &&
+            ftruncate(attempt->streams[i], HEAD_MAX) != 0)
+            return;
+    }
+    uint64_t begun = monotonic_ms();
+    while (!fields_store(attempt->dir, "status", &attempt->status) &&
+           (monotonic_ms() - begun) / 1000 < ROOM_S)
+        poll(NULL, 0, POLL_MS);
+}
+
 static void lose(struct attempt *attempt, const char *what)
 {
     struct store_error error;
+    bool full = errno == ENOSPC || errno == EDQUOT;
     err_say(&error, ERR_IO, "%s: %s", what, strerror(errno));
+    if (full && attempt->phase != PHASE_ENDED)
+        drop_output(attempt);
     give_back(attempt, ENTRY_LOST, error.text);
 }
 
@@ -300,7 +324,6 @@ static void on_exited(struct attempt *attempt, int code)
     } else if (!good && is_superseded(attempt)) {
         abandon(attempt, "it was cancelled, or another worker has taken it");
     } else if (!good) {
-        tree_remove(attempt->dir, area_names[AREA_OUT]); /* the volume may be full */
         errno = number;
         lose(attempt, "its files cannot be stored");
     }
