@@ -18,7 +18,7 @@ import deployment as deployments
 import faults
 import features
 import presets
-from chores import CHORES
+from chores import ALL_CHORES, CHORES
 from deployment import TROUBLE, mm
 from rounds import Round
 from shell import Failed
@@ -41,6 +41,7 @@ def parse():
     add('--absence', type=float, default=30, metavar='S', help='how long an absence lasts (default: 30; sessions end after 3600)')
     add('--patience', type=int, default=15, metavar='S', help='writes that were promised to go on may wait so long (default: 15)')
     add('--recovery', type=int, default=60, metavar='S', help='the volume may take so long to recover (default: 60)')
+    add('--without', type=lambda text: text.split(','), default=[], metavar='CHORES', help=f'leave out some of: {",".join(ALL_CHORES)}')
     add('--logs', metavar='DIR', help='keep the logs of rounds with findings there')
     add('--table', action='store_true', help='only print the table of preset by feature, as Markdown')
     add('--no-table', action='store_true', help='only run the rounds')
@@ -52,6 +53,8 @@ def parse():
     options.presets = options.presets or known
     for preset in set(options.presets) - set(known):
         parser.error(f'there is no preset {preset}; there are: {", ".join(known)}')
+    for chore in set(options.without) - set(ALL_CHORES):
+        parser.error(f'there is no chore {chore}; there are: {", ".join(ALL_CHORES)}')
     try:
         options.plan = list(faults.plan(options.faults))
     except ValueError as error:
@@ -115,7 +118,7 @@ class Campaign:
         """Rounds share a cell until one has findings, so that damage is blamed on the fault that did it."""
         with deployments.running(preset, self.options.recovery, disks=any(name == 'full-disk' for name, _ in self.options.plan)) as deployment:
             if preset not in self.chores:
-                self.chores[preset] = features.usable(deployment)
+                self.chores[preset] = [name for name in features.usable(deployment) if name not in self.options.without]
             known, clean = {'barriers'}, []
             for turn in turns:
                 round_ = self.play(deployment, preset, turn, known)

@@ -31,6 +31,11 @@ class Chores(Activity):
 
     def prepare(self):
         self.turns = iter(range(self.rng.randrange(100), 1 << 30))
+        self.afterwards = []  # what is checked when the fault has ended
+
+    def finish(self):
+        for check in self.afterwards:
+            check()
 
     def run(self, name):
         self.own = f'{name}-{next(self.deployment.numbers)}'
@@ -156,6 +161,38 @@ def migrate(chores, folder):
     expect('move', f'{folder}/file', version)
 
 
+def emigrate(chores, _folder):
+    """A second volume moves to another cell. However the command ends, one of the cells has the volume in the end, and whole."""
+    deployment, name = chores.deployment, chores.own
+    here, there = chores.user.machine, deployment.other_cell()
+    chores.pactfs('volume', 'create', name, admin=True)
+    mount = deployment.new_path('emigrant')
+    chores.pactfs('mount', name, mount)
+    try:
+        version = chores.put(mount, 3 << 20)
+    finally:
+        chores.pactfs('umount', mount, '--force')
+    said = []
+
+    def holders():
+        rows = [(machine, row) for machine in (deployment.nodes[0], there) for row in deployment.ask(machine, 'volume', 'list')['volumes']]
+        return [machine for machine, row in rows if row['name'] == name and not row['deleted']]
+
+    def check():
+        deployment.expect(f'one cell has {name}', lambda: len(holders()) == 1)
+        arrived = holders() == [there]
+        if said and not arrived:
+            raise Wrong('wrong move', f'the command exited with 0, and {name} has stayed')
+        deployment.command(there if arrived else here, 'mount', name, mount)
+        try:
+            expect('move', f'{mount}/file', version)
+        finally:
+            deployment.command(there if arrived else here, 'umount', mount)
+
+    chores.afterwards.append(check)
+    said.append(chores.pactfs('volume', 'move', name, '--to', deployment.command(there, 'invite', '--volume').strip(), admin=True))
+
+
 def transaction(chores, folder):
     chores.put(folder)
     source, new = chores.new_version(1000)
@@ -179,5 +216,5 @@ def take(chores, _folder):
 
 CHORES = {'snapshot': snapshot, 'backup': backup, 'quota': quota, 'scrub': scrub, 'move': move, 'relocate': relocate, 'txn': transaction,
           'take': take}
-# Not in the table of features: it works wherever `move` does.
-ALL_CHORES = {**CHORES, 'migrate': migrate}
+# Not in the table of features: they work wherever `move` does.
+ALL_CHORES = {**CHORES, 'migrate': migrate, 'emigrate': emigrate}

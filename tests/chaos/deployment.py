@@ -41,7 +41,7 @@ class Deployment:
         self.scratch = os.path.join(machines.top, 'scratch')
         os.mkdir(self.scratch)
         self.numbers = itertools.count(1)
-        self.nodes, self.users = [], []
+        self.nodes, self.users, self.abroad = [], [], []  # abroad: the nodes of another cell
 
     def command(self, machine, *words, seconds=shell.DEADLINE_S):
         """What pactfs prints on that machine; shell.Failed unless it exits with 0."""
@@ -60,7 +60,7 @@ class Deployment:
 
     def crashed(self):
         """The nodes that have ended although nobody ended them."""
-        return [node for node in self.nodes if node.pid and node.child and node.child.poll() is not None]
+        return [node for node in (*self.nodes, *self.abroad) if node.pid and node.child and node.child.poll() is not None]
 
     def save_logs(self, folder):
         os.makedirs(folder, exist_ok=True)
@@ -72,6 +72,7 @@ class Cell(Deployment):
     volume = 'v'
 
     def start(self, preset, disks):
+        self.preset = preset
         self.nodes, clients = self.machines.cell(NODES, 2, disk=disks)
         first = self.nodes[0]
         self.expect('the registry has three members', self.registry_is_whole)
@@ -96,6 +97,20 @@ class Cell(Deployment):
             return wire['common'] == wire['version']
         self.expect("the cell knows the new node's version", is_known)
         return node
+
+    def other_cell(self):
+        """The first of its three nodes, which no fault strikes. They are started on first use."""
+        if not self.abroad:
+            self.abroad = first, *others = [self.machines.add(name) for name in 'pqr']
+            first.init('other')
+            for node in others:
+                node.join(first)
+
+            def is_ready():
+                status = self.ask(first, 'status')
+                return len(status['registry']['members']) == 3 and status['wire']['common'] == status['wire']['version']
+            self.expect('the other cell is ready', is_ready)
+        return self.abroad[0]
 
     def show(self):
         return self.ask(self.nodes[0], 'volume', 'show', self.volume)

@@ -50,7 +50,7 @@ def usable(deployment):
     """The chores for the rounds: those that the preset does not refuse. The two slow ones are not tried first."""
     found = row(deployment, ('snapshot', 'backup', 'quota', 'move', 'txn'))
     names = [name for name, (result, _) in found.items() if result in (WORKS, FAILS)] + ['scrub']
-    return names + ['relocate', 'migrate'] * ('move' in names)
+    return names + ['relocate', 'migrate', 'emigrate'] * ('move' in names)
 
 
 def markdown(rows):

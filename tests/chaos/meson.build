@@ -5,10 +5,10 @@ if is_variable('pactfs')
   # The part of `make chaos` that has to be clean, with deadlines that a loaded machine keeps. It leaves out:
   # - the experimental presets offline, edge and calendar;
   # - slow-link and starve, whose verdicts depend on what else runs on the machine;
-  # - local, and the other faults and targets, for lack of time.
+  # - local, and the other faults and targets, and moves between cells, for lack of time.
   test('chaos_short', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
     args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
-      '--faults', 'none,kill:primary,partition:primary', '--hold', '2', '--patience', '60', '--recovery', '120'])
+      '--faults', 'none,kill:primary,partition:primary', '--without', 'emigrate', '--hold', '2', '--patience', '60', '--recovery', '120'])
   # A sample of `make reconcile`.
   test('chaos_reconcile', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
     args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])

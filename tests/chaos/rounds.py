@@ -66,6 +66,10 @@ class Round:
         self.add(LargeFiles, LARGE, users[:1])
         self.add(Browser, 'browser', users[-1:])
         names = [name for name in chores if self.suits(name)]
+        if 'emigrate' in names:  # beside the other chores, so that the fault strikes this one each time
+            names.remove('emigrate')
+            self.deployment.other_cell()
+            self.add(Chores, 'emigration', users[-1:]).names = ['emigrate']
         if names:
             self.add(Chores, 'chores', users[-1:]).names = names
         for number in range(DIVERGENCES if self.diverges else 0):
@@ -75,6 +79,9 @@ class Round:
         """A move must not take the primary out of the fault, or hide an expulsion."""
         if chore == 'move':
             return self.fault.target != 'primary' and not self.fault.keeps_view
+        if chore == 'emigrate':  # the other volume is `strong` whatever this one is, so one preset is enough
+            return self.deployment.preset == 'strong' and self.fault.target in ('primary', 'backup') and not (
+                self.fault.harmless or self.fault.forgets or self.fault.at_rest)
         if chore == 'migrate':  # it takes seconds, so the fault strikes before the primary changes
             fault = self.fault
             node_fails = fault.target in ('primary', 'backup') and not (fault.harmless or fault.forgets or fault.at_rest)

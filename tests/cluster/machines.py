@@ -233,8 +233,8 @@ class Machine:
     def json(self, *words):
         return json.loads(self.run(*words, '--json', '--home', self.home))
 
-    def init(self):
-        self.run('init', self.home, '--listen', self.address, '--name', self.name, '--cell', 'test', '--no-start')
+    def init(self, cell='test'):
+        self.run('init', self.home, '--listen', self.address, '--name', self.name, '--cell', cell, '--no-start')
         self.up()
 
     def join(self, at, *roles):
