@@ -105,7 +105,8 @@ static void supply_chunks(struct fixture *f, const struct ws_need *need)
 static void supply_scan(struct fixture *f, const struct ws_need *need)
 {
     struct object_key from = {need->key.kind, need->key.ino, need->from};
-    struct ws_found *found = calloc(need->limit, sizeof *found);
+    struct ws_found *found =
+        calloc(1 + (need->limit < f->count ? need->limit : f->count), sizeof *found);
     uint32_t count = 0;
     assert_non_null(found);
     for (size_t i = place_of(f, &from); i < f->count && count < need->limit; i++) {
