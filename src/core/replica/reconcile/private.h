@@ -168,6 +168,8 @@ enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool 
 enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes);
 /* Of all that the author saw in the directory. */
 enum err remove_all_seen(struct replay *r, uint64_t dir);
+/* Lists what others have moved out of the directory, or out of one that they removed in it. */
+enum err list_all_escaped(struct replay *r, uint64_t dir);
 /* The directory stays: version_forsake, of those files. */
 enum err forsake_all_seen(struct replay *r, uint64_t dir);
 

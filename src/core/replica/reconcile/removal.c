@@ -5,7 +5,8 @@
 #include "core/replica/reconcile/sets.h"
 #include "core/replica/reconcile/versions.h"
 
-#define LISTED 256u
+#define LISTED     256u
+#define DEPTH_MOST 1000u /* as the names that one change removes */
 
 enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool *yes)
 {
@@ -129,25 +130,46 @@ void want_entry(struct replay *r, uint64_t ino)
 static enum err list_escaped(struct replay *r, const struct trace *left)
 {
     struct whereabouts at = {.where = WHERE_GONE};
-    struct trace born;
-    if (left->left != LEFT_MOVED || seen(r, left))
-        return OK;
+    struct trace born, spared = {0};
+    struct inode inode = {0};
+    INVARIANT(left->left == LEFT_MOVED && !seen(r, left));
     enum err err = trace_get(r->ws, left->ino, TRACE_BORN, &born);
     if (err == OK && seen(r, &born))
         err = version_follow(r, &(struct link){left->dir, left->name, left->ino}, &at);
     if (err != OK || at.where != WHERE_HERE)
         return err;
     list_put(r, &at.link, APART_KEPT, left->when);
-    return version_forsake(r, left->ino);
+    err = trace_get(r->ws, left->ino, TRACE_SPARED, &spared);
+    if (err == OK && !saw_cause(r, &spared))
+        err = get_inode(r, at.link.ino, &inode);
+    bool has_other_name = inode_is_file(&inode) && inode.nlink > 1; /* for the author, too */
+    return err != OK || has_other_name ? err : version_forsake(r, left->ino);
 }
 
-static enum err list_all_escaped(struct replay *r, uint64_t dir)
+static enum err list_escaped_below(struct replay *r, uint64_t dir, uint32_t depth)
 {
     struct trace_list left = {0};
-    enum err err = keeps_versions(r) ? trace_each(r->ws, dir, TRACE_LEFT, &left) : OK;
+    enum err err = depth < DEPTH_MOST ? trace_each(r->ws, dir, TRACE_LEFT, &left) : OK;
     for (uint32_t i = 0; err == OK && i < left.count; i++)
-        err = list_escaped(r, &left.traces[i]);
+        if (!seen(r, &left.traces[i]))
+            ws_want(r->ws, key_inode(left.traces[i].ino));
+    for (uint32_t i = 0; err == OK && i < left.count; i++) {
+        const struct trace *one = &left.traces[i];
+        struct inode inode = {0};
+        if (one->left == LEFT_DISPLACED || seen(r, one))
+            continue;
+        err = one->left == LEFT_MOVED ? list_escaped(r, one) : get_inode(r, one->ino, &inode);
+        if (err == OK && inode_is_dir(&inode) && !inode.nlink)
+            err = list_escaped_below(r, one->ino, depth + 1);
+        if (err == ERR_STALE && one->left == LEFT_REMOVED)
+            err = OK;
+    }
     return err;
+}
+
+enum err list_all_escaped(struct replay *r, uint64_t dir)
+{
+    return keeps_versions(r) ? list_escaped_below(r, dir, 0) : OK;
 }
 
 static enum err each_entry(struct replay *r, uint64_t dir,

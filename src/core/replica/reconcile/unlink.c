@@ -285,6 +285,8 @@ enum err version_remove(struct replay *r)
     enum err err = victim_open(r, &(struct link){op->ino, op->name, r->change->subject}, &v);
     if (err != OK || !v.there) {
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
+        if (err == OK && r->change->tree)
+            err = list_all_escaped(r, r->change->subject);
         return err ? err : keep_successor(r);
     }
     err = forbidden(r, v.at.from.link.dir, PERM_W | PERM_X, &no);
