@@ -53,6 +53,8 @@ struct group_ops {
     enum err (*keeps_snapshots)(const struct group *group);
     /* What an answer rests on, for its client to show to others; or NULL (the function). */
     struct bytes (*past)(struct group *group);
+    /* Does it serve again by itself, when it has applied what it has? Or NULL. */
+    bool (*merges)(const struct group *group);
     /* Does a replica lack what is answered now, or has something that is not here, so that a change
      * may be undone yet? / How often has one been? Or NULL, both. */
     bool (*parted)(const struct group *group);

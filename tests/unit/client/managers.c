@@ -32,12 +32,13 @@ static void moved(struct manager *node, const struct message *to)
 {
     struct message message = answer_to(node, to, MESSAGE_MOVED);
     message.view = node->view;
+    message.err = node->merges ? ERR_BUSY : OK;
     say(node, &message, NULL);
 }
 
 static bool is_primary(const struct manager *node)
 {
-    return node->serves && (node->all->any || node->view.primary == node->number);
+    return node->serves && !node->merges && (node->all->any || node->view.primary == node->number);
 }
 
 /* --- what each kind does --- */

@@ -174,6 +174,25 @@ static void what_nobody_has_is_forgotten_in_time(void **state)
     managers_free(all);
 }
 
+static void nothing_is_forgotten_during_a_merge(void **state)
+{
+    (void)state;
+    struct managers *all = near_of(60, 3, 10 * SECOND, count_forgotten);
+    struct ask one = {0};
+    all->nodes[3].apart = true;
+    change(all, 1);
+    all->nodes[3].merges = true;
+    ask(all, &one, FS_GETATTR, 1);
+    sim_advance(all->sim, 40 * SECOND);
+    assert_int_equal(one.done + all->lost, 0);
+    all->nodes[3].merges = false;
+    sim_advance(all->sim, 9 * SECOND);
+    assert_int_equal(one.done, 1);
+    assert_int_equal(all->lost, 0);
+    ask_end(&one);
+    managers_free(all);
+}
+
 /* What was asked before is answered, too, when there is one replica left to ask. */
 static void what_the_last_one_lacks_is_forgotten(void **state)
 {
@@ -229,6 +248,7 @@ int main(void)
         cmocka_unit_test(no_wait_is_longer_than_a_failover),
         cmocka_unit_test(nothing_seen_is_missing),
         cmocka_unit_test(what_nobody_has_is_forgotten_in_time),
+        cmocka_unit_test(nothing_is_forgotten_during_a_merge),
         cmocka_unit_test(what_the_last_one_lacks_is_forgotten),
         cmocka_unit_test(what_was_seen_is_handed_on),
     };

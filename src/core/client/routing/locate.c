@@ -82,6 +82,8 @@ void locate_moved(struct remote *remote, uint32_t from, const struct message *me
     locate_learn(remote, &message->view);
     if (!remote->session || message->session != remote->session)
         return;
+    if (message->err == ERR_BUSY)
+        remote->route.merging_ns = remote_now(remote);
     if (remote->route.ops->speaks(remote, from) && !remote->route.refusing_ns)
         remote->route.refusing_ns = remote_now(remote);
     struct slot *slot = slots_find(remote, message);

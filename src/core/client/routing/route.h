@@ -92,8 +92,9 @@ struct route {
     uint64_t asked_ns; /* a mere question, last */
     /* route_near.c: since when no replica has had what was seen here; 0: one has */
     uint64_t behind_ns;
-    uint64_t moves;  /* route_near.c, NR5 */
-    uint32_t credit; /* for requests that go to one more */
+    uint64_t merging_ns; /* a replica said last that it is merging; 0: none has */
+    uint64_t moves;      /* route_near.c, NR5 */
+    uint32_t credit;     /* for requests that go to one more */
     struct causal_waits causal_waits;
 };
 

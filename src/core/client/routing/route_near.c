@@ -18,7 +18,8 @@
  *        locks, which another replica does not know. When it turns out to be behind, it is left
  *        alone for a while that doubles: programs wait each time that it is tried.
  *   NR4  A replica that is behind is asked again, and others are, in turn. When none has had what
- *        was seen here for options.forgets_ns, that is forgotten, and the owner is told.
+ *        was seen here for options.forgets_ns, that is forgotten, and the owner is told. But not
+ *        while a replica is merging: it may have that, and answers when it is done.
  *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
  *        reclaims them only at the replica that it asks (ZM1 of replica/clients/stateless.c).
  */
@@ -159,7 +160,7 @@ static void note_behind(struct remote *remote)
     uint64_t now = remote_now(remote), most = remote->options.forgets_ns;
     if (!route->behind_ns)
         route->behind_ns = now;
-    if (!most || now - route->behind_ns < most)
+    if (!most || now - route->behind_ns < most || now - route->merging_ns < most)
         return;
     route->behind_ns = 0;
     seen_init(remote->sight);

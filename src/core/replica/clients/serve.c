@@ -25,6 +25,8 @@ void clients_moved(struct clients *c, uint32_t to, const struct message *about)
 {
     struct message m = message_new(c->group, MESSAGE_MOVED);
     m.view = c->group->view;
+    if (c->group->ops->merges && c->group->ops->merges(c->group))
+        m.err = ERR_BUSY; /* NR4 of core/client/routing/route_near.c */
     m.session = about->session;
     m.slot = about->slot;
     m.serial = about->serial;

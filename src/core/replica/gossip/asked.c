@@ -29,6 +29,12 @@ static bool serves(const struct group *group)
            orderer_serves(l->orderer) && rebuild_keeps_clients(l);
 }
 
+static bool merges(const struct group *group)
+{
+    const struct lazy *l = seen(group);
+    return l->serves && !l->broken && !journal_is_settled(l->journal);
+}
+
 static uint64_t serves_for(const struct group *group)
 {
     return serves(group) ? seen(group)->timing.failover : 0;
@@ -136,6 +142,7 @@ const struct group_ops lazy_group = {
     .confirms = confirms,
     .keeps_snapshots = keeps_snapshots,
     .past = past,
+    .merges = merges,
     .parted = parted,
     .undone = undone,
     .broke = store_broke,
