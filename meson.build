@@ -40,6 +40,10 @@ libmicrohttpd = dependency('libmicrohttpd', version: '>=0.9.75')
 lua = dependency('lua', 'lua5.4', 'lua-5.4', version: ['>=5.4.4', '<5.5'])
 sqlite = dependency('sqlite3', version: '>=3.31')
 cmocka = dependency('cmocka', required: false)
+if cmocka.found() and get_option('buildtype') == 'debugoptimized'
+  # Unit tests spend their time in the product. Their own code compiles twice as fast this way.
+  cmocka = declare_dependency(dependencies: cmocka, compile_args: ['-O1', cc.get_supported_arguments('-Wno-format-truncation')])
+endif
 
 subdir('proto')
 subdir('src')

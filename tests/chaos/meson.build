@@ -6,14 +6,14 @@ if is_variable('pactfs')
   # - the experimental presets offline, edge and calendar;
   # - slow-link and starve, whose verdicts depend on what else runs on the machine;
   # - local, and the other faults and targets, and moves between cells, for lack of time.
-  test('chaos_short', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
+  test('chaos_short', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
       '--faults', 'none,kill:primary,partition:primary', '--without', 'emigrate', '--hold', '2', '--patience', '60', '--recovery', '120'])
   # A sample of `make reconcile`.
-  test('chaos_reconcile', python, suite: 'chaos', depends: pactfs, timeout: 400, is_parallel: false, priority: -1,
+  test('chaos_reconcile', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])
-  test('chaos_features', python, suite: 'chaos', args: files('features_test.py'), depends: pactfs,
-    env: environment({'PACTFS': pactfs.full_path()}), timeout: 400, is_parallel: false, priority: -1)
+  test('chaos_features', python, suite: ['chaos', 'heavy'], args: files('features_test.py'), depends: pactfs,
+    env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)
   foreach name : ['both_sides', 'moving_locks', 'isolated_primary']
     test('chaos_' + name, python, suite: 'chaos', args: files(name + '_test.py'), depends: pactfs,
       env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)

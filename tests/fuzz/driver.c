@@ -266,6 +266,7 @@ int main(int argc, char **argv)
         return 2;
     }
     p->originals = p->count;
+    runs *= getenv("PACTFS_SOAK") ? 10 : 1;
     run_mutations(p, runs);
     printf("%llu inputs, seed %llu\n", (unsigned long long)(runs + p->count),
            (unsigned long long)seed);

@@ -4,9 +4,9 @@ wire_samples_dep = declare_dependency(sources: files('../unit/wire/samples.c'),
 rule_files_dep = declare_dependency(sources: files('../unit/rule/files.c'), dependencies: core_dep)
 doors_dep = declare_dependency(sources: files('../../src/dashboard/doors.c'), dependencies: cell_dep)
 fuzz_targets = {
-  'record': [core_dep, '200000'], 'index': [core_dep, '200000'], 'contract': [core_dep, '200000'], 'saved': [core_dep, '200000'],
-  'fs': [core_dep, '1000000'], 'store': [sim_dep, '1000'],
-  'invitation': [core_dep, '200000'], 'staged': [core_dep, '1000000'], 'carried': [core_dep, '200000'], 'apart': [core_dep, '500000'], 'lazy': [core_dep, '300000'],
+  'record': [core_dep, '200000'], 'index': [core_dep, '200000'], 'contract': [core_dep, '100000'], 'saved': [core_dep, '200000'],
+  'fs': [core_dep, '250000'], 'store': [sim_dep, '1000'],
+  'invitation': [core_dep, '100000'], 'staged': [core_dep, '250000'], 'carried': [core_dep, '200000'], 'apart': [core_dep, '500000'], 'lazy': [core_dep, '300000'],
   'registry': [core_dep, '200000'], 'poll': [core_dep, '200000'],
   'labels': [core_dep, '50000'], 'jobs': [core_dep, '100000'], 'ring': [sim_dep, '10000'], 'migration': [cell_dep, '100000'],
   'cast': [core_dep, '200000'], 'groups': [core_dep, '100000'], 'causal_token': [core_dep, '50000'],
@@ -15,7 +15,7 @@ fuzz_targets = {
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
   'etcd': [etcd_dep, '200000'],
   'quota': [core_dep, '200000'], 'mountinfo': [os_dep, '200000'],
-  'transport': [tls_dep, '500000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],
+  'transport': [tls_dep, '100000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],
   'scenario': [sim_dep, '200000'], 'order': [node_dep, '200000'], 'cell': [cell_dep, '200000'], 'history': [history_dep, '200000'],
   'backup': [archive_dep, '20000'], 'draft': [file_cache_dep, '50000'],
   'dashboard': [doors_dep, '200000'], 'byzantine': [sim_dep, '200000'],

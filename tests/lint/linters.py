@@ -53,7 +53,7 @@ def commands(tool, program, top, build, files):
             if not path.startswith('tests/'):
                 groups.setdefault(os.path.dirname(path) if path.endswith('.py') else path, []).append(path)
         return [[program, '--disallow-untyped-defs', '--disallow-incomplete-defs', '--follow-imports=silent', '--ignore-missing-imports',
-                 '--no-error-summary', f'--cache-dir={build}/mypy-cache/{name}', *paths] for name, paths in groups.items()]
+                 '--no-error-summary', f'--cache-dir={build}/mypy-cache', *paths] for paths in groups.values()]
     chosen = of('shell' if tool == 'shellcheck' else 'python')
     return [[program, *chosen]] if chosen else []
 
@@ -100,7 +100,7 @@ def main(tool, top, build, *named):
         print(f'{EXEMPT}: {path} is gone; remove the line, or change it if the file has moved')
     lines = commands(tool, program, top, os.path.abspath(build), named or [path for path in there if path not in old])
     stamp = tidy_stamps(top, build, there) if tool == 'clang-tidy' else lambda line: None
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    with ThreadPoolExecutor(1 if tool == 'mypy' else os.cpu_count()) as pool:  # mypy's runs share what it knows of the standard library
         findings = [said for said in pool.map(lambda line: findings_of(line, top, stamp(line)), lines) if said is not None]
     for said in findings:  # without clang-tidy's pages of notes
         print(''.join(re.findall(r'^.*\berror: .*\n', said, re.M)) or said, end='')

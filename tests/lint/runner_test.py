@@ -121,6 +121,14 @@ class Runner(unittest.TestCase):
             build.run([], computing)
         self.assertEqual(calls, [(['b', 'c'], True), (['a'], False), (['a', 'b', 'c'], False)])
 
+    def test_heavy_tests_have_a_processor_each(self):
+        runner, calls = load(), []
+        build = runner.Build('pretended', [], bool, 1)
+        build.tests = lambda: [('a', {'unit', 'heavy'}, []), ('b', {'unit'}, [])]
+        build.run_names = lambda names, lanes, _: calls.append((names, lanes)) or []
+        build.run([])
+        self.assertEqual(calls, [(['b'], os.cpu_count() + 1), (['a'], os.cpu_count())])
+
     def test_idle(self):
         probe = 'import os, sys; print(os.sched_getscheduler(0) == os.SCHED_IDLE, os.getsid(0) == os.getpid()); sys.exit(3)'
         for leader in (False, True):

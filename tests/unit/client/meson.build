@@ -1,24 +1,24 @@
-test('agent refs', executable('agent_refs_test', 'refs_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
-test('agent editions', executable('agent_editions_test', 'editions_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
-test('agent', executable('agent_test', 'agent_test.c', dependencies: replica_fixture_dep), suite: 'unit')
+test('agent refs', executable('agent_refs_test', 'refs_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
+test('agent editions', executable('agent_editions_test', 'editions_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
+test('agent', executable('agent_test', 'agent_test.c', dependencies: replica_fixture_dep), suite: ['unit', 'computing'])
 agent_locks_sources = files('locks_test.c', 'managers.c')
-test('agent locks', executable('agent_locks_test', agent_locks_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+test('agent locks', executable('agent_locks_test', agent_locks_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 agent_locks_instrumented = executable('agent_locks_instrumented', agent_locks_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
-test('agent jury', executable('agent_jury_test', 'jury_test.c', dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+test('agent jury', executable('agent_jury_test', 'jury_test.c', dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent remote', executable('agent_remote_test', 'remote_test.c', 'managers.c',
-  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 agent_leases_sources = files('leases_test.c', 'managers.c')
-test('agent leases', executable('agent_leases_test', agent_leases_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+test('agent leases', executable('agent_leases_test', agent_leases_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 agent_leases_instrumented = executable('agent_leases_instrumented', agent_leases_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
-test('agent moment', executable('agent_moment_test', 'moment_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
+test('agent moment', executable('agent_moment_test', 'moment_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent any', executable('agent_any_test', 'any_test.c', 'managers.c',
-  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent near', executable('agent_near_test', 'near_test.c', 'managers.c',
-  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
-test('agent snapshots', executable('agent_snapshots_test', 'snapshots_test.c', dependencies: replica_fixture_dep), suite: 'unit')
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('agent snapshots', executable('agent_snapshots_test', 'snapshots_test.c', dependencies: replica_fixture_dep), suite: ['unit', 'computing'])
 test('agent slow link', executable('agent_slow_link_test', 'slow_link_test.c', 'managers.c',
-  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent causal', executable('agent_causal_test', 'causal_test.c', 'managers.c',
-  dependencies: [core_dep, sim_dep, cmocka]), suite: 'unit')
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])

@@ -2,5 +2,5 @@
 foreach name : ['fs', 'model', 'perm', 'commit', 'reach']
   test('fs_' + name,
     executable('fs_' + name + '_test', name + '_test.c', 'fixture.c', dependencies: [core_dep, cmocka]),
-    suite: 'unit', timeout: 300)
+    suite: ['unit', 'computing'], timeout: 300)
 endforeach

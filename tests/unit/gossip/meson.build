@@ -1,15 +1,15 @@
 # Replicas that all take changes, in memory; and once more with the mutants of their rules.
 lazy_sources = files('lazy_test.c', 'council_test.c', 'judge_test.c', 'ruled_test.c', 'together.c', 'world.c', '../fs/fixture.c')
-test('lazy', executable('lazy_test', lazy_sources, dependencies: [core_dep, cmocka]), suite: 'unit', timeout: 90)
+test('lazy', executable('lazy_test', lazy_sources, dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'], timeout: 90)
 lazy_instrumented = executable('lazy_instrumented', lazy_sources, build_by_default: false,
   dependencies: [core_instrumented_dep, cmocka])
 # Whole versions of files, in the same world.
 versions_sources = files('versions_test.c', 'versions_random.c', 'scripted.c', 'together.c', 'world.c', '../fs/fixture.c',
   '../reconcile/rows.c', '../reconcile/script.c')
-test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: 'unit',
+test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'],
   timeout: 120)
 # Whom they tell, and when: real replicas in the simulator.
-test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
-test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: 'unit')
+test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 spread_instrumented = executable('spread_instrumented', 'spread_test.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
