@@ -79,6 +79,9 @@ static void client_fail(struct cluster_client *client, enum err err)
     struct run *run = cluster_run(client->cluster);
     bool harmless = deed_only_reads(&client->deed) || err == ERR_NOSPC || err == ERR_TIMEOUT ||
                     err == ERR_DQUOT || err == ERR_XDEV || is_failed_close(client, err);
+    /* W3 of core/client/session/locks.c: a new primary is not told of that lock. */
+    if (deed_locks(&client->deed) && deed_act(&client->deed)->code == ACT_RELEASE)
+        harmless = false;
     if (!client_expects(client, err)) {
         char line[512];
         run_broken(run, "error", "this was answered with %s: %s", err_name(err),
