@@ -51,6 +51,7 @@ class Records(volume.Case):
             done = subprocess.run([os.path.abspath(volume.BINARY), 'records', 'load', 'db', *options], input=table, capture_output=True,
                                   cwd=self.top, timeout=volume.TIMEOUT, check=True)
             self.assertEqual(b'line 1 was loaded as a record' in done.stderr, noted)
+        self.assertIn(b'"possible_header_line": 1', self.records('load', 'db', '--json', feed=b'name,line1\na,b\n'))
 
     def test_other_programs(self):
         self.records('load', 'db', '--key', 'part', feed=b'count;part;bin\n250;bolt;A\n')

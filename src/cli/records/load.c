@@ -200,7 +200,9 @@ int records_load(const struct arguments *arguments)
                  "and use --header; --no-header omits this note",
                  (unsigned long long)l.doubtful_line);
     if (code == EXIT_DONE && option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:I}", "ok", 1, "loaded", (json_int_t)l.count));
+        print_json(json_pack("{s:b, s:I, s:o*}", "ok", 1, "loaded", (json_int_t)l.count,
+                             "possible_header_line",
+                             l.doubtful_line ? json_integer((json_int_t)l.doubtful_line) : NULL));
     else if (code == EXIT_DONE)
         printf("Loaded %llu record%s into %s\n", (unsigned long long)l.count,
                l.count == 1 ? "" : "s", file.name);
