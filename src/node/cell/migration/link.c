@@ -88,6 +88,7 @@ static void begin_arrival(struct link *link, const struct cell_file *source)
     struct cell *cell = move->cell;
     struct net *net = transport_net(link->transport);
     uint32_t nodes[CELL_NODES_MAX];
+    INVARIANT(!link->arrival && source->node_count > 0 && source->node_count <= CELL_NODES_MAX);
     for (uint32_t i = 0; i < source->node_count; i++) {
         nodes[i] = source->nodes[i].number;
         transport_place(link->transport, nodes[i], source->nodes[i].address);
@@ -116,6 +117,7 @@ struct link *link_open(struct move *move)
     struct link *link = zalloc(sizeof *link);
     struct cell_file *source = zalloc(sizeof *source);
     char uuid[33];
+    INVARIANT(!move->link && move_in(move) && move->in.state <= MIGRATION_DECIDED);
     record_uuid_print(move->uuid, uuid);
     snprintf(link->dir, sizeof link->dir, "%s/migration-%s", cell->tls, uuid);
     link->move = move;
@@ -145,6 +147,7 @@ static void closed(void *ctx)
 
 void link_close(struct link *link)
 {
+    INVARIANT(link->arrival && link->move->link == link);
     arrival_free(link->arrival);
     link->arrival = NULL;
     home_remove_tree(link->dir);

@@ -171,6 +171,7 @@ static void departure_says(void *ctx, const char *line)
 static void take_out(struct move *move, const struct migration *record, uint64_t revision)
 {
     struct cell *cell = move->cell;
+    INVARIANT(memcmp(record->other.subject, move->uuid, sizeof move->uuid) == 0);
     if (revision <= move->out_revision)
         return;
     if (move->out_revision && move->out.state == MIGRATION_COPYING && migration_decided(record))
@@ -207,6 +208,7 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
     }
     if (!move_out(move))
         return true; /* this node has not heard of the move yet */
+    INVARIANT(move->departure != NULL);
     bool current = identity->serial == move->out.serial;
     if ((uint32_t)message->kind != MESSAGE_MIGRATION) {
         if (current && move->out.state == MIGRATION_COPYING)

@@ -104,6 +104,7 @@ static enum err begin_make(struct edit *edit)
         volume->revision != (uint64_t)json_get_integer(beginning->ask->json, "revision"))
         return err_say(&beginning->why, ERR_CONFLICT,
                        "The volume '%s' has changed meanwhile; try again.", record->name);
+    INVARIANT(record->state == MIGRATION_COPYING && record->serial != 0);
     record->ticket = last ? last->ticket + 1 : 1;
     record->changed = cell_wall(edit->cell);
     edit_expect(edit, record_key_uuid(key, "volume", record->other.subject), volume->revision);

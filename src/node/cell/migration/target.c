@@ -162,6 +162,7 @@ static void put_volume(struct admission *admission)
     const struct cell_volume *old = volume_of(edit->cell, uuid);
     const struct view away = migration_awaiting(move_out(move_of(edit->cell, uuid)));
     char key[REGISTRY_KEY_MAX + 1], digits[33];
+    INVARIANT(view_is_away(&away)); /* MG2: nobody serves here before the decision */
     volume.made_by = edit->cell->file.node;
     volume.deleted = 0;
     volume.move = (struct replica_move){0};

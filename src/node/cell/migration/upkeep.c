@@ -60,6 +60,7 @@ static enum err retire_make(struct edit *edit)
 
 static void retired(struct edit *edit, enum err err)
 {
+    INVARIANT(edit->cell->migration->editing);
     (void)err; /* the next tick looks again */
     edit->cell->migration->editing = false;
     free(edit);
@@ -83,6 +84,7 @@ static void retire(struct cell *cell, const struct move *move)
 static bool publish_both(struct cell *cell, const struct move *move, bool reused)
 {
     struct ring_location pointer = move->out.other;
+    INVARIANT(move->out.state == MIGRATION_DONE); /* MG5: only to a cell that serves */
     struct signer *signer = allocated(signer_new());
     pointer.expires = move->out.changed / SECOND_NS + RING_LIFETIME_S;
     bool published = cell_ring_publish(cell, &pointer);

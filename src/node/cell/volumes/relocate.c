@@ -81,8 +81,10 @@ static void add_progress(const struct places_view *view, json_t *json)
         uint64_t size = store_live_bytes(host_store(view->volume)), done = peer->repaired_bytes;
         json_object_set_new(json, "bytes", json_number(done));
         json_object_set_new(json, "total_bytes", json_number(size > done ? size : done));
-        if (peer->repair_left_ns != UINT64_MAX)
-            json_object_set_new(json, "left_ms", json_number(peer->repair_left_ns / CELL_MS));
+        if (done && size > done) {
+            double left_ns = (double)peer->repair_ns * (double)(size - done) / (double)done;
+            json_object_set_new(json, "left_ms", json_number((uint64_t)(left_ns / CELL_MS)));
+        }
     }
 }
 
