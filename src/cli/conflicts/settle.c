@@ -54,6 +54,7 @@ enum err conflict_forget(struct conflicts *c, const struct conflict *one)
 /* --- of two versions, one stays --- */
 
 struct settling {
+    const struct arguments *arguments;
     const char *who; /* whose version stays; NULL: both do */
     bool dry, json;
     uint32_t count;
@@ -117,6 +118,20 @@ static const char *no_choice(enum version stays, bool folder, const struct fs_at
     return NULL;
 }
 
+/* Is another copy of the same file by the same machine meant, too? Each would replace the last. */
+static bool has_sibling(struct conflicts *c, const struct conflict *one, const struct settling *s)
+{
+    for (const struct conflict *other = c->all; other < c->all + c->count; other++) {
+        if (other->dir != one->dir || other->ino == one->ino || !other->first ||
+            strcmp(other->first, one->first) != 0 || !conflict_meant(s->arguments, other))
+            continue;
+        if (look_up(c, other->dir, bytes_from(other->name)) &&
+            conflicts_version(c, other, s->who) == VERSION_BESIDE)
+            return true;
+    }
+    return false;
+}
+
 static enum err choose(struct conflicts *c, const struct conflict *one, struct settling *s)
 {
     struct text file = {0};
@@ -125,8 +140,11 @@ static enum err choose(struct conflicts *c, const struct conflict *one, struct s
         return OK; /* there is no choice, or no more */
     enum version stays = conflicts_version(c, one, s->who);
     bool folder = S_ISDIR(attr->mode);
+    bool several = stays == VERSION_BESIDE && has_sibling(c, one, s);
     const struct fs_attr *named = look_up(c, one->dir, bytes_from(one->first));
-    const char *why = no_choice(stays, folder && (named || stays == VERSION_NAMED), named);
+    const char *why = several
+                          ? "that machine has several copies of the file; name just one"
+                          : no_choice(stays, folder && (named || stays == VERSION_NAMED), named);
     const char *goes = stays == VERSION_NAMED ? one->path : named ? text_string(&file) : NULL;
     enum err err = why || s->dry ? OK : keep_one(c, one, stays);
     if (why)
@@ -163,7 +181,8 @@ static void say(const struct settling *s)
 
 enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code)
 {
-    struct settling s = {.who = option_value(arguments, "--keep"),
+    struct settling s = {.arguments = arguments,
+                         .who = option_value(arguments, "--keep"),
                          .dry = option_given(arguments, "--dry-run"),
                          .json = option_given(arguments, "--json"),
                          .paths = json_array(),
