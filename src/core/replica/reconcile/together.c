@@ -81,11 +81,23 @@ static void note_journal(struct replay *r, uint64_t ino, struct bytes name)
     trace_put(r->ws, ino, TRACE_JOURNAL_OF, &trace);
 }
 
+/* As the conflict copy of another journal it may have that very name already. It must stop
+ * contending then, or it would go to the other side's database when that one's journal is removed. */
+static enum err put_journal(struct replay *r, struct link *to)
+{
+    struct link has, wants;
+    enum err err = contest_place(r, to->ino, &has, &wants);
+    if (err == OK && has.ino && same_place(&has, to) && !same_place(&wants, to))
+        err = contest_leave(r, to->ino, NULL);
+    return err == OK ? version_put(r, to) : err;
+}
+
 static enum err put_companion(struct replay *r, struct link *to)
 {
-    if (r->change->set_file)
-        note_journal(r, to->ino, to->name);
-    return version_put(r, to);
+    if (!r->change->set_file)
+        return version_put(r, to);
+    note_journal(r, to->ino, to->name);
+    return put_journal(r, to);
 }
 
 /* 0: the database has none with this end. One that is hidden counts as none. */
@@ -121,7 +133,7 @@ enum err together_follow(struct replay *r, const struct link *from, const struct
             err = find_journal(r, from, i, &journal.ino);
         at.ino = journal.ino;
         if (err == OK && journal.ino) /* on an offline volume no trace may say where it is */
-            err = r->change->past ? version_put(r, &journal) : move_put(r, &at, &journal);
+            err = r->change->past ? put_journal(r, &journal) : move_put(r, &at, &journal);
     }
     return err;
 }
@@ -298,5 +310,5 @@ enum err together_leave(struct replay *r)
         return OK;
     enum err err = beside_database(r, change->op.name2, &to);
     to.ino = ino;
-    return err == OK ? version_put(r, &to) : err;
+    return err == OK ? put_journal(r, &to) : err;
 }
