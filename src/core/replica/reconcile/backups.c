@@ -20,6 +20,11 @@ static bool is_backup_name(struct bytes backup, struct bytes name)
     return false;
 }
 
+bool makes_backup(const struct fs_op *op)
+{
+    return op->code == FS_RENAME && op->ino == op->ino2 && is_backup_name(op->name2, op->name);
+}
+
 /* If a new file has the name, the version is listed as its conflict copy; else as kept. */
 static enum err put_back(struct replay *r, const struct link *at, struct bytes name,
                          struct stamp other)
@@ -99,7 +104,7 @@ enum err backups_settle(struct replay *r)
         return r->wrote && !change->nameless ? leave_backup(r, r->wrote) : OK;
     if (op->code != FS_RENAME || (op->flags & FS_RENAME_EXCHANGE))
         return OK;
-    if (op->ino == op->ino2 && is_backup_name(op->name2, op->name))
+    if (makes_backup(op))
         return spare_unseen(r);
     return change->replaced ? leave_backup(r, change->subject) : OK;
 }

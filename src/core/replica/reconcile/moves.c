@@ -328,7 +328,8 @@ static enum err replace(struct replay *r, struct move *m, bool holds)
     struct trace gone = {0};
     if (!v.there)
         err = trace_get(r->ws, v.at.inode.ino, TRACE_GONE, &gone);
-    if (err == OK && holds && (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
+    if (err == OK && holds && !makes_backup(&r->change->op) &&
+        (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
         err = is_draft(r, &m->inode, &v, &draft);
     m->saves = draft;
     if (err == OK && draft && v.at.from.moved.time)

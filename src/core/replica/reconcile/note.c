@@ -79,7 +79,8 @@ static void note_moved(const struct noting *n, const struct fs_op *op,
         note_place(n, &from, LEFT_MOVED);
     } else if (from.ino) {
         note_removed(n, &(struct link){to.dir, to.name, from.ino}, &result->attr2);
-        note_successor(n, result);
+        if (!n->versions || !makes_backup(op))
+            note_successor(n, result);
     }
 }
 

@@ -105,6 +105,11 @@ void tell_beside(struct replay *r, const struct link *link, struct stamp other);
 enum err forbidden(struct replay *r, uint64_t ino, uint32_t mask, bool *yes);
 enum err get_inode(struct replay *r, uint64_t ino, struct inode *out); /* STALE: there is none */
 
+/* --- backups.c --- */
+
+/* Does it rename a file to the name of its backup file? */
+bool makes_backup(const struct fs_op *op);
+
 /* --- links.c --- */
 
 enum err resolve(struct replay *r, uint64_t *ino); /* what is there in its place */
