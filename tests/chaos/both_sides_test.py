@@ -4,6 +4,7 @@
 check, and is exactly what that side had. With PACTFS_SOAK=1 each has 50 MB. A file that stays open meanwhile stays with its side's
 version in every system call. Arguments: Offline (the default), Edge, Calendar, Optimistic.
 """
+import contextlib
 import os
 import pathlib
 import random
@@ -78,12 +79,17 @@ class BothSides:
             self.states[name].append(sqlite(f'{mount}/work/{name}', DATABASES[name] + change_rows(side) + DIGEST))
         return {name: self.connect(side, mount, name) for name in ('open', *OPEN_LOGS)}
 
-    def connect(self, side, mount, name):
-        child = shell.start(shell.script_words(f'{mount}/work/{name}', 'exec sqlite3 -bail data.db'), stdin=subprocess.PIPE)
+    def connect_to(self, folder, script):
+        """The SQLite process, and its first line."""
+        child = shell.start(shell.script_words(folder, 'exec sqlite3 -bail data.db'), stdin=subprocess.PIPE)
         self.addCleanup(child.kill)
-        child.stdin.write(f'{change_rows(side)}{DIGEST}'.encode())
+        child.stdin.write(script.encode())
         child.stdin.flush()
-        self.states[name].append(child.stdout.readline().decode().strip())
+        return child, child.stdout.readline().decode().strip()
+
+    def connect(self, side, mount, name):
+        child, digest = self.connect_to(f'{mount}/work/{name}', change_rows(side) + DIGEST)
+        self.states[name].append(digest)
         return child
 
     def commit_after_merge(self, side, child):
@@ -154,6 +160,35 @@ class BothSides:
                 self.assertCountEqual(versions(folder), states, os.listdir(folder))
                 self.assertTrue(any(path.startswith(f'/work/{name}/') for path in listed), listed)
 
+    def test_an_idle_connection_overwrites_no_commit(self):
+        with two_sides.running(self.scheme) as cell:
+            mounts = [user.mount for user in cell.users[:2]]
+            for side in 0, 1:
+                shell.sh(mounts[0], f'mkdir -p idle/{side}')
+                sqlite(f'{mounts[0]}/idle/{side}', 'create table t (body);\npragma journal_mode = wal;\n')
+            cell.barrier()
+            idle = [self.connect_to(f'{mounts[side]}/idle/{side}', 'select count(*) from t;\n')[0] for side in (0, 1)]
+            cell.barrier()
+            with cell.partition():
+                for side in 0, 1:
+                    cell.expect('the other side commits', lambda side=side: self.commits(f'{mounts[1 - side]}/idle/{side}'))
+            cell.barrier()
+            for child in idle:
+                child.stdin.write(b"insert into t values ('idle');\n")
+                child.stdin.flush()
+            for child in idle:
+                with contextlib.suppress(shell.Failed):  # it may have lost its locks
+                    shell.finish(child, 'sqlite3')
+            cell.barrier()
+            shell.sh(self.top, f'cp -r {mounts[0]}/idle .')
+        for side in 0, 1:
+            with self.subTest(idle=side):
+                self.assertIn(b'other', shell.sh(f'{self.top}/idle/{side}', "find -name '*.db' -type f -exec sqlite3 {} 'select * from t' ';'"))
+
+    def commits(self, folder):
+        with contextlib.suppress(shell.Failed):  # until the lock of a machine that is cut off has ended
+            return sqlite(folder, "insert into t values ('other');\nselect 1;\n")
+
     def repositories(self, folder):
         self.assertEqual(sorted(path.read_text() for path in folder.glob('0*')), ['0\n', '1\n'])
         self.assertEqual(sorted(path.name for path in folder.glob('new-*')), ['new-0', 'new-1'])
@@ -194,4 +229,4 @@ if __name__ == '__main__':
         print(f'skipped: {two_sides.why_not("git", "sqlite3")}')
         sys.exit(77)
     # machines.py ends nodes by their ids, which Popen does not notice
-    unittest.main(defaultTest='Offline', warnings='ignore')
+    unittest.main(defaultTest=['Offline', 'Edge.test_an_idle_connection_overwrites_no_commit'], warnings='ignore')

@@ -27,8 +27,11 @@ struct ref_note {
     uint8_t number;            /* of a directory: how often it got another */
     uint32_t named;   /* until when its name, or one in it, is kept: milliseconds; 0: it is not */
     uint32_t growing; /* when it was told last of a file that was not finished, likewise */
-    uint64_t place;   /* the parent that the kernel has it in; 0: not known */
-    int64_t version;  /* of a file: the change time that the kernel was told last */
+    union {
+        uint64_t place;    /* of a directory: the parent that the kernel has it in; 0: not known */
+        uint64_t database; /* `shm`, `wal`: a hash of the database's name; 0: it had several */
+    };
+    int64_t version; /* of a file: the change time that the kernel was told last */
 };
 
 struct ref {

@@ -63,6 +63,9 @@ enum err fs_lock(struct fs_call *call)
     enum err err = inode_get(call, call->op->ino, ERR_STALE, &inode);
     if (err != OK)
         return err;
+    /* Another machine has used and closed the database since this guard was granted. */
+    if (lock->owner == LOCK_GUARD_OWNER && lock->first == LOCK_END && inode.nlink == 0)
+        return ERR_STALE;
     /* flock(2) takes what is open for reading; F_GETLK whatever is open. */
     bool writes = lock->type == LOCK_EXCLUSIVE && !lock->whole;
     if ((call->op->flags & FS_LOCK_TEST) || lock->whole)

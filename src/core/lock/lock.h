@@ -14,6 +14,8 @@
 
 #define LOCKS_MAX 8192u      /* held and waited for by one session */
 #define LOCK_END  UINT64_MAX /* the last byte of the longest range */
+/* A mount's own lock on the byte LOCK_END of SQLite's shared memory: io/fuse/shm.c. */
+#define LOCK_GUARD_OWNER UINT64_MAX
 
 enum lock_type {
     LOCK_NONE, /* asked for: to give back */

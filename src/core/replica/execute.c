@@ -186,7 +186,9 @@ static enum err apply(struct request *request)
                           .order = store_last_stamp(replica->store).time + 1,
                           .now = hlc_next(&clock, replica->env->ops->wall_ns(replica->env)).time,
                           .traced = replica->traced,
-                          .quiet = replica->traces != TRACES_LEFT};
+                          .quiet = replica->traces != TRACES_LEFT,
+                          .is_locked = request->is_locked,
+                          .ctx = request};
     return apart_apply(&apart, &request->op, &request->result);
 }
 

@@ -73,6 +73,8 @@ struct request {
     uint8_t stage;      /* enum stage in execute.c */
     bool awaited;       /* something else may have run since the first answer to this attempt */
     bool entered;       /* a call into the store that may answer at once is under way */
+    bool (*is_locked)(void *request, uint64_t ino); /* in: as that of struct apart; or NULL */
+
     /* All above is zero after request_begin; what follows stays as it is. */
     void (*done)(struct request *request); /* in: runs once, unless the call answered true */
     void *ctx;                             /* in */

@@ -302,8 +302,10 @@ void reply_entry(struct call *call)
     uint64_t ino = call->request.result.attr.ino;
     INVARIANT(ino != 0);
     agent_ref(call->mount->agent, ino);
-    shm_named(call->mount, ino,
-              call->request.op.code == FS_LINK ? call->request.op.name2 : call->request.op.name);
+    const struct fs_op *op = &call->request.op;
+    bool links = op->code == FS_LINK;
+    shm_named(call->mount, &call->request.result.attr, links ? op->ino2 : op->ino,
+              links ? op->name2 : op->name);
     place_found(call);
     entry_param(call->mount, &call->request.result.attr, &e);
     e.attr_timeout = change_keep(call, &call->request.result.attr);

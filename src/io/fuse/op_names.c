@@ -36,7 +36,7 @@ static void reply_create(struct call *call)
     uint64_t ino = call->request.result.attr.ino;
     entry_param(mount, &call->request.result.attr, &e);
     agent_ref(mount->agent, ino);
-    shm_named(mount, ino, call->request.op.name);
+    shm_named(mount, &call->request.result.attr, call->request.op.ino, call->request.op.name);
     pages_told(mount, &call->request.result.attr);
     making_begun(mount, fi.fh, ino);
     session_made(call, &fi);

@@ -18,8 +18,8 @@
  *       is released.
  *   M4  F_GETLK reports another machine's locks as one exclusive lock on the whole file. A shared
  *       one would tell SQLite that the index is current, which is false if its holder dies next.
- *   M5  After the guard was lost with the session, no lock is granted, and no "-wal" file that was
- *       open by then is written, until the programs have released what they believe they hold.
+ *   M5  After the guard was lost, no lock is granted, and its "-wal" file is not written if it was
+ *       open by then, until the programs have released what they believe they hold.
  */
 #include "io/fuse/shm.h"
 
@@ -31,7 +31,7 @@
 #include "core/lock/table.h"
 #include "io/fuse/private.h"
 
-#define GUARD_OWNER UINT64_MAX
+#define GUARD_OWNER LOCK_GUARD_OWNER
 #define GUARD_BYTE  LOCK_END
 #define RETRY_NS    UINT64_C(100000000) /* between two tries for programs that wait */
 
@@ -69,12 +69,15 @@ static bool ends_in(struct bytes name, const char *suffix)
     return name.len >= len && memcmp(name.data + name.len - len, suffix, len) == 0;
 }
 
-void shm_named(struct mount *mount, uint64_t ino, struct bytes name)
+void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, struct bytes name)
 {
     bool shm = ends_in(name, "-shm"), wal = ends_in(name, "-wal");
-    struct ref_note *note = shm || wal ? agent_note(mount->agent, ino) : NULL;
-    if (!note)
+    struct ref_note *note = shm || wal ? agent_note(mount->agent, attr->ino) : NULL;
+    if (!note || S_ISDIR(attr->mode))
         return;
+    uint64_t database = checksum64(name.data, name.len - strlen("-shm"), dir) | 1;
+    bool first = !note->shm && !note->wal;
+    note->database = first || note->database == database ? database : 0;
     note->shm = note->shm || shm;
     note->wal = note->wal || wal;
 }
@@ -113,11 +116,26 @@ static bool guard_lost(const struct shm_guard *guard)
                            &(struct lock){.ino = guard->ino, .owner = GUARD_OWNER});
 }
 
+/* places.c may have overwritten the hash. */
+static bool knows_database(const struct ref_note *note)
+{
+    return note && note->database != 0 && note->database != UINT64_MAX;
+}
+
+/* In doubt it does. */
+static bool guards_log(const struct shm_guard *guard, const struct ref_note *wal)
+{
+    const struct ref_note *shm = agent_note(guard->mount->agent, guard->ino);
+    INVARIANT(wal->wal);
+    return !knows_database(shm) || !knows_database(wal) || shm->database == wal->database;
+}
+
 bool shm_refuses_write(struct mount *mount, uint64_t ino, uint64_t file)
 {
     const struct ref_note *note = agent_note(mount->agent, ino);
     const struct shm_guard *guard = note && note->wal ? LIST_FIRST(&mount->locks.guards) : NULL;
-    while (guard && !((file & ~OPENED_SYNC) <= guard->files && guard_lost(guard)))
+    while (guard &&
+           !((file & ~OPENED_SYNC) <= guard->files && guards_log(guard, note) && guard_lost(guard)))
         guard = LIST_NEXT(guard, link);
     return guard != NULL;
 }

@@ -11,12 +11,13 @@
 #include "core/base/bytes.h"
 
 struct call;
+struct fs_attr;
 struct mount;
 struct shm_guard;
 LIST_HEAD(shm_guards, shm_guard);
 
-/* The kernel is told that `ino`, which has a reference, has this name. Lock requests carry none. */
-void shm_named(struct mount *mount, uint64_t ino, struct bytes name);
+/* The kernel is told of this name for an inode that has a reference. Lock requests carry none. */
+void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, struct bytes name);
 /* As call_run, for every FS_LOCK. */
 void shm_run(struct call *call, void (*reply)(struct call *call));
 /* True: the open file is a write-ahead log that another machine may have taken over (M5). */

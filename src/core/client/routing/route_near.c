@@ -19,7 +19,8 @@
  *        alone for a while that doubles: programs wait each time that it is tried.
  *   NR4  A replica that is behind is asked again, and others are, in turn. When none has had what
  *        was seen here for options.forgets_ns, that is forgotten, and the owner is told. But not
- *        while a replica is merging: it may have that, and answers when it is done.
+ *        while a replica is merging: it may have that, and answers when it is done. Locks stay
+ *        at a replica that is merging, which renews them meanwhile.
  *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
  *        reclaims them only at the replica that it asks (ZM1 of replica/clients/stateless.c).
  */
@@ -191,7 +192,8 @@ static void refused(struct remote *remote, struct slot *slot, uint32_t from)
     note_behind(remote);
     note_late(remote, one, now);
     one->again_ns = now + remote->timing.retry;
-    if (from == route->way && now - route->behind_ns > remote->timing.retry)
+    bool stays = now - route->merging_ns < remote->timing.retry && agent_locks_in_use(remote);
+    if (from == route->way && !stays && now - route->behind_ns > remote->timing.retry)
         leave(remote);
 }
 

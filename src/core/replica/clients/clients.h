@@ -61,6 +61,13 @@ void clients_release(struct clients *c);
 /* There may be room for changes that were held. */
 void clients_go_on(struct clients *c);
 
+/* --- locks (locks.c) --- */
+
+/* Of a stateless server: a session with a record lock on the file, if `but` has none; or 0. */
+uint64_t clients_locker(const struct clients *c, uint64_t ino, uint64_t but);
+/* Such a session loses its locks, and is told at its next request. */
+void clients_break_locks(struct clients *c, uint64_t session);
+
 /* --- leases of clients (client_leases.c) --- */
 
 /* When the last that this replica has given ends; it hands over behind that. */

@@ -225,6 +225,45 @@ void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
     call_wait(call, MUTANT(lock_freed_early) ? STAMP_ZERO : record);
 }
 
+static uint64_t other_holder(const struct clients *c, uint64_t ino, uint64_t but)
+{
+    const struct lock all = {.ino = ino, .last = LOCK_END, .type = LOCK_EXCLUSIVE};
+    struct lock found;
+    uint64_t holder = 0;
+    bool held = c->locks.table && lock_test(c->locks.table, but, &all, &found, &holder);
+    return held && holder != but ? holder : 0;
+}
+
+bool locks_of_others(void *ctx, uint64_t ino)
+{
+    const struct call *call = OWNER(ctx, struct call, request);
+    return !call->clients->replay && other_holder(call->clients, ino, call->session);
+}
+
+/* The inode in ctx becomes 0 when a lock on it is found. */
+static void cross_out(void *ctx, const struct lock *lock)
+{
+    uint64_t *ino = ctx;
+    *ino = lock->ino == *ino ? 0 : *ino;
+}
+
+uint64_t clients_locker(const struct clients *c, uint64_t ino, uint64_t but)
+{
+    uint64_t holder = c->server == &server_stateless ? other_holder(c, ino, but) : 0;
+    if (holder)
+        lock_each(c->locks.table, but, cross_out, &ino);
+    return ino ? holder : 0;
+}
+
+void clients_break_locks(struct clients *c, uint64_t session)
+{
+    struct session *visitor = session_find(c, session);
+    INVARIANT(c->server == &server_stateless);
+    if (visitor)
+        visitor->era++; /* as the client's, when it has been told */
+    locks_session_ended(c, session, STAMP_ZERO);
+}
+
 /* --- what is asked for --- */
 
 /* K4. A holder that is gone, or silent, will not hold its lock much longer: until the end of its

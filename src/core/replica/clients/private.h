@@ -112,6 +112,11 @@ static inline bool serves(const struct clients *c)
     return c->group->ops->serves(c->group);
 }
 
+static inline bool merges(const struct clients *c)
+{
+    return c->group->ops->merges && c->group->ops->merges(c->group);
+}
+
 /* What is added to a timeout before a client is taken for dead. */
 static inline uint64_t grace(const struct clients *c)
 {

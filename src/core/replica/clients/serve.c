@@ -25,7 +25,7 @@ void clients_moved(struct clients *c, uint32_t to, const struct message *about)
 {
     struct message m = message_new(c->group, MESSAGE_MOVED);
     m.view = c->group->view;
-    if (c->group->ops->merges && c->group->ops->merges(c->group))
+    if (merges(c))
         m.err = ERR_BUSY; /* NR4 of core/client/routing/route_near.c */
     m.session = about->session;
     m.slot = about->slot;
@@ -593,6 +593,7 @@ void call_execute(struct call *call)
     request->track = true;
     request->done = execution_done;
     request->ctx = call;
+    request->is_locked = locks_of_others;
     if (request->op.ino >= FS_VERSIONS_INO &&
         (trash_takes(call) || conflicts_takes(call) || closed_list_takes(call)))
         return;

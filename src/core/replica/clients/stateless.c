@@ -418,7 +418,8 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
 
 static void renew(struct clients *c, uint32_t from, const struct message *m)
 {
-    if (!serves(c)) {
+    bool keeps_locks = m->visit.fence && merges(c) && session_find(c, m->session);
+    if (!serves(c) && !keeps_locks) {
         clients_moved(c, from, m);
         return;
     }

@@ -547,7 +547,7 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
         return read_committed(j, ws, &op, result);
     if (asks_state(&op))
         return tell_state(j, ws, &op, result);
-    enum err err = describe_open(j, ws, &op);
+    enum err err = describe_open(j, ws, &op, call ? update_client(call) : 0);
     if (err != OK)
         return err;
     if (fs_only_reads(&op)) {

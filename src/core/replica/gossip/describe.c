@@ -289,7 +289,7 @@ enum err describe_versions(struct journal *j, struct workspace *ws, struct apart
 
 /* --- open files --- */
 
-enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op)
+enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op, uint32_t client)
 {
     struct author a = {.j = j, .ws = ws};
     struct stamp token = open_version_shown(op);
@@ -308,7 +308,7 @@ enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op
     }
     do {
         ino = op->ino;
-        err = version_of_open(ws, &ino, token, j->options.node);
+        err = version_of_open(ws, &ino, &(struct opener){token, j->options.node, client});
     } while (supplied(j, ws, err));
     op->ino = ino;
     return err;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * journal.c: the journal as a whole: what a start finds, what a commit leaves, what others are
- * given, and what is forgotten.
+ * journal.c: the journal as a whole: what a start finds, what a commit leaves, what comes from
+ * others, and what is forgotten.
  */
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/merging.h"
@@ -100,6 +100,8 @@ void journal_free(struct journal *j)
     ws_free(&j->names);
     free(j->records);
     free(j->planned);
+    free(j->writers[0].places);
+    free(j->writers[1].places);
     free((void *)(uintptr_t)j->turn.value.data);
     free(j);
 }
@@ -440,7 +442,7 @@ enum err journal_load(struct journal *j, struct workspace *ws)
     return OK;
 }
 
-/* --- from others, and for them --- */
+/* --- from others --- */
 
 /* A transaction: as it is one, with the time of its changes. */
 static enum err take_bundle(struct workspace *ws, const struct update *update,
@@ -484,6 +486,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
         j->plan.time = update.id.time;
     if (decision)
         j->plan.decided = update.id.time;
+    intrusion_check(j, &update, &change);
     struct record *record = plan_insert(j, update.id);
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
     j->plan.stepping.seq = 0; /* it may come before that one */
@@ -554,30 +557,6 @@ enum err journal_take(struct journal *j, struct workspace *ws, struct bytes upda
     if (err != OK)
         ws_rollback(ws, mark);
     return err;
-}
-
-enum err journal_give(struct journal *j, struct workspace *ws, const struct past *has,
-                      uint32_t most, struct fs_result *result)
-{
-    struct updates updates = {.list = ARENA_ARRAY(&ws->arena, struct bytes, UPDATES_MOST)};
-    size_t bytes = 0;
-    *result = (struct fs_result){0};
-    for (uint32_t i = 0; i < j->count && updates.count < UPDATES_MOST; i++) {
-        const struct record *record = j->records[i];
-        struct blob blob;
-        if (record->plan.fresh || past_has(has, record->id))
-            continue;
-        enum err err = blob_get(j, ws, blob_key(BLOB_UPDATE, record->seq), &blob);
-        if (err != OK)
-            return err;
-        if (updates.count && bytes + blob.body.len > most)
-            break;
-        bytes += blob.body.len;
-        updates.list[updates.count++] = blob.body;
-    }
-    result->value = updates_pack(&updates, &ws->arena);
-    result->offset = updates.count;
-    return OK;
 }
 
 /* --- forgetting --- */
@@ -751,17 +730,6 @@ uint32_t journal_tentative(const struct journal *j)
 bool journal_is_settled(const struct journal *j)
 {
     return !j->unapplied;
-}
-
-uint32_t journal_lacks(const struct journal *j, const struct past *past, uint32_t node)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < j->count; i++) {
-        const struct record *record = j->records[i];
-        bool counts = !record->plan.fresh && (!node || record->id.node >> 16 == node);
-        count += counts && !past_has(past, record->id);
-    }
-    return count;
 }
 
 bool journal_touches(const struct journal *j, uint64_t ino)

@@ -140,6 +140,18 @@ static void no_end(struct store_read *read)
     (void)read; /* only what is there at once is asked for */
 }
 
+static uint64_t locker(void *ctx, uint64_t ino, uint64_t but)
+{
+    const struct lazy *l = ctx;
+    return clients_locker(l->clients, ino, but);
+}
+
+static void break_locks(void *ctx, uint64_t session)
+{
+    const struct lazy *l = ctx;
+    clients_break_locks(l->clients, session);
+}
+
 static bool at_hand(void *ctx, struct workspace *ws)
 {
     const struct lazy *l = ctx;
@@ -163,6 +175,8 @@ static void open_journal(struct lazy *l)
         .wall_ns = wall,
         .judges = l->orderer != NULL,
         .at_hand = at_hand,
+        .locker = locker,
+        .break_locks = break_locks,
         .ctx = l});
     journal_set_machine(l->journal, old ? journal_machine(old) : NULL);
     journal_free(old);

@@ -7,6 +7,8 @@ core_sources += files(
   'causal_cut.c',
   'comparison.c',
   'gossip.c',
+  'give.c',
+  'intrusion.c',
   'journal.c',
   'lazy.c',
   'level.c',

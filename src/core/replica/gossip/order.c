@@ -73,7 +73,7 @@ static enum err undo_steps(struct journal *j, struct workspace *ws, struct recor
 enum err undo_stray_steps(struct journal *j, struct workspace *ws, bool *all)
 {
     *all = true;
-    for (uint32_t i = j->count; i > 0 && *all; i--) {
+    for (uint32_t i = j->unapplied ? j->count : 0; i > 0 && *all; i--) {
         struct record *record = j->records[i - 1];
         if (record->plan.applied || !record->plan.steps.count ||
             record->seq == j->plan.stepping.seq)
@@ -109,17 +109,21 @@ static bool *find_later(const struct journal *j, uint32_t at, const struct touch
 {
     struct touches all = {0};
     bool *meets = zarray(j->count - at, sizeof *meets);
+    struct touch_filter filter = {0};
     *count = 0;
     touches_add(&all, touches);
+    touch_filter_add(&filter, touches);
     for (uint32_t i = at + 1; i < j->count; i++) {
         const struct record *later = j->records[i];
-        if (!later->plan.applied || !touches_meet(&all, &later->plan.touches) ||
-            MUTANT(lazy_late_at_end))
+        if (!later->plan.applied || !touch_filter_may_meet(&filter, &later->plan.touches) ||
+            !touches_meet(&all, &later->plan.touches) || MUTANT(lazy_late_at_end))
             continue;
         meets[i - at] = true;
         ++*count;
         if (!MUTANT(lazy_undoes_too_little))
             touches_add(&all, &later->plan.touches);
+        touch_filter_add(&filter, &later->plan.touches);
+        touch_filter_add(&filter, all.count == 1 ? &all : &(struct touches){0}); /* everything */
     }
     free(all.list);
     return meets;

@@ -18,7 +18,9 @@
  *   touch.c    whether two updates touch the same
  *   removed.c  what names that went have left
  *   blob.c     values of any size
- *   journal.c  beginning, committing, forgetting; what others are given
+ *   journal.c  beginning, committing, forgetting
+ *   intrusion.c  locks that another replica's client has broken
+ *   give.c     what others are given
  */
 #ifndef PACTFS_REPLICA_LAZY_PRIVATE_H
 #define PACTFS_REPLICA_LAZY_PRIVATE_H
@@ -26,6 +28,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/gossip/blob.h"
 #include "core/replica/gossip/call.h"
 #include "core/replica/gossip/describe.h"
 #include "core/replica/gossip/journal.h"
@@ -109,6 +112,11 @@ struct journal {
         uint64_t mark;   /* of the workspace, behind the last whole step */
         bool some;       /* there was one */
     } attempt;
+    struct writers {           /* view.c: the updates that matter to one view of one range */
+        uint64_t seq, changes; /* whose view; taken and undone so far */
+        struct object_key range;
+        uint32_t *places, count, room;
+    } writers[2]; /* of blocks, and of names */
     struct ripening {
         uint64_t floor, known; /* what was known when the floor was that */
     } ripening[2];             /* journal.c */
@@ -143,34 +151,6 @@ enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key b
                     uint32_t chunk, const uint8_t **data);
 enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
                     struct ws_scan *out);
-
-/* --- blob.c --- */
-
-#define LAZY_INO (UINT64_C(3) << 62) /* no inode has such a number */
-enum blob_part {
-    BLOB_STATE,
-    BLOB_UPDATE,
-    BLOB_UNDO,
-    BLOB_CALL,
-    BLOB_NUMBER,
-    BLOB_DEED,
-    BLOB_STEPS
-};
-struct object_key blob_key(enum blob_part part, uint64_t seq);
-struct blob {
-    struct bytes head, body; /* of the head a few thousand bytes */
-};
-/* There is none yet; the body lies in ws->arena. */
-void blob_put(struct workspace *ws, struct object_key key, const struct blob *blob);
-/* CORRUPT: there is none. */
-enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key, struct blob *out);
-/* It will be read: NEED, until all of it is there. *bytes grows by its length. */
-enum err blob_want(struct journal *j, struct workspace *ws, struct object_key key, size_t *bytes);
-#define AHEAD (1u << 20) /* bytes of blobs that are asked for at once */
-/* The head, and the first bytes of the body: so many, if there are, or more. */
-enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key key, uint32_t most,
-                   struct blob *out);
-enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key key);
 
 /* --- trial.c, whole.c --- */
 
@@ -210,6 +190,12 @@ struct object_key told_key(const struct fs_op *op);
 enum err commit_decided(struct journal *j, struct workspace *ws, bool *more);
 /* In their order. */
 int record_order(const struct record *a, const struct record *b);
+
+/* --- intrusion.c --- */
+
+/* Of an update that another replica has made, before it takes effect. */
+void intrusion_check(struct journal *j, const struct update *update,
+                     const struct apart_change *change);
 
 /* --- level.c: LZ8 --- */
 

@@ -109,6 +109,34 @@ bool touches_meet(const struct touches *a, const struct touches *b)
     return false;
 }
 
+static uint32_t word_of(uint64_t name)
+{
+    return (uint32_t)(name >> 9) % TOUCH_FILTER_WORDS;
+}
+
+void touch_filter_add(struct touch_filter *filter, const struct touches *touches)
+{
+    if (is_everything(touches))
+        memset(filter, 0xff, sizeof *filter);
+    for (uint32_t i = 0; i < touches->count; i++) {
+        uint64_t name = touches->list[i], bit = UINT64_C(1) << (name >> 3 & 63);
+        filter->reads[word_of(name)] |= name & READS ? bit : 0;
+        filter->writes[word_of(name)] |= name & WRITES ? bit : 0;
+    }
+}
+
+bool touch_filter_may_meet(const struct touch_filter *filter, const struct touches *touches)
+{
+    uint64_t hits = !touches->count || is_everything(touches);
+    for (uint32_t i = 0; i < touches->count; i++) {
+        uint64_t name = touches->list[i];
+        uint64_t rivals = name & WRITES ? filter->reads[word_of(name)] : 0;
+        rivals |= name & READS || !(name & RANGE) ? filter->writes[word_of(name)] : 0;
+        hits |= rivals >> (name >> 3 & 63);
+    }
+    return hits & 1;
+}
+
 void touches_add(struct touches *to, const struct touches *more)
 {
     struct touching t = {0};

@@ -16,6 +16,14 @@ struct touches {
 struct touches touches_of(struct workspace *ws, const struct write_set *writes);
 /* Does it matter which of them is first? */
 bool touches_meet(const struct touches *a, const struct touches *b);
+/* Two Bloom filters, for who compares one set with many. */
+#define TOUCH_FILTER_WORDS 128u
+struct touch_filter {
+    uint64_t reads[TOUCH_FILTER_WORDS], writes[TOUCH_FILTER_WORDS];
+};
+void touch_filter_add(struct touch_filter *filter, const struct touches *touches);
+/* False: touches_meet is, for all that were added. */
+bool touch_filter_may_meet(const struct touch_filter *filter, const struct touches *touches);
 void touches_add(struct touches *to, const struct touches *more);
 /* Does an update with these write an object of this kind and inode? */
 bool touches_writes_in(const struct touches *touches, const struct object_key *range);

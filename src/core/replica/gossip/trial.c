@@ -187,19 +187,13 @@ static void list_copy(struct journal *j, const struct apart_change *change, stru
                                             .name = renames ? op->name2 : op->name});
 }
 
-static uint32_t client_of(const struct update *update)
-{
-    uint64_t session = update->call.session;
-    return session ? (uint32_t)checksum64(&session, sizeof session, 0) | 1 : 0;
-}
-
 /* LZ6. Else the client's next write at the second replica would conflict with its own last one. */
 static enum err try_repeat(struct journal *j, struct workspace *ws, const struct update *update,
                            const struct apart_change *change)
 {
     struct apart apart = apart_of(j, change, update->id);
     enum err err;
-    apart.client = client_of(update);
+    apart.client = update_client(&update->call);
     while ((err = apart_repeat(&apart, change)) == ERR_NEED)
         if ((err = trial_supply(j, ws, &j->lab)) != OK)
             break;
@@ -424,7 +418,7 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
     if (err == OK && update.call.session)
         err = look_at_call(j, ws, &update, &change, &recall);
     bool several = err == OK && bundle_is(update.change);
-    out->client = err == OK ? client_of(&update) : 0;
+    out->client = err == OK ? update_client(&update.call) : 0;
     if (err == OK && recall.again && change.versions && change.op.code == FS_WRITE)
         err = try_repeat(j, ws, &update, &change);
     else if (several && !recall.again)

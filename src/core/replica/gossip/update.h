@@ -18,6 +18,12 @@ struct update {
     struct bytes change; /* as change_encode gives it; of a decision: or nothing */
 };
 
+/* Who has asked, as apart.client; 0: nobody. */
+static inline uint32_t update_client(const struct update_call *call)
+{
+    return call->session ? (uint32_t)checksum64(&call->session, sizeof call->session, 0) | 1 : 0;
+}
+
 /* It is a decision that only says which order holds: LZ7 of journal.h. */
 bool update_only_orders(const struct update *update);
 

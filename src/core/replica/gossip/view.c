@@ -4,6 +4,7 @@
  * update that the author had not seen has replaced; without one, it is as it is now. Those updates
  * are kept until this one has its final place (LZ5).
  */
+#include "core/base/grow.h"
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
 #include "core/replica/gossip/private.h"
@@ -27,6 +28,26 @@ static bool is_unseen(const struct looking *l, const struct record *record)
 static bool writes(const struct record *record, struct object_key key)
 {
     return touches_writes(&record->plan.touches, &key);
+}
+
+/* The unseen updates that write objects of the key's kind and inode. A copy asks for each block, so
+ * they are remembered until the order changes. */
+static const struct writers *writers_of(const struct looking *l, struct object_key key)
+{
+    struct journal *j = l->j;
+    struct writers *w = &j->writers[key.kind == OBJECT_DIRENT];
+    uint64_t seq = j->records[l->at]->seq, changes = j->status.taken + j->status.undone;
+    key.sub = l->at;
+    if (w->seq == seq && w->changes == changes && object_key_equal(&w->range, &key))
+        return w;
+    *w = (struct writers){seq, changes, key, w->places, 0, w->room};
+    for (uint32_t i = 0; i < l->at; i++) {
+        if (!is_unseen(l, j->records[i]) || !touches_writes_in(&j->records[i]->plan.touches, &key))
+            continue;
+        w->places = grow(w->places, w->count, &w->room, sizeof *w->places);
+        w->places[w->count++] = i;
+    }
+    return w;
 }
 
 /* present false: the update has not written the object. */
@@ -102,10 +123,12 @@ static enum err view_block(void *ctx, struct object_key key, const uint8_t *chun
     uint32_t known = 0;
     enum err err = get_now(l, key, &now), missing = OK;
     memset(chunks, 0, BLOCK_CHUNKS * sizeof *chunks);
-    for (uint32_t i = 0; err == OK && i < l->at && known != UINT32_MAX; i++) {
-        const struct record *record = l->j->records[i];
+    const struct writers *writers = writers_of(l, key);
+    for (uint32_t i = 0; err == OK && i < writers->count && known != UINT32_MAX; i++) {
+        const struct record *record = l->j->records[writers->places[i]];
         struct undo_item item = {0};
-        if (is_unseen(l, record) && writes(record, key))
+        INVARIANT(is_unseen(l, record));
+        if (writes(record, key))
             err = find_replaced(l, record, key, &item);
         if (err != OK || !has_item(&item, key))
             continue;
@@ -167,11 +190,10 @@ static enum err view_bucket(void *ctx, struct object_key *key, struct bytes *val
     while ((err = ws_scan(&l->j->lab, &range, &scan)) == ERR_NEED)
         if ((err = trial_supply(l->j, l->ws, &l->j->lab)) != OK)
             return err;
-    for (uint32_t i = 0; err == OK && i < l->at; i++) {
-        const struct record *record = l->j->records[i];
+    const struct writers *writers = writers_of(l, *key);
+    for (uint32_t i = 0; err == OK && i < writers->count; i++) {
         struct undo_item item = {0};
-        if (is_unseen(l, record) && touches_writes_in(&record->plan.touches, key))
-            err = find_replaced(l, record, *key, &item);
+        err = find_replaced(l, l->j->records[writers->places[i]], *key, &item);
         if (item.key.kind && (!first.key.kind || item.key.sub < first.key.sub))
             first = item;
     }

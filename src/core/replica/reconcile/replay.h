@@ -198,6 +198,8 @@ struct apart {
     bool versions;       /* with `cause`: the change has apart_change.versions */
     uint32_t client;     /* with `cause`: a hash of the session that asked for it; or 0 */
     struct apart_task *task; /* with `cause`; NULL: what needs one is impossible */
+    bool (*is_locked)(void *ctx, uint64_t ino); /* by another machine than the author's; or NULL */
+    void *ctx;
 };
 
 /* OK: *out says what became of it; the workspace has grown by that. NEED, as fs_apply. Another
@@ -224,9 +226,12 @@ struct trace;
 enum err version_head(struct workspace *ws, uint64_t ino, struct trace *out);
 /* *ino becomes the inode that it is hidden behind, if there is one. */
 enum err version_shown(struct workspace *ws, uint64_t *ino);
-/* *ino becomes the version that a file which is open on `node` goes on with. `token`: the last
- * change of the contents that was read or written through it. */
-enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token, uint32_t node);
+struct opener {
+    struct stamp token;    /* the last change of the contents that it has read or written */
+    uint32_t node, client; /* the replica that is asked; as apart.client, or 0 */
+};
+/* *ino becomes the version that an open file goes on with. */
+enum err version_of_open(struct workspace *ws, uint64_t *ino, const struct opener *opener);
 
 /* The name of one of the files that go with the set of a change; empty: it has none. */
 struct bytes set_companion(struct arena *arena, const struct apart_change *change, uint32_t which);

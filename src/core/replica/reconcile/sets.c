@@ -138,6 +138,17 @@ enum err has_journal(struct replay *r, const struct link *link, bool *yes)
     return err;
 }
 
+/* An idle connection in WAL mode trusts its page cache, and would overwrite the author's commits. */
+static enum err is_open_elsewhere(struct replay *r, const struct link *database, bool *yes)
+{
+    const struct apart *apart = r->apart;
+    uint64_t log = 0;
+    bool locked = apart->is_locked && apart->is_locked(apart->ctx, database->ino);
+    enum err err = locked ? look_with_end(r, database, "-wal", &log) : OK;
+    *yes |= log != 0;
+    return err;
+}
+
 static enum err is_touched(struct replay *r, uint64_t set, bool *yes)
 {
     struct inode inode;
@@ -160,6 +171,8 @@ static enum err is_touched(struct replay *r, uint64_t set, bool *yes)
         link = (struct link){op->ino, op->name, set};
     if (err == OK || err == ERR_STALE)
         err = locate(r, &link, &at);
+    if (err == OK)
+        err = is_open_elsewhere(r, &at.link, yes);
     return err == OK ? look_beside(r, &at.link, WITH_DATABASE, yes) : err;
 }
 

@@ -125,8 +125,12 @@ enum err version_route_name(struct replay *r, struct link *link)
     struct link named = *link, has, wants;
     struct whereabouts at;
     struct inode inode = {0};
+    uint64_t holder = 0;
     enum err err = version_route(r, &link->ino);
     if (err != OK || link->ino == named.ino)
+        return err;
+    err = look_up(r, named.dir, named.name, &holder);
+    if (err != OK || holder == link->ino)
         return err;
     err = locate(r, &named, &at);
     if (err == OK && at.where == WHERE_HERE)
@@ -417,6 +421,7 @@ enum err version_reroute(struct replay *r, uint64_t known, uint64_t ino)
     put_u64(&c, said ? said->base.time : 0);
     put_u32(&c, said ? said->base.node : 0);
     trace.ino = ino;
+    trace.asker = r->apart->client;
     trace.dir = before.ino == ino ? before.dir : trace.order;
     trace.name = before.ino == ino ? before.name : (struct bytes){base, sizeof base};
     trace_put(r->ws, known, part, &trace);
@@ -440,8 +445,9 @@ enum err version_shown(struct workspace *ws, uint64_t *ino)
     return OK;
 }
 
-enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token, uint32_t node)
+enum err version_of_open(struct workspace *ws, uint64_t *ino, const struct opener *opener)
 {
+    const struct stamp token = opener->token;
     struct trace_list all = {0};
     struct trace head;
     enum err err = version_head(ws, *ino, &head);
@@ -453,8 +459,13 @@ enum err version_of_open(struct workspace *ws, uint64_t *ino, struct stamp token
         struct stamp base = {.time = get_u64(&c)};
         base.node = get_u32(&c);
         bool own = token.node == trace->other.node && token.time <= trace->other.time;
-        bool here = trace->other.node >> 16 == node;
-        if ((own && (here || trace->dir <= token.time)) || (here && same_stamp(token, base))) {
+        bool here = trace->other.node >> 16 == opener->node;
+        bool from_before = token.time <= (base.time ? base.time : 1);
+        /* A mount may have changed its replica, so its own writes count before the replica's. */
+        bool its_side = opener->client && trace->asker == opener->client;
+        bool other_side = opener->client && head.asker == opener->client;
+        if ((own && (here || trace->dir <= token.time)) ||
+            (from_before && (its_side || (here && !other_side)))) {
             *ino = trace->ino;
             break;
         }

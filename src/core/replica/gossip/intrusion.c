@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * intrusion.c: a client of another replica writes the write-ahead log of a database that a client
+ * of this one has open.
+ *
+ * An idle SQLite connection in WAL mode trusts its page cache, so its next commit would overwrite
+ * the other's. If it has written too, the database forks and it goes on with its own version (AP10).
+ * Otherwise it must lose its locks, which makes SQLite fail.
+ */
+#include "core/replica/gossip/private.h"
+#include "core/replica/reconcile/trace.h"
+
+static bool writes_log(const struct apart_change *change)
+{
+    const struct bytes name = change->op.name2;
+    return change->set_file && change->op.code == FS_WRITE && name.len > strlen("-wal") &&
+           !memcmp(name.data + name.len - strlen("-wal"), "-wal", strlen("-wal"));
+}
+
+static bool was_changed_here(const struct journal *j, const struct past *past, uint64_t database)
+{
+    const struct object_key contents = trace_key(database, TRACE_CONTENTS);
+    for (uint32_t i = 0; i < j->count; i++) {
+        const struct record *record = j->records[i];
+        if (record->id.node >> 16 == j->options.node && !past_has(past, record->id) &&
+            touches_writes(&record->plan.touches, &contents))
+            return true;
+    }
+    return false;
+}
+
+void intrusion_check(struct journal *j, const struct update *update,
+                     const struct apart_change *change)
+{
+    const struct journal_options *options = &j->options;
+    if (!options->locker || !writes_log(change))
+        return;
+    INVARIANT(options->break_locks != NULL);
+    uint64_t holder = options->locker(options->ctx, change->set, update->call.session);
+    if (holder && !was_changed_here(j, &update->past, change->set))
+        options->break_locks(options->ctx, holder);
+}
