@@ -33,7 +33,7 @@ void locks_loaded(struct session *session, uint64_t slot);
 /* The file service has nothing against this FS_LOCK: sets the answer. Returns what it rests on;
  * `need` is that of what was read. */
 struct stamp locks_execute(struct call *call, struct stamp need);
-/* request.is_locked, of a call. False where every replica executes it and only one has the locks. */
+/* request.is_locked, of a call. False where all replicas execute it: only one has the locks. */
 bool locks_of_others(void *ctx, uint64_t ino);
 void locks_ask_claim(struct clients *c, const struct session *session);
 /* Of a CLAIMED with locks that another replica gave: no other session has one of them here, nor has

@@ -4,7 +4,7 @@
  * of this one has open.
  *
  * An idle SQLite connection in WAL mode trusts its page cache, so its next commit would overwrite
- * the other's. If it has written too, the database forks and it goes on with its own version (AP10).
+ * the other's. If it has written too, the database forks and it keeps its own version (AP10).
  * Otherwise it must lose its locks, which makes SQLite fail.
  */
 #include "core/replica/gossip/private.h"

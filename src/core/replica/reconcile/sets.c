@@ -138,7 +138,7 @@ enum err has_journal(struct replay *r, const struct link *link, bool *yes)
     return err;
 }
 
-/* An idle connection in WAL mode trusts its page cache, and would overwrite the author's commits. */
+/* An idle connection in WAL mode trusts its page cache, and would overwrite these commits. */
 static enum err is_open_elsewhere(struct replay *r, const struct link *database, bool *yes)
 {
     const struct apart *apart = r->apart;

@@ -82,7 +82,7 @@ static void note_journal(struct replay *r, uint64_t ino, struct bytes name)
 }
 
 /* As the conflict copy of another journal it may have that very name already. It must stop
- * contending then, or it would go to the other side's database when that one's journal is removed. */
+ * contending then, or it would take the other journal's name when that is removed. */
 static enum err put_journal(struct replay *r, struct link *to)
 {
     struct link has, wants;
