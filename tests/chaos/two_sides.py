@@ -16,7 +16,7 @@ SCHEMES = {'offline': ('--contract', 'offline', 'replicas=2'), 'edge': ('--contr
            'available-optimistic': ('replicate=available-optimistic',)}
 VOLUME = 'v'
 MARKS = 'marks'
-RECOVERY_S = 120
+RECOVERY_S = 400 if os.environ.get('PACTFS_SOAK') else 120
 # The longest timeout is that of a session, 1800 times `failover`. The reclaiming of its inodes and the trimming of what it had not
 # seen follow within two minutes. Time passes in steps, so that a connected client can renew its session in between.
 FAILOVER_S = 1
