@@ -68,7 +68,7 @@ static void databases_keep_their_journals(void **state)
          "w d-journal 2;p d b;rm d-journal", "d=bld d~A=ald", NULL},
         {"new logs", "w d old", "w d-wal a", "w d-wal b", "d=old d-wal=b d~A=old d~A-wal=a", NULL},
         {"a log that stays, and one that goes", "w d.db old", "w d.db-wal a",
-         "w d.db-wal b;p d.db b;rm d.db-wal", "d.db=bld d~A.db=old d~A.db-wal=a", NULL},
+         "w d.db-wal b;p d.db b;rm d.db-wal", "d~A.db=old d~A.db-wal=a d.db=bld", NULL},
         {"a shared log", "w d old;w d-wal 0", "a d-wal a", "a d-wal b",
          "d=old d-wal=0b d~A=old d~A-wal=0a", NULL},
         {"a checkpoint", "w d old;w d-wal 0", "p d a;rm d-wal", "a d-wal b",

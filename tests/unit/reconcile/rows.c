@@ -82,7 +82,7 @@ const struct row rows[] = {
     {"save with a backup, and edit", "w f old", "mv f f.bak;w f a", "w f b", "f=b f~A=a", NULL},
     {"save, and save with a backup", "w f old", "s f a", "mv f f.bak;w f b", "f=b f~A=a", NULL},
     {"two saves with a backup, and edit", "w f old", "mv f f.bak;w f a;mv f f.bak;w f c", "w f b",
-     "f.bak=a f=b f~A=c", NULL},
+     "f=b f~A=c f.bak=a", "f=b f~A=a f~A=c"},
     {"save with a backup, and save", "w f old", "mv f f.bak;w f a", "s f b", "f=b f~A=a", NULL},
     {"edit, and edit and backup", "w f old", "w f a", "w f b;mv f f.orig", "f=a f.orig=b", NULL},
     {"a rotated log takes its lines", "w f old", "mv f f.1;w f a", "a f b", "f=a f.1=oldb", NULL},
