@@ -214,6 +214,9 @@ class Circle(Cells):
         with open(os.path.join(sleeper.where, 'open'), 'wb', buffering=0) as file:
             file.write(b'before ')
             os.fsync(file.fileno())
+            # These recall the sleeper's write-back leases. If the writers did that while it is stopped, its session would be ended.
+            self.assertEqual(os.listdir(first.where), ['open'])
+            self.assertEqual(pathlib.Path(first.where, 'open').read_bytes(), b'before ')
             self.addCleanup(sleeper.process.send_signal, signal.SIGCONT)
             self.addCleanup(later.process.send_signal, signal.SIGCONT)
             sleeper.process.send_signal(signal.SIGSTOP)
