@@ -112,7 +112,7 @@ static bool *find_later(const struct journal *j, uint32_t at, const struct touch
     struct touch_filter filter = {0};
     *count = 0;
     touches_add(&all, touches);
-    touch_filter_add(&filter, touches);
+    touch_filter_add(&filter, &all);
     for (uint32_t i = at + 1; i < j->count; i++) {
         const struct record *later = j->records[i];
         if (!later->plan.applied || !touch_filter_may_meet(&filter, &later->plan.touches) ||
@@ -122,8 +122,7 @@ static bool *find_later(const struct journal *j, uint32_t at, const struct touch
         ++*count;
         if (!MUTANT(lazy_undoes_too_little))
             touches_add(&all, &later->plan.touches);
-        touch_filter_add(&filter, &later->plan.touches);
-        touch_filter_add(&filter, all.count == 1 ? &all : &(struct touches){0}); /* everything */
+        touch_filter_add(&filter, &all);
     }
     free(all.list);
     return meets;
