@@ -31,9 +31,8 @@
 #include "core/lock/table.h"
 #include "io/fuse/private.h"
 
-#define GUARD_OWNER LOCK_GUARD_OWNER
-#define GUARD_BYTE  LOCK_END
-#define RETRY_NS    UINT64_C(100000000) /* between two tries for programs that wait */
+#define GUARD_BYTE LOCK_END
+#define RETRY_NS   UINT64_C(100000000) /* between two tries for programs that wait */
 
 enum guard_state {
     GUARD_FREE,
@@ -113,7 +112,7 @@ void shm_guards_free(struct mount *mount)
 static bool guard_lost(const struct shm_guard *guard)
 {
     return agent_lock_lost(guard->mount->agent,
-                           &(struct lock){.ino = guard->ino, .owner = GUARD_OWNER});
+                           &(struct lock){.ino = guard->ino, .owner = LOCK_GUARD_OWNER});
 }
 
 /* places.c may have overwritten the hash. */
@@ -142,7 +141,7 @@ bool shm_refuses_write(struct mount *mount, uint64_t ino, uint64_t file)
 
 static struct lock from_start(uint64_t ino, enum lock_type type, uint64_t last)
 {
-    return (struct lock){.ino = ino, .owner = GUARD_OWNER, .last = last, .type = type};
+    return (struct lock){.ino = ino, .owner = LOCK_GUARD_OWNER, .last = last, .type = type};
 }
 
 /* request->done runs once, maybe at once. */

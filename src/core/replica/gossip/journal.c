@@ -486,7 +486,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
         j->plan.time = update.id.time;
     if (decision)
         j->plan.decided = update.id.time;
-    intrusion_check(j, &update, &change);
+    broken_locks_check(j, &update, &change);
     struct record *record = plan_insert(j, update.id);
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
     j->plan.stepping.seq = 0; /* it may come before that one */

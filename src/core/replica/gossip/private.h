@@ -19,8 +19,8 @@
  *   removed.c  what names that went have left
  *   blob.c     values of any size
  *   journal.c  beginning, committing, forgetting
- *   intrusion.c  locks that another replica's client has broken
  *   give.c     what others are given
+ *   broken_locks.c  locks that another replica's client has not respected
  */
 #ifndef PACTFS_REPLICA_LAZY_PRIVATE_H
 #define PACTFS_REPLICA_LAZY_PRIVATE_H
@@ -191,11 +191,11 @@ enum err commit_decided(struct journal *j, struct workspace *ws, bool *more);
 /* In their order. */
 int record_order(const struct record *a, const struct record *b);
 
-/* --- intrusion.c --- */
+/* --- broken_locks.c --- */
 
 /* Of an update that another replica has made, before it takes effect. */
-void intrusion_check(struct journal *j, const struct update *update,
-                     const struct apart_change *change);
+void broken_locks_check(struct journal *j, const struct update *update,
+                        const struct apart_change *change);
 
 /* --- level.c: LZ8 --- */
 

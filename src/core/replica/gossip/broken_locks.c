@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT
  *
- * intrusion.c: a client of another replica writes the write-ahead log of a database that a client
- * of this one has open.
+ * broken_locks.c: a client of another replica writes the write-ahead log of a database that a
+ * client of this one has locked.
  *
  * An idle SQLite connection in WAL mode trusts its page cache, so its next commit would overwrite
  * the other's. If it has written too, the database forks and it keeps its own version (AP10).
  * Otherwise it must lose its locks, which makes SQLite fail.
+ *
+ * Invariants
+ *   WL1  Locks are broken before the update that violates them takes effect.
+ *   WL2  The update's own session never loses its locks by it.
  */
 #include "core/replica/gossip/private.h"
 #include "core/replica/reconcile/trace.h"
@@ -29,14 +33,15 @@ static bool was_changed_here(const struct journal *j, const struct past *past, u
     return false;
 }
 
-void intrusion_check(struct journal *j, const struct update *update,
-                     const struct apart_change *change)
+void broken_locks_check(struct journal *j, const struct update *update,
+                        const struct apart_change *change)
 {
     const struct journal_options *options = &j->options;
     if (!options->locker || !writes_log(change))
         return;
     INVARIANT(options->break_locks != NULL);
     uint64_t holder = options->locker(options->ctx, change->set, update->call.session);
+    INVARIANT(!holder || holder != update->call.session); /* WL2 */
     if (holder && !was_changed_here(j, &update->past, change->set))
         options->break_locks(options->ctx, holder);
 }
