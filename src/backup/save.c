@@ -124,20 +124,20 @@ static enum err add_run(struct map *map, uint64_t from, uint64_t to)
 
 static enum err add_block(struct map *map, struct cursor *c)
 {
-    uint64_t first = get_u64(c) * BLOCK_CHUNKS, size = map->attr->size;
-    uint32_t chunks = get_u32(c);
+    uint64_t first = get_u64(c) * BLOCK_PAGES, size = map->attr->size;
+    uint32_t pages = get_u32(c);
     bool changed = get_u64(c) > map->save->since;
     enum err err = OK;
-    for (uint32_t i = 0, end; i < BLOCK_CHUNKS && err == OK; i = end) {
-        bool data = chunks >> i & 1;
-        for (end = i + 1; end < BLOCK_CHUNKS && (chunks >> end & 1) == data; end++)
+    for (uint32_t i = 0, end; i < BLOCK_PAGES && err == OK; i = end) {
+        bool data = pages >> i & 1;
+        for (end = i + 1; end < BLOCK_PAGES && (pages >> end & 1) == data; end++)
             ;
         if (!data)
             continue;
-        uint64_t to = (first + end) * CHUNK_SIZE;
+        uint64_t to = (first + end) * PAGE_BYTES;
         err = add_run(map, first + i, first + end);
         if (changed)
-            add_piece(map->save, map->attr->ino, (first + i) * CHUNK_SIZE, to < size ? to : size);
+            add_piece(map->save, map->attr->ino, (first + i) * PAGE_BYTES, to < size ? to : size);
     }
     return err;
 }
@@ -147,7 +147,7 @@ static enum err add_block(struct map *map, struct cursor *c)
 /* Is it to be asked where its data lies, and since when? Else all of it is copied. */
 static bool wants_map(const struct save *save, const struct fs_attr *attr)
 {
-    uint64_t full = (attr->size + CHUNK_SIZE - 1) / CHUNK_SIZE * (CHUNK_SIZE / 512);
+    uint64_t full = (attr->size + PAGE_BYTES - 1) / PAGE_BYTES * (PAGE_BYTES / 512);
     return (attr->mode & TYPE) == FILE_TYPE && attr->size > 0 &&
            (attr->blocks < full || save->since);
 }

@@ -138,15 +138,15 @@ static struct payload *payload_new(struct load *load, size_t len)
     return payload;
 }
 
-/* Lengths and offsets of all sizes, often at or around the edges of chunks and blocks. */
+/* Lengths and offsets of all sizes, often at or around the edges of pages and blocks. */
 static uint32_t some_length(struct load *load)
 {
     switch (load_below(load, 12)) {
     case 0:
-        return CHUNK_SIZE * (1 + load_below(load, 8));
+        return PAGE_BYTES * (1 + load_below(load, 8));
     case 1:
     case 2:
-        return 1 + load_below(load, 3 * CHUNK_SIZE);
+        return 1 + load_below(load, 3 * PAGE_BYTES);
     case 3:
         return 1 + load_below(load, 180000);
     case 4:
@@ -163,13 +163,13 @@ static uint64_t some_offset(struct load *load)
     case 1:
         return 0;
     case 2:
-        return (uint64_t)CHUNK_SIZE * load_below(load, 64);
+        return (uint64_t)PAGE_BYTES * load_below(load, 64);
     case 3:
-        return BLOCK_SIZE * (1 + load_below(load, 3)) - load_below(load, 3 * CHUNK_SIZE);
+        return BLOCK_SIZE * (1 + load_below(load, 3)) - load_below(load, 3 * PAGE_BYTES);
     case 4:
         return load_random(load) % (UINT64_C(8) << 20);
     default:
-        return load_below(load, 5 * CHUNK_SIZE);
+        return load_below(load, 5 * PAGE_BYTES);
     }
 }
 

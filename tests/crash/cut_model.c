@@ -13,9 +13,9 @@
 
 /* --- digests --- */
 
-static uint64_t seed_of(const struct object_key *key, uint32_t chunk)
+static uint64_t seed_of(const struct object_key *key, uint32_t page)
 {
-    uint64_t name[] = {key->kind, key->ino, key->sub, chunk};
+    uint64_t name[] = {key->kind, key->ino, key->sub, page};
     return checksum64(name, sizeof name, 1);
 }
 
@@ -24,9 +24,9 @@ uint64_t digest_value(const struct object_key *key, struct bytes value)
     return checksum64(value.data, value.len, seed_of(key, UINT32_MAX));
 }
 
-uint64_t digest_chunk(const struct object_key *block, uint32_t chunk, const uint8_t *data)
+uint64_t digest_page(const struct object_key *block, uint32_t page, const uint8_t *data)
 {
-    return checksum64(data, CHUNK_SIZE, seed_of(block, chunk));
+    return checksum64(data, PAGE_BYTES, seed_of(block, page));
 }
 
 static uint64_t digest_item(const struct model_item *item)
@@ -34,9 +34,9 @@ static uint64_t digest_item(const struct model_item *item)
     uint64_t digest = 0;
     if (!object_kind_is_block(item->key.kind))
         return digest_value(&item->key, item->value);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++)
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
         if (item->data[i])
-            digest += digest_chunk(&item->key, i, item->data[i]);
+            digest += digest_page(&item->key, i, item->data[i]);
     return digest;
 }
 
@@ -83,7 +83,7 @@ static struct model_item *find_or_make(struct model *model, const struct object_
 
 static void item_free(struct model_item *item)
 {
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++)
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
         free(item->data[i]);
     free((void *)(uintptr_t)item->value.data);
     free(item);
@@ -105,19 +105,19 @@ static struct object_version version_of(const struct model_item *item)
 {
     if (!item)
         return (struct object_version){.stamp = STAMP_ZERO};
-    return (struct object_version){item->stamp, true, item->value, item->chunks};
+    return (struct object_version){item->stamp, true, item->value, item->pages};
 }
 
 /* --- answering needs --- */
 
-static void supply_chunks(struct model *model, const struct ws_need *need)
+static void supply_pages(struct model *model, const struct ws_need *need)
 {
-    uint8_t *buf = allocated(calloc(need->count, CHUNK_SIZE));
+    uint8_t *buf = allocated(calloc(need->count, PAGE_BYTES));
     const struct model_item *item = find(model, &need->key);
     for (uint32_t i = 0; item && i < need->count; i++)
         if (item->data[need->first + i])
-            memcpy(buf + (size_t)i * CHUNK_SIZE, item->data[need->first + i], CHUNK_SIZE);
-    ws_supply_chunks(&model->ws, need->key, need->first, need->count, buf);
+            memcpy(buf + (size_t)i * PAGE_BYTES, item->data[need->first + i], PAGE_BYTES);
+    ws_supply_pages(&model->ws, need->key, need->first, need->count, buf);
     free(buf);
 }
 
@@ -150,8 +150,8 @@ static void supply_all(struct model *model)
             version = version_of(find(model, &need.key));
             ws_supply(&model->ws, need.key, &version);
             break;
-        case WS_NEED_CHUNKS:
-            supply_chunks(model, &need);
+        case WS_NEED_PAGES:
+            supply_pages(model, &need);
             break;
         case WS_NEED_SCAN:
             supply_scan(model, &need);
@@ -163,20 +163,19 @@ static void supply_all(struct model *model)
 
 /* --- applying write sets --- */
 
-static void set_chunk(struct model *model, struct model_item *item, uint32_t chunk,
-                      struct bytes data)
+static void set_page(struct model *model, struct model_item *item, uint32_t page, struct bytes data)
 {
-    if (item->data[chunk])
-        model->digest -= digest_chunk(&item->key, chunk, item->data[chunk]);
-    free(item->data[chunk]);
-    item->data[chunk] = NULL;
-    item->chunks &= ~(UINT32_C(1) << chunk);
+    if (item->data[page])
+        model->digest -= digest_page(&item->key, page, item->data[page]);
+    free(item->data[page]);
+    item->data[page] = NULL;
+    item->pages &= ~(UINT32_C(1) << page);
     if (!data.len)
         return;
-    item->data[chunk] = allocated(calloc(1, CHUNK_SIZE));
-    memcpy(item->data[chunk], data.data, data.len);
-    item->chunks |= UINT32_C(1) << chunk;
-    model->digest += digest_chunk(&item->key, chunk, item->data[chunk]);
+    item->data[page] = allocated(calloc(1, PAGE_BYTES));
+    memcpy(item->data[page], data.data, data.len);
+    item->pages |= UINT32_C(1) << page;
+    model->digest += digest_page(&item->key, page, item->data[page]);
 }
 
 static void apply_write(struct model *model, const struct write *write)
@@ -197,14 +196,14 @@ static void apply_write(struct model *model, const struct write *write)
         model->digest += digest_item(item);
         return;
     }
-    for (uint32_t i = 0; i < write->chunks; i++) {
+    for (uint32_t i = 0; i < write->pages; i++) {
         struct bytes data = {NULL, 0};
-        size_t at = (size_t)i * CHUNK_SIZE;
-        if (write->action == WRITE_CHUNKS && at < write->value.len) {
+        size_t at = (size_t)i * PAGE_BYTES;
+        if (write->action == WRITE_PAGES && at < write->value.len) {
             size_t rest = write->value.len - at;
-            data = (struct bytes){write->value.data + at, rest < CHUNK_SIZE ? rest : CHUNK_SIZE};
+            data = (struct bytes){write->value.data + at, rest < PAGE_BYTES ? rest : PAGE_BYTES};
         }
-        set_chunk(model, item, write->first_chunk + i, data);
+        set_page(model, item, write->first_page + i, data);
     }
 }
 
@@ -245,11 +244,11 @@ void model_gather(struct model *model, uint8_t *into)
         INVARIANT(piece->type == FS_PIECE_HOLE || item != NULL);
         for (uint32_t done = 0, n; done < piece->length; done += n, into += n) {
             uint32_t at = piece->offset + done, left = piece->length - done;
-            const uint8_t *chunk =
-                piece->type == FS_PIECE_STORE ? item->data[at / CHUNK_SIZE] : NULL;
-            n = CHUNK_SIZE - at % CHUNK_SIZE < left ? CHUNK_SIZE - at % CHUNK_SIZE : left;
-            if (chunk)
-                memcpy(into, chunk + at % CHUNK_SIZE, n);
+            const uint8_t *page =
+                piece->type == FS_PIECE_STORE ? item->data[at / PAGE_BYTES] : NULL;
+            n = PAGE_BYTES - at % PAGE_BYTES < left ? PAGE_BYTES - at % PAGE_BYTES : left;
+            if (page)
+                memcpy(into, page + at % PAGE_BYTES, n);
             else
                 memset(into, 0, n);
         }

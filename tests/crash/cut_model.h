@@ -3,7 +3,7 @@
  * cut_model.h: a volume that never crashes: plain memory under the file service, with a digest of
  * everything in it.
  *
- * The digest of a volume is the sum of the digests of its objects (of a block: of its chunks), so
+ * The digest of a volume is the sum of the digests of its objects (of a block: of its pages), so
  * it follows each write without looking at the rest, and does not depend on how it was reached.
  */
 #ifndef PACTFS_TESTS_CRASH_CUT_MODEL_H
@@ -16,8 +16,8 @@ struct model_item {
     struct object_key key;
     struct stamp stamp;
     struct bytes value;
-    uint32_t chunks;
-    uint8_t *data[BLOCK_CHUNKS];
+    uint32_t pages;
+    uint8_t *data[BLOCK_PAGES];
 };
 
 struct model {
@@ -30,7 +30,7 @@ struct model {
 };
 
 uint64_t digest_value(const struct object_key *key, struct bytes value);
-uint64_t digest_chunk(const struct object_key *block, uint32_t chunk, const uint8_t *data);
+uint64_t digest_page(const struct object_key *block, uint32_t page, const uint8_t *data);
 
 void model_init(struct model *model, uint64_t salt);
 void model_free(struct model *model);

@@ -18,7 +18,7 @@
 
 struct found_block {
     struct object_key key;
-    uint32_t chunks;
+    uint32_t pages;
 };
 
 struct reading {
@@ -51,7 +51,7 @@ static bool on_object(void *ctx, const struct object_key *key, const struct obje
         reading->blocks = realloc(reading->blocks, reading->room * sizeof *reading->blocks);
         INVARIANT(reading->blocks != NULL);
     }
-    reading->blocks[reading->count++] = (struct found_block){*key, version->chunks};
+    reading->blocks[reading->count++] = (struct found_block){*key, version->pages};
     return true;
 }
 
@@ -75,12 +75,12 @@ static bool block_settled(void *ctx)
 static void digest_block(struct reading *reading, const struct found_block *block,
                          const uint8_t *data)
 {
-    static const uint8_t zeros[CHUNK_SIZE];
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        const uint8_t *chunk = data + (size_t)i * CHUNK_SIZE;
-        if (block->chunks >> i & 1)
-            reading->out->digest += digest_chunk(&block->key, i, chunk);
-        else if (memcmp(chunk, zeros, CHUNK_SIZE) != 0)
+    static const uint8_t zeros[PAGE_BYTES];
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        const uint8_t *page = data + (size_t)i * PAGE_BYTES;
+        if (block->pages >> i & 1)
+            reading->out->digest += digest_page(&block->key, i, page);
+        else if (memcmp(page, zeros, PAGE_BYTES) != 0)
             cut_fail("a hole in block %" PRIu64 "/%" PRIu64 " has data", block->key.ino,
                      block->key.sub);
     }

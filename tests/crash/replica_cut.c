@@ -366,7 +366,7 @@ static void take_object(struct life *l, const struct object_key *key, bool absen
     for (uint32_t i = 0; i < BLOCKS; i++) {
         struct object_key block = world_block(i);
         if (object_key_equal(&block, key))
-            memcpy(now->chunk[i], source->chunk[i], sizeof now->chunk[i]);
+            memcpy(now->page[i], source->page[i], sizeof now->page[i]);
     }
 }
 

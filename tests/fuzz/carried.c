@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 size_t fuzz_seed(unsigned number, uint8_t *out)
 {
-    static const uint8_t text[CHUNK_SIZE + 1] = "text";
+    static const uint8_t text[PAGE_BYTES + 1] = "text";
     struct object_version version = {.stamp = {5, 1}, .present = true, .value = {text, 9}};
     struct ws_need range = {
         .type = WS_NEED_SCAN, .key = {OBJECT_DIRENT, 1, 0}, .from = 5, .to = 900, .limit = 2};
@@ -44,8 +44,8 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
     enum err err = ws_get(&ws, inode, &version);
     INVARIANT(err == OK);
     ws_put(&ws, inode, (struct bytes){text, 20});
-    ws_write_chunks(&ws, (struct object_key){OBJECT_BLOCK, 7, 3}, 30,
-                    (struct bytes){text, sizeof text}, NULL);
+    ws_write_pages(&ws, (struct object_key){OBJECT_BLOCK, 7, 3}, 30,
+                   (struct bytes){text, sizeof text}, NULL);
     struct bytes seed = carried_pack(&what, &ws);
     memcpy(out, seed.data, seed.len);
     size_t len = seed.len;

@@ -70,14 +70,14 @@ static struct bytes made_inode(struct arena *arena, struct cursor *in)
 
     inode.nlink = claim(in);
     inode.size = (uint64_t)get_u8(in) * 5000;
-    inode.chunks = claim(in) % 1024;
+    inode.pages = claim(in) % 1024;
     inode.entries = claim(in);
     inode.parent = get_u8(in) % 4;
     inode.xattr_bytes = get_u8(in);
     inode.xattr_names = get_u8(in);
     inode.flags = get_u8(in) % 4;
-    if (inode.chunks > inode.size / CHUNK_SIZE)
-        inode.chunks = inode.size / CHUNK_SIZE;
+    if (inode.pages > inode.size / PAGE_BYTES)
+        inode.pages = inode.size / PAGE_BYTES;
     if (inode_is_dir(&inode) && (type & 16))
         inode.acl_default = (struct bytes){acl, sizeof acl};
     return inode_encode(arena, &inode);
@@ -147,13 +147,13 @@ static struct object_version next_version(struct workspace *ws, struct cursor *i
         version.value = next_value(in);
     version.present = version.value.len > 0;
     if (object_kind_is_block(kind)) {
-        memcpy(&version.chunks,
+        memcpy(&version.pages,
                version.value.len >= 4 ? version.value.data : (const uint8_t *)"\1\0\0", 4);
         version.value = (struct bytes){NULL, 0};
-        version.present = version.present && version.chunks != 0;
+        version.present = version.present && version.pages != 0;
     }
     if (!version.present)
-        version.chunks = 0;
+        version.pages = 0;
     return version;
 }
 
@@ -180,7 +180,7 @@ static void supply_scan(struct workspace *ws, const struct ws_need *need, struct
 
 static void supply(struct workspace *ws, struct cursor *in)
 {
-    static const uint8_t chunks[BLOCK_SIZE];
+    static const uint8_t pages[BLOCK_SIZE];
 
     for (uint32_t i = 0; i < ws->need_count; i++) {
         struct ws_need need = ws->needs[i];
@@ -189,8 +189,8 @@ static void supply(struct workspace *ws, struct cursor *in)
             struct object_version version = next_version(ws, in, need.key.kind);
 
             ws_supply(ws, need.key, &version);
-        } else if (need.type == WS_NEED_CHUNKS) {
-            ws_supply_chunks(ws, need.key, need.first, need.count, chunks);
+        } else if (need.type == WS_NEED_PAGES) {
+            ws_supply_pages(ws, need.key, need.first, need.count, pages);
         } else {
             supply_scan(ws, &need, in);
         }

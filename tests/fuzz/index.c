@@ -12,14 +12,14 @@
 
 static void look_at(const struct version *version)
 {
-    uint32_t sum = version_chunks(version);
+    uint32_t sum = version_pages(version);
 
     for (size_t i = 0; i < version->value.len; i++)
         sum += version->value.data[i];
     INVARIANT(version->value.len <= OBJECT_VALUE_MAX);
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++)
-        if (version->chunks[i].state == CHUNK_DATA)
-            INVARIANT(version->chunks[i].len >= 1 && version->chunks[i].len <= CHUNK_SIZE);
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (version->pages[i].state == PAGE_DATA)
+            INVARIANT(version->pages[i].len >= 1 && version->pages[i].len <= PAGE_BYTES);
     (void)sum;
 }
 
@@ -31,7 +31,7 @@ static void round_trip(const struct object_key *key, struct stamp stamp, const s
     size_t len = index_value_encode(key, a, out);
 
     INVARIANT(index_value_decode(key, stamp, (struct bytes){out, len}, &b) == OK);
-    INVARIANT(version_chunks(a) == version_chunks(&b));
+    INVARIANT(version_pages(a) == version_pages(&b));
     INVARIANT(index_value_encode(key, &b, again) == len && memcmp(out, again, len) == 0);
 }
 
@@ -85,16 +85,16 @@ static size_t block_seed(uint8_t *out, bool dense)
     const struct object_key key = {OBJECT_BLOCK, 5, 3};
     struct version v = {.stamp = {777, 1}, .block = true, .oldest = 1};
 
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        struct chunk *c = &v.chunks[i];
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        struct page *c = &v.pages[i];
 
         if (!dense && i % 3 == 2)
             continue;
-        c->state = dense || i % 3 != 1 ? CHUNK_DATA : i % 2 ? CHUNK_HOLE : CHUNK_ELSEWHERE;
-        c->place = (struct place){2, 8192 + i * CHUNK_SIZE};
+        c->state = dense || i % 3 != 1 ? PAGE_DATA : i % 2 ? PAGE_HOLE : PAGE_ELSEWHERE;
+        c->place = (struct place){2, 8192 + i * PAGE_BYTES};
         c->stamp = (struct stamp){dense ? 700 : 700 + i, 1};
-        c->len = c->state == CHUNK_DATA ? (dense ? CHUNK_SIZE : 100) : 0;
-        c->sum = c->state == CHUNK_DATA ? i : 0;
+        c->len = c->state == PAGE_DATA ? (dense ? PAGE_BYTES : 100) : 0;
+        c->sum = c->state == PAGE_DATA ? i : 0;
     }
     return seed_of(out, &key, &v);
 }

@@ -25,11 +25,11 @@ static void look_at(void *ctx, const struct entry *entry)
     INVARIANT(entry->key.kind > OBJECT_NONE && entry->key.kind < OBJECT_KIND_COUNT);
     for (size_t i = 0; i < entry->value.len; i++)
         totals->bytes += entry->value.data[i];
-    if (entry->action != WRITE_CHUNKS)
+    if (entry->action != WRITE_PAGES)
         return;
-    INVARIANT(entry_chunks(entry) >= 1);
-    INVARIANT(entry->first_chunk + entry_chunks(entry) <= BLOCK_CHUNKS);
-    for (uint32_t i = 0; i < entry_chunks(entry); i++)
+    INVARIANT(entry_pages(entry) >= 1);
+    INVARIANT(entry->first_page + entry_pages(entry) <= BLOCK_PAGES);
+    for (uint32_t i = 0; i < entry_pages(entry); i++)
         totals->bytes += entry->sums[i];
     totals->payload += entry->length;
 }
@@ -90,17 +90,17 @@ static size_t record_seed(uint8_t *out, bool moved)
         {.action = WRITE_DELETE, .key = {OBJECT_DIRENT, 5, 99}, .stamp = stamp},
         {.action = WRITE_PUNCH,
          .key = {OBJECT_BLOCK, 5, 1},
-         .first_chunk = 3,
+         .first_page = 3,
          .length = 4,
          .stamp = stamp},
         {.action = WRITE_ELSEWHERE,
          .key = {OBJECT_BLOCK, 5, 1},
-         .first_chunk = 7,
+         .first_page = 7,
          .length = 2,
          .stamp = stamp},
-        {.action = WRITE_CHUNKS,
+        {.action = WRITE_PAGES,
          .key = {OBJECT_BLOCK, 5, 2},
-         .first_chunk = 30,
+         .first_page = 30,
          .length = 5000,
          .sums = sums,
          .stamp = stamp},

@@ -14,7 +14,7 @@ static void look_at(void *ctx, const struct write *write)
 {
     uint64_t *sum = ctx;
     INVARIANT(write->key.kind > OBJECT_NONE && write->key.kind < OBJECT_SESSION);
-    INVARIANT(write->first_chunk + write->chunks <= BLOCK_CHUNKS || write->action == WRITE_PUT ||
+    INVARIANT(write->first_page + write->pages <= BLOCK_PAGES || write->action == WRITE_PUT ||
               write->action == WRITE_DELETE);
     for (size_t i = 0; i < write->value.len; i++)
         *sum += write->value.data[i];
@@ -38,16 +38,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 size_t fuzz_seed(unsigned number, uint8_t *out)
 {
-    static const uint8_t text[CHUNK_SIZE + 1] = "text";
+    static const uint8_t text[PAGE_BYTES + 1] = "text";
     static struct write writes[] = {
         {.action = WRITE_PUT, .key = {OBJECT_INODE, 7, 0}, .value = {text, 50}},
         {.action = WRITE_DELETE, .key = {OBJECT_DIRENT, 7, 99}},
-        {.action = WRITE_CHUNKS,
+        {.action = WRITE_PAGES,
          .key = {OBJECT_BLOCK, 7, 3},
          .value = {text, sizeof text},
-         .first_chunk = 30,
-         .chunks = 2},
-        {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 4}, .chunks = 32},
+         .first_page = 30,
+         .pages = 2},
+        {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 4}, .pages = 32},
     };
     struct write_set all = {writes, sizeof writes / sizeof *writes};
     struct staged staged = {.state = PARTICIPANT_PREPARED, .count = 2, .self = 1, .groups = 4};

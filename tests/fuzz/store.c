@@ -103,18 +103,18 @@ static void wait_for(struct sim *sim, bool *done)
 static void write_objects(struct sim *sim, struct store *store)
 {
     struct stamp stamp = store_last_stamp(store);
-    uint8_t bytes[3 * CHUNK_SIZE];
+    uint8_t bytes[3 * PAGE_BYTES];
     struct waiting w = {.sync.done = synced};
 
     for (uint32_t i = 0; i < OBJECTS; i++) {
         uint64_t lsn;
         struct write writes[2] = {
             {.action = WRITE_PUT, .key = small_key(i), .value = {bytes, 50 + i}},
-            {.action = WRITE_CHUNKS,
+            {.action = WRITE_PAGES,
              .key = block_key(i),
              .value = {bytes, sizeof bytes - 9 * i},
-             .first_chunk = i,
-             .chunks = 3}};
+             .first_page = i,
+             .pages = 3}};
 
         memset(bytes, filling(i), sizeof bytes);
         stamp.time++;

@@ -324,7 +324,7 @@ ONLY = {
     'write_set_loses_holes': 'cut',   # holes
     'punch_too_much': 'cut',
     'link_keeps_mark': 'cut',         # files made without a name
-    'write_cuts_chunk': 'cut',        # writes into the middle
+    'write_cuts_page': 'cut',        # writes into the middle
     'truncate_keeps_tail': 'cut',     # files cut and grown
 }
 # Of a group that multicasts.

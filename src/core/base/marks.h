@@ -68,7 +68,7 @@
     X(recovery_index_damaged, "a damaged index was made again from the log")                    \
     /* cleaning */                                                                              \
     X(cleaner_moved_value, "a value was moved")                                                 \
-    X(cleaner_moved_chunks, "chunks of a block were moved")                                     \
+    X(cleaner_moved_pages, "pages of a block were moved")                                       \
     X(cleaner_moved_deletion, "a deletion was moved: older bytes may still be in the log")      \
     X(cleaner_took_deletion_along,                                                              \
       "an old version was moved, and the deletion that hides it with it")                       \
@@ -85,15 +85,15 @@
     X(read_from_memory, "bytes were read that were not in a file yet")                          \
     X(read_later, "a read waited for the disk")                                                 \
     X(read_partly_at_hand, "the kernel had only the first part of a read at hand")              \
-    X(read_part_of_chunk, "a part of a chunk was read, by way of the whole chunk")              \
-    X(read_refused, "a chunk did not match its checksum and was refused")                       \
+    X(read_part_of_page, "a part of a page was read, by way of the whole page")                 \
+    X(read_refused, "a page did not match its checksum and was refused")                        \
     X(tail_waited, "a tail met a record of which only a part was in the file")                  \
     X(lookup_frozen, "an answer came from the overlay that a checkpoint is writing")            \
     X(lookup_hidden, "an entry of the index on disk was hidden by memory")                      \
     X(commit_abolished, "a commit met a deletion of a past that was given up")                  \
     X(apply_moved, "a replay or the cleaner put a version at a later place")                    \
     /* the replica manager */                                                                   \
-    X(fetch_later, "an operation waited for chunks to be read")                                 \
+    X(fetch_later, "an operation waited for pages to be read")                                  \
     X(conflict_rerun, "what an operation had read was changed meanwhile; it ran again")         \
     X(conflict_alone, "an operation that lost too often was left alone")                        \
     X(conflict_waited, "an operation waited for the one that was alone")                        \
@@ -111,14 +111,14 @@
     X(rename_same_file, "a rename met two names of one file")                                   \
     X(rename_into_itself, "a directory was to be moved below itself")                           \
     X(read_hole_and_data, "a read met both a hole and data")                                    \
-    X(write_over_edges, "a write began and ended inside chunks, with old bytes behind it")      \
-    X(write_into_hole, "a part of a chunk was written where a hole was")                        \
+    X(write_over_edges, "a write began and ended inside pages, with old bytes behind it")       \
+    X(write_into_hole, "a part of a page was written where a hole was")                         \
     X(setattr_changes_nothing, "attributes were set to what they were, within a tick")          \
-    X(truncate_inside_chunk, "a file was cut inside a chunk")                                   \
-    X(zero_inside_chunk, "zeros were made inside a single chunk")                               \
+    X(truncate_inside_page, "a file was cut inside a page")                                     \
+    X(zero_inside_page, "zeros were made inside a single page")                                 \
     X(zero_whole_block, "all that was left of a block became a hole")                           \
     X(copy_hole, "a hole was copied as a hole")                                                 \
-    X(copy_apart, "bytes were copied between different places of their chunks")                 \
+    X(copy_apart, "bytes were copied between different places of their pages")                  \
     X(xattr_long, "a long attribute value went into a block")                                   \
     /* primary copy */                                                                          \
     X(election, "a replica asked the others for their votes")                                   \

@@ -74,8 +74,8 @@
     /* the index, reading and cleaning */                                                          \
     X(lookup_skips_frozen, "lookups pass over the overlay that a checkpoint is writing")           \
     X(walk_skips_memory, "scans pass over what only memory has")                                   \
-    X(apply_loses_chunk, "the last chunk of a longer write is not put into the index")             \
-    X(read_unchecked, "chunks are served whatever their checksum says")                            \
+    X(apply_loses_page, "the last page of a longer write is not put into the index")               \
+    X(read_unchecked, "pages are served whatever their checksum says")                             \
     X(cleaner_forgets_live, "the cleaner forgets objects that still exist")                        \
     X(cleaner_forgets_deletions, "the cleaner forgets deletions while old bytes are there")        \
     X(cleaner_leaves_deletion, "a moved old version lies behind the deletion that hides it")       \
@@ -114,9 +114,9 @@
     X(link_keeps_mark, "a file without a name that is given one stays marked as an orphan")        \
     X(reclaim_leaves_data, "an orphan's data stay behind")                                         \
     X(append_at_offset, "O_APPEND writes at the offset that came with the request")                \
-    X(write_cuts_chunk, "a write inside a chunk loses the bytes behind it")                        \
+    X(write_cuts_page, "a write inside a page loses the bytes behind it")                          \
     X(truncate_keeps_tail, "a file that is cut and grown again shows the old bytes")               \
-    X(punch_too_much, "a hole takes one chunk more than it should")                                \
+    X(punch_too_much, "a hole takes one page more than it should")                                 \
     X(read_wrong_block, "a read that enters a second block gets the first one again")              \
     X(listing_loses_name, "a listing leaves out the last of several names")                        \
     /* primary copy: views, leases, agreement, requests, repair */                                 \

@@ -16,7 +16,7 @@ static struct bytes encode(struct arena *arena, const struct ws_scan *scan)
     struct cursor c = cursor_over(out, len);
     for (uint32_t i = 0; i < scan->count; i++) {
         put_u64(&c, scan->found[i].key.sub);
-        put_u32(&c, scan->found[i].version.chunks);
+        put_u32(&c, scan->found[i].version.pages);
         put_u64(&c, scan->found[i].version.stamp.time);
     }
     return (struct bytes){out, len};

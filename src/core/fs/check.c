@@ -77,7 +77,7 @@ static void on_inode(struct fs_check *check, uint64_t ino, struct bytes value)
     node *n = append(check);
     n->ino = ino;
     n->size = inode.size;
-    n->chunks = inode.chunks;
+    n->pages = inode.pages;
     n->parent = inode.parent;
     n->entries = inode.entries;
     n->xattr_bytes = inode.xattr_bytes;
@@ -155,7 +155,7 @@ static void on_xattrs(struct fs_check *check, const struct object_key *key, stru
             check_report(check, "inode %" PRIu64 ": an attribute is not where its hash says",
                          n->ino);
         n->found_xattr_bytes += x->name.len + xattr_length(x);
-        n->long_chunks += (x->long_length + CHUNK_SIZE - 1) / CHUNK_SIZE;
+        n->long_pages += (x->long_length + PAGE_BYTES - 1) / PAGE_BYTES;
     }
 }
 
@@ -165,7 +165,7 @@ static void on_block(struct fs_check *check, const struct object_key *key, uint3
         return; /* what replica control keeps (replica/gossip/blob.c) */
     node *n = check_find(check, key->ino);
     check->blocks++;
-    check->chunks += ws_count_chunks(mask);
+    check->pages += ws_count_pages(mask);
     if (!n || (n->mode & FS_TYPE) != FS_REG) {
         check_report(check, "block %" PRIu64 "/%" PRIu64 " belongs to no file", key->ino, key->sub);
         return;
@@ -174,21 +174,21 @@ static void on_block(struct fs_check *check, const struct object_key *key, uint3
         check_report(check, "block %" PRIu64 "/%" PRIu64 " is empty", key->ino, key->sub);
         return;
     }
-    uint64_t last = key->sub * BLOCK_CHUNKS + 31 - (uint32_t)__builtin_clz(mask);
-    if (key->sub > FS_FILE_MAX / BLOCK_SIZE || last * CHUNK_SIZE >= n->size)
+    uint64_t last = key->sub * BLOCK_PAGES + 31 - (uint32_t)__builtin_clz(mask);
+    if (key->sub > FS_FILE_MAX / BLOCK_SIZE || last * PAGE_BYTES >= n->size)
         check_report(check,
                      "block %" PRIu64 "/%" PRIu64 " has data behind the end of the file (%" PRIu64
                      " bytes)",
                      key->ino, key->sub, n->size);
-    n->found_chunks += ws_count_chunks(mask);
+    n->found_pages += ws_count_pages(mask);
 }
 
 static void on_long_value(struct fs_check *check, const struct object_key *key, uint32_t mask)
 {
     node *n = check_find(check, key->ino);
-    uint32_t chunks = ws_count_chunks(mask);
-    if (n && n->long_chunks >= chunks)
-        n->long_chunks -= chunks;
+    uint32_t pages = ws_count_pages(mask);
+    if (n && n->long_pages >= pages)
+        n->long_pages -= pages;
     else
         check_report(check, "inode %" PRIu64 ": an attribute's value without the attribute",
                      key->ino);
@@ -235,14 +235,14 @@ void fs_check_object(struct fs_check *check, const struct object_key *key,
         on_xattrs(check, key, version->value);
         break;
     case OBJECT_BLOCK:
-        on_block(check, key, version->chunks);
+        on_block(check, key, version->pages);
         break;
     case OBJECT_ORPHAN:
         if (key->ino == 0)
             on_orphan(check, key->sub);
         break;
     case OBJECT_XATTR_DATA:
-        on_long_value(check, key, version->chunks);
+        on_long_value(check, key, version->pages);
         break;
     case OBJECT_SESSION:
         on_record(check, key, version->value);
@@ -278,16 +278,16 @@ static void check_counts(struct fs_check *check, const node *n)
     if (n->entries != n->found_entries)
         check_report(check, "directory %" PRIu64 " says %" PRIu64 " names; it has %" PRIu64, n->ino,
                      n->entries, n->found_entries);
-    if (n->chunks != n->found_chunks)
-        check_report(check, "file %" PRIu64 " says %" PRIu64 " chunks; it has %" PRIu64, n->ino,
-                     n->chunks, n->found_chunks);
+    if (n->pages != n->found_pages)
+        check_report(check, "file %" PRIu64 " says %" PRIu64 " pages; it has %" PRIu64, n->ino,
+                     n->pages, n->found_pages);
     if (n->xattr_bytes != n->found_xattr_bytes)
         check_report(check,
                      "inode %" PRIu64 " says %" PRIu64 " bytes of attributes; it has %" PRIu64,
                      n->ino, n->xattr_bytes, n->found_xattr_bytes);
-    if (n->long_chunks)
-        check_report(check, "inode %" PRIu64 ": attributes lack %" PRIu32 " chunks of their values",
-                     n->ino, n->long_chunks);
+    if (n->long_pages)
+        check_report(check, "inode %" PRIu64 ": attributes lack %" PRIu32 " pages of their values",
+                     n->ino, n->long_pages);
 }
 
 /* Follows parents from `n` until something known; then all on the way are known too. */

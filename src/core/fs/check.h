@@ -13,7 +13,7 @@
  *
  * What is checked: every object can be decoded and belongs to an inode; every name lies in the
  * bucket of its hash, and leads to an inode of the type it says; link counts, entry counts,
- * parents, chunk counts and attribute totals are exact, and so is what users and directories use;
+ * parents, page counts and attribute totals are exact, and so is what users and directories use;
  * no data lies behind the end of a file; every directory can be reached from the root; what has no
  * name has an orphan mark, and nothing else has one. While a transaction is being prepared or
  * carried out a replica may have a part of its changes: then only the objects themselves are
@@ -33,7 +33,7 @@ struct fs_check {
     const struct fs_volume *volume;
     void (*problem)(void *ctx, const char *sentence); /* the sentence is valid during the call */
     void *ctx;
-    uint64_t problems, inodes, names, blocks, chunks, orphans;
+    uint64_t problems, inodes, names, blocks, pages, orphans;
     uint64_t unfinished; /* transactions that are under way: what hangs together is not checked */
     /* private */
     struct fs_check_node *nodes; /* in order of inode number */

@@ -11,12 +11,12 @@
 enum reach { REACH_UNKNOWN, REACH_WALKING, REACH_ROOT, REACH_NOWHERE };
 
 struct fs_check_node {
-    uint64_t ino, size, chunks, parent, entries, xattr_bytes, tree;
+    uint64_t ino, size, pages, parent, entries, xattr_bytes, tree;
     uint32_t mode, nlink, uid, gid;
     /* what was found */
-    uint64_t found_chunks, found_entries, found_xattr_bytes;
+    uint64_t found_pages, found_entries, found_xattr_bytes;
     uint32_t names, subdirs;
-    uint32_t long_chunks; /* of attributes that lie in blocks, less the chunks found */
+    uint32_t long_pages; /* of attributes that lie in blocks, less the pages found */
     bool marked;
     bool stray;
     bool mixed; /* something in it counts for another limit */

@@ -101,7 +101,7 @@ static void count_for(struct fs_check *check, enum quota_type type, uint64_t id,
                      n->ino, type_name(type), id);
         return;
     }
-    a->found.chunks += n->chunks;
+    a->found.pages += n->pages;
     a->found.files++;
 }
 
@@ -125,9 +125,9 @@ static void judge_account(struct fs_check *check, const struct fs_check_account 
     const char *name = type_name(a->account.type);
     if (owner && check->head.ending)
         return; /* what is left of uses goes */
-    if (a->use.chunks != a->found.chunks)
-        check_report(check, "%s %" PRIu64 " uses %" PRIu64 " chunks, it is said; it is %" PRIu64,
-                     name, a->account.id, a->use.chunks, a->found.chunks);
+    if (a->use.pages != a->found.pages)
+        check_report(check, "%s %" PRIu64 " uses %" PRIu64 " pages, it is said; it is %" PRIu64,
+                     name, a->account.id, a->use.pages, a->found.pages);
     if (a->use.files != a->found.files)
         check_report(check, "%s %" PRIu64 " has %" PRIu64 " files, it is said; it is %" PRIu64,
                      name, a->account.id, a->use.files, a->found.files);

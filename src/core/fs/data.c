@@ -18,7 +18,7 @@ static uint64_t least(uint64_t a, uint64_t b)
 /* Bits [from, to) of a block's mask. */
 static uint32_t mask_between(uint32_t from, uint32_t to)
 {
-    INVARIANT(from <= to && to <= BLOCK_CHUNKS);
+    INVARIANT(from <= to && to <= BLOCK_PAGES);
     uint64_t bits = (UINT64_C(1) << to) - (UINT64_C(1) << from);
     return (uint32_t)bits;
 }
@@ -73,32 +73,32 @@ enum err data_blocks(struct fs_call *call, const struct data_range *range, struc
         &(struct ws_range){OBJECT_BLOCK, range->ino, range->first, range->last, range->limit}, out);
 }
 
-/* True when chunk number `chunk` of the file holds data. Its block was read before. */
-static bool chunk_there(struct fs_call *call, uint64_t ino, uint64_t chunk)
+/* True when page number `page` of the file holds data. Its block was read before. */
+static bool page_there(struct fs_call *call, uint64_t ino, uint64_t page)
 {
     struct object_version block;
-    enum err err = ws_get(call->ws, key_block(ino, chunk / BLOCK_CHUNKS), &block);
+    enum err err = ws_get(call->ws, key_block(ino, page / BLOCK_PAGES), &block);
     INVARIANT(err == OK);
-    return block.present && (block.chunks >> (chunk % BLOCK_CHUNKS) & 1);
+    return block.present && (block.pages >> (page % BLOCK_PAGES) & 1);
 }
 
-/* How many bytes of a chunk lie within the file. */
-static uint32_t chunk_valid(const struct inode *inode, uint64_t chunk)
+/* How many bytes of a page lie within the file. */
+static uint32_t page_valid(const struct inode *inode, uint64_t page)
 {
-    uint64_t start = chunk * CHUNK_SIZE;
-    return start >= inode->size ? 0 : (uint32_t)least(inode->size - start, CHUNK_SIZE);
+    uint64_t start = page * PAGE_BYTES;
+    return start >= inode->size ? 0 : (uint32_t)least(inode->size - start, PAGE_BYTES);
 }
 
-static enum err get_chunk(struct fs_call *call, uint64_t ino, uint64_t chunk, const uint8_t **data)
+static enum err get_page(struct fs_call *call, uint64_t ino, uint64_t page, const uint8_t **data)
 {
-    return ws_get_chunk(call->ws, key_block(ino, chunk / BLOCK_CHUNKS),
-                        (uint32_t)(chunk % BLOCK_CHUNKS), data);
+    return ws_get_page(call->ws, key_block(ino, page / BLOCK_PAGES), (uint32_t)(page % BLOCK_PAGES),
+                       data);
 }
 
-static void put_chunk(struct fs_call *call, uint64_t ino, uint64_t chunk, struct bytes data)
+static void put_page(struct fs_call *call, uint64_t ino, uint64_t page, struct bytes data)
 {
-    ws_write_chunks_arena(call->ws, key_block(ino, chunk / BLOCK_CHUNKS),
-                          (uint32_t)(chunk % BLOCK_CHUNKS), data);
+    ws_write_pages_arena(call->ws, key_block(ino, page / BLOCK_PAGES),
+                         (uint32_t)(page % BLOCK_PAGES), data);
 }
 
 /* --- writing --- */
@@ -109,74 +109,74 @@ struct writing {
     uint64_t offset, end;
 };
 
-/* True when the end of the write falls inside a chunk whose bytes behind it must survive. */
+/* True when the end of the write falls inside a page whose bytes behind it must survive. */
 static bool merges_tail(struct fs_call *call, const struct writing *w)
 {
-    return w->end % CHUNK_SIZE && w->end < w->inode->size &&
-           chunk_there(call, w->inode->ino, w->end / CHUNK_SIZE);
+    return w->end % PAGE_BYTES && w->end < w->inode->size &&
+           page_there(call, w->inode->ino, w->end / PAGE_BYTES);
 }
 
 static bool merges_head(struct fs_call *call, const struct writing *w)
 {
-    return w->offset % CHUNK_SIZE && chunk_there(call, w->inode->ino, w->offset / CHUNK_SIZE);
+    return w->offset % PAGE_BYTES && page_there(call, w->inode->ino, w->offset / PAGE_BYTES);
 }
 
-/* Reads the old chunks that the edges of a write are merged with, both at once. */
+/* Reads the old pages that the edges of a write are merged with, both at once. */
 static enum err fetch_edges(struct fs_call *call, const struct writing *w)
 {
     const uint8_t *old;
     enum err err = OK, tail = OK;
     if (merges_head(call, w))
-        err = get_chunk(call, w->inode->ino, w->offset / CHUNK_SIZE, &old);
+        err = get_page(call, w->inode->ino, w->offset / PAGE_BYTES, &old);
     if (merges_tail(call, w)) {
-        if (w->offset % CHUNK_SIZE)
+        if (w->offset % PAGE_BYTES)
             MARK(write_over_edges);
-        tail = get_chunk(call, w->inode->ino, w->end / CHUNK_SIZE, &old);
+        tail = get_page(call, w->inode->ino, w->end / PAGE_BYTES, &old);
     }
     return err != OK ? err : tail;
 }
 
-/* Writes the part of a write that lies in one chunk, together with what the chunk held. */
+/* Writes the part of a write that lies in one page, together with what the page held. */
 static void write_merged(struct fs_call *call, const struct writing *w, uint64_t at, uint64_t to)
 {
-    uint64_t ino = w->inode->ino, chunk = at / CHUNK_SIZE;
-    uint32_t in = (uint32_t)(at % CHUNK_SIZE), len = in + (uint32_t)(to - at);
-    uint8_t *buf = arena_alloc(&call->ws->arena, CHUNK_SIZE);
+    uint64_t ino = w->inode->ino, page = at / PAGE_BYTES;
+    uint32_t in = (uint32_t)(at % PAGE_BYTES), len = in + (uint32_t)(to - at);
+    uint8_t *buf = arena_alloc(&call->ws->arena, PAGE_BYTES);
     uint32_t valid = 0;
-    if (chunk_there(call, ino, chunk)) {
+    if (page_there(call, ino, page)) {
         const uint8_t *old;
-        enum err err = get_chunk(call, ino, chunk, &old);
+        enum err err = get_page(call, ino, page, &old);
         INVARIANT(err == OK);
-        valid = chunk_valid(w->inode, chunk);
+        valid = page_valid(w->inode, page);
         memcpy(buf, old, valid);
     } else {
         MARK(write_into_hole);
-        w->inode->chunks++;
+        w->inode->pages++;
     }
     if (valid < in)
         memset(buf + valid, 0, in - valid);
     memcpy(buf + in, w->source.bytes.data + (at - w->offset), to - at);
-    if (MUTANT(write_cuts_chunk))
+    if (MUTANT(write_cuts_page))
         valid = 0;
-    put_chunk(call, ino, chunk, (struct bytes){buf, len > valid ? len : valid});
+    put_page(call, ino, page, (struct bytes){buf, len > valid ? len : valid});
 }
 
-/* Writes whole chunks of one block; the last may be short when nothing lies behind it. */
+/* Writes whole pages of one block; the last may be short when nothing lies behind it. */
 static void write_run(struct fs_call *call, const struct writing *w, uint64_t at, uint64_t to)
 {
     struct object_key key = key_block(w->inode->ino, at / BLOCK_SIZE);
-    uint32_t first = (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE);
-    uint32_t count = (uint32_t)((to - at + CHUNK_SIZE - 1) / CHUNK_SIZE);
+    uint32_t first = (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES);
+    uint32_t count = (uint32_t)((to - at + PAGE_BYTES - 1) / PAGE_BYTES);
     struct bytes data = {w->source.bytes.data + (at - w->offset), to - at};
     struct object_version block;
     enum err err = ws_get(call->ws, key, &block);
     INVARIANT(err == OK);
-    uint32_t had = block.present ? block.chunks : 0;
-    w->inode->chunks += ws_count_chunks(mask_between(first, first + count) & ~had);
+    uint32_t had = block.present ? block.pages : 0;
+    w->inode->pages += ws_count_pages(mask_between(first, first + count) & ~had);
     if (w->source.in_arena)
-        ws_write_chunks_arena(call->ws, key, first, data);
+        ws_write_pages_arena(call->ws, key, first, data);
     else
-        ws_write_chunks(call->ws, key, first, data, w->source.owner);
+        ws_write_pages(call->ws, key, first, data, w->source.owner);
 }
 
 enum err data_write(struct fs_call *call, struct inode *inode, uint64_t offset,
@@ -192,12 +192,12 @@ enum err data_write(struct fs_call *call, struct inode *inode, uint64_t offset,
         err = fetch_edges(call, &w);
     if (err != OK)
         return err;
-    uint64_t stop = merges_tail(call, &w) ? w.end - w.end % CHUNK_SIZE : w.end;
+    uint64_t stop = merges_tail(call, &w) ? w.end - w.end % PAGE_BYTES : w.end;
     for (uint64_t at = offset, to; at < w.end; at = to) {
-        uint64_t chunk_end = (at / CHUNK_SIZE + 1) * CHUNK_SIZE;
+        uint64_t page_end = (at / PAGE_BYTES + 1) * PAGE_BYTES;
         uint64_t block_end = (at / BLOCK_SIZE + 1) * BLOCK_SIZE;
-        if (at % CHUNK_SIZE || at >= stop) {
-            to = least(chunk_end, w.end);
+        if (at % PAGE_BYTES || at >= stop) {
+            to = least(page_end, w.end);
             write_merged(call, &w, at, to);
         } else {
             to = least(block_end, stop);
@@ -216,30 +216,30 @@ struct zeroing {
     uint64_t from, to;
 };
 
-/* Reads the chunks that the range covers in part, both at once. */
+/* Reads the pages that the range covers in part, both at once. */
 static enum err fetch_zero_edges(struct fs_call *call, const struct zeroing *z)
 {
-    uint64_t head = z->from / CHUNK_SIZE, tail = z->to / CHUNK_SIZE;
+    uint64_t head = z->from / PAGE_BYTES, tail = z->to / PAGE_BYTES;
     const uint8_t *old;
     enum err err = OK, other = OK;
-    if (z->from % CHUNK_SIZE && chunk_there(call, z->inode->ino, head))
-        err = get_chunk(call, z->inode->ino, head, &old);
-    if (z->to % CHUNK_SIZE && chunk_there(call, z->inode->ino, tail))
-        other = get_chunk(call, z->inode->ino, tail, &old);
+    if (z->from % PAGE_BYTES && page_there(call, z->inode->ino, head))
+        err = get_page(call, z->inode->ino, head, &old);
+    if (z->to % PAGE_BYTES && page_there(call, z->inode->ino, tail))
+        other = get_page(call, z->inode->ino, tail, &old);
     return err != OK ? err : other;
 }
 
-/* Zeros the range's part of a chunk that it covers in part. */
-static void zero_part(struct fs_call *call, const struct zeroing *z, uint64_t chunk)
+/* Zeros the range's part of a page that it covers in part. */
+static void zero_part(struct fs_call *call, const struct zeroing *z, uint64_t page)
 {
-    if (!chunk_there(call, z->inode->ino, chunk))
+    if (!page_there(call, z->inode->ino, page))
         return;
-    uint64_t start = chunk * CHUNK_SIZE;
+    uint64_t start = page * PAGE_BYTES;
     uint32_t from = z->from > start ? (uint32_t)(z->from - start) : 0;
-    uint32_t to = (uint32_t)least(z->to - start, CHUNK_SIZE);
-    uint32_t valid = chunk_valid(z->inode, chunk);
+    uint32_t to = (uint32_t)least(z->to - start, PAGE_BYTES);
+    uint32_t valid = page_valid(z->inode, page);
     const uint8_t *old;
-    enum err err = get_chunk(call, z->inode->ino, chunk, &old);
+    enum err err = get_page(call, z->inode->ino, page, &old);
     INVARIANT(err == OK);
     if (!fs_expect(call, from < valid)) /* I3: nothing lies wholly beyond the end */
         return;
@@ -248,27 +248,27 @@ static void zero_part(struct fs_call *call, const struct zeroing *z, uint64_t ch
     uint8_t *buf = arena_copy(&call->ws->arena, old, len);
     if (to < len)
         memset(buf + from, 0, to - from);
-    put_chunk(call, z->inode->ino, chunk, (struct bytes){buf, len});
+    put_page(call, z->inode->ino, page, (struct bytes){buf, len});
 }
 
-/* Makes the chunks of one block that the range covers wholly into holes. */
+/* Makes the pages of one block that the range covers wholly into holes. */
 static void punch_block(struct fs_call *call, const struct zeroing *z, const struct ws_found *block)
 {
-    uint64_t base = block->key.sub * BLOCK_CHUNKS;
-    uint64_t first = (z->from + CHUNK_SIZE - 1) / CHUNK_SIZE, end = z->to / CHUNK_SIZE;
-    uint32_t a = first > base ? (uint32_t)least(first - base, BLOCK_CHUNKS) : 0;
-    uint32_t b = end > base ? (uint32_t)least(end - base, BLOCK_CHUNKS) : 0;
+    uint64_t base = block->key.sub * BLOCK_PAGES;
+    uint64_t first = (z->from + PAGE_BYTES - 1) / PAGE_BYTES, end = z->to / PAGE_BYTES;
+    uint32_t a = first > base ? (uint32_t)least(first - base, BLOCK_PAGES) : 0;
+    uint32_t b = end > base ? (uint32_t)least(end - base, BLOCK_PAGES) : 0;
     if (a >= b)
         return;
-    if (MUTANT(punch_too_much) && b < BLOCK_CHUNKS)
+    if (MUTANT(punch_too_much) && b < BLOCK_PAGES)
         b++;
-    uint32_t gone = block->version.chunks & mask_between(a, b);
+    uint32_t gone = block->version.pages & mask_between(a, b);
     if (!gone)
         return;
-    if (!fs_expect(call, z->inode->chunks >= ws_count_chunks(gone))) /* I3 */
+    if (!fs_expect(call, z->inode->pages >= ws_count_pages(gone))) /* I3 */
         return;
-    z->inode->chunks -= ws_count_chunks(gone);
-    if (gone == block->version.chunks) {
+    z->inode->pages -= ws_count_pages(gone);
+    if (gone == block->version.pages) {
         MARK(zero_whole_block);
         ws_delete(call->ws, block->key);
     } else {
@@ -278,21 +278,21 @@ static void punch_block(struct fs_call *call, const struct zeroing *z, const str
 
 static enum err zero_edges(struct fs_call *call, const struct zeroing *z)
 {
-    uint64_t head = z->from / CHUNK_SIZE, tail = z->to / CHUNK_SIZE;
+    uint64_t head = z->from / PAGE_BYTES, tail = z->to / PAGE_BYTES;
     struct object_version version;
-    ws_want(call->ws, key_block(z->inode->ino, head / BLOCK_CHUNKS));
-    enum err err = ws_get(call->ws, key_block(z->inode->ino, tail / BLOCK_CHUNKS), &version);
+    ws_want(call->ws, key_block(z->inode->ino, head / BLOCK_PAGES));
+    enum err err = ws_get(call->ws, key_block(z->inode->ino, tail / BLOCK_PAGES), &version);
     if (err == OK)
-        err = ws_get(call->ws, key_block(z->inode->ino, head / BLOCK_CHUNKS), &version);
+        err = ws_get(call->ws, key_block(z->inode->ino, head / BLOCK_PAGES), &version);
     if (err == OK)
         err = fetch_zero_edges(call, z);
     if (err != OK)
         return err;
-    if (z->from % CHUNK_SIZE && z->to % CHUNK_SIZE && head == tail)
-        MARK(zero_inside_chunk);
-    if (z->from % CHUNK_SIZE)
+    if (z->from % PAGE_BYTES && z->to % PAGE_BYTES && head == tail)
+        MARK(zero_inside_page);
+    if (z->from % PAGE_BYTES)
         zero_part(call, z, head);
-    if (z->to % CHUNK_SIZE && (tail != head || !(z->from % CHUNK_SIZE)))
+    if (z->to % PAGE_BYTES && (tail != head || !(z->from % PAGE_BYTES)))
         zero_part(call, z, tail);
     return OK;
 }
@@ -300,11 +300,11 @@ static enum err zero_edges(struct fs_call *call, const struct zeroing *z)
 enum err data_zero(struct fs_call *call, struct inode *inode, uint64_t from, uint64_t to)
 {
     INVARIANT(from <= to);
-    if (from >= inode->size || from == to || !inode->chunks)
+    if (from >= inode->size || from == to || !inode->pages)
         return OK;
-    /* behind the end there are zeros anyway: then the last chunk can go as a whole */
+    /* behind the end there are zeros anyway: then the last page can go as a whole */
     if (to >= inode->size)
-        to = (inode->size + CHUNK_SIZE - 1) / CHUNK_SIZE * CHUNK_SIZE;
+        to = (inode->size + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
     struct zeroing z = {inode, from, to};
     struct data_range range = {inode->ino, from / BLOCK_SIZE, (to - 1) / BLOCK_SIZE, FS_TRIM_MAX};
     struct ws_scan blocks;
@@ -354,36 +354,36 @@ static enum err blocks_to_cut(struct fs_call *call, const struct data_range *all
     return OK;
 }
 
-/* Keeps the first `keep` bytes of a block (0: none). The chunk in which they end was read before.
+/* Keeps the first `keep` bytes of a block (0: none). The page in which they end was read before.
  */
 static enum err cut_block(struct fs_call *call, struct inode *inode, const struct ws_found *block,
                           uint64_t keep)
 {
-    uint32_t kept = (uint32_t)((keep + CHUNK_SIZE - 1) / CHUNK_SIZE);
-    uint32_t gone = block->version.chunks & mask_between(kept, BLOCK_CHUNKS);
-    uint32_t tail = (uint32_t)(keep % CHUNK_SIZE);
-    if (tail && (block->version.chunks >> (kept - 1) & 1) && !MUTANT(truncate_keeps_tail)) {
-        MARK(truncate_inside_chunk);
+    uint32_t kept = (uint32_t)((keep + PAGE_BYTES - 1) / PAGE_BYTES);
+    uint32_t gone = block->version.pages & mask_between(kept, BLOCK_PAGES);
+    uint32_t tail = (uint32_t)(keep % PAGE_BYTES);
+    if (tail && (block->version.pages >> (kept - 1) & 1) && !MUTANT(truncate_keeps_tail)) {
+        MARK(truncate_inside_page);
         const uint8_t *old;
-        enum err err = ws_get_chunk(call->ws, block->key, kept - 1, &old);
+        enum err err = ws_get_page(call->ws, block->key, kept - 1, &old);
         if (err != OK)
             return err;
-        ws_write_chunks(call->ws, block->key, kept - 1, (struct bytes){old, tail}, NULL);
+        ws_write_pages(call->ws, block->key, kept - 1, (struct bytes){old, tail}, NULL);
     }
-    if (!fs_expect(call, inode->chunks >= ws_count_chunks(gone))) /* I3 */
+    if (!fs_expect(call, inode->pages >= ws_count_pages(gone))) /* I3 */
         return ERR_CORRUPT;
-    inode->chunks -= ws_count_chunks(gone);
-    if (gone == block->version.chunks)
+    inode->pages -= ws_count_pages(gone);
+    if (gone == block->version.pages)
         ws_delete(call->ws, block->key);
     else if (gone)
-        ws_punch(call->ws, block->key, kept, BLOCK_CHUNKS - kept);
+        ws_punch(call->ws, block->key, kept, BLOCK_PAGES - kept);
     return OK;
 }
 
 enum err data_cut(struct fs_call *call, struct inode *inode, uint64_t size)
 {
     INVARIANT(size <= inode->size);
-    if (inode->chunks && size < inode->size) {
+    if (inode->pages && size < inode->size) {
         struct data_range all = {inode->ino, size / BLOCK_SIZE, (inode->size - 1) / BLOCK_SIZE,
                                  FS_TRIM_MAX};
         struct ws_scan blocks;

@@ -3,7 +3,7 @@
  * data.h: the bytes of a file, for all operations that change them.
  *
  * None of these checks permissions; all change `inode` and leave writing it to the caller.
- * inode->chunks stays exact, and bytes of a chunk beyond the file's size stay zeros (I3).
+ * inode->pages stays exact, and bytes of a page beyond the file's size stay zeros (I3).
  */
 #ifndef PACTFS_FS_DATA_H
 #define PACTFS_FS_DATA_H

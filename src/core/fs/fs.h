@@ -127,7 +127,7 @@ enum {
     FS_READDIR_PLUS = 1,  /* with attributes */
     FS_READDIR_ATIME = 2, /* as FS_READ_ATIME */
     FS_SEEK_BLOCKS = 16,  /* offset: number of a block -> value: of each block from there on its
-                             number (8 bytes), which chunks hold data (4), the time of its stamp
+                             number (8 bytes), which pages hold data (4), the time of its stamp
                              (8); offset: where to go on, 0: that was all */
     FS_SEEK_CHANGES = 17, /* in the volume as it was: core/replica/changes.h. INVAL here */
     FS_LOCK_WAIT = 1,     /* until it can be had */

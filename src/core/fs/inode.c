@@ -84,7 +84,7 @@ enum err inode_decode(struct arena *arena, uint64_t ino, struct bytes value, str
     ProtobufCAllocator allocator = arena_allocator(arena);
     Pactfs__Inode *m = pactfs__inode__unpack(&allocator, value.len, value.data);
     if (!m || !mode_known(m->mode) || m->size > FS_FILE_MAX ||
-        m->chunks > (m->size + CHUNK_SIZE - 1) / CHUNK_SIZE || !texts_fit(m) ||
+        m->pages > (m->size + PAGE_BYTES - 1) / PAGE_BYTES || !texts_fit(m) ||
         m->xattr_bytes > XATTR_TOTAL_MAX || m->xattr_names > XATTR_NAMES_MAX ||
         !acl_absent_or_valid(m->acl_access) || !acl_absent_or_valid(m->acl_default) ||
         !closed_fits(m->closed))
@@ -96,7 +96,7 @@ enum err inode_decode(struct arena *arena, uint64_t ino, struct bytes value, str
         .gid = m->gid,
         .nlink = m->nlink,
         .size = m->size,
-        .chunks = m->chunks,
+        .pages = m->pages,
         .rdev = m->rdev,
         .parent = m->parent,
         .entries = m->entries,
@@ -124,7 +124,7 @@ struct bytes inode_encode(struct arena *arena, const struct inode *inode)
     m.gid = inode->gid;
     m.nlink = inode->nlink;
     m.size = inode->size;
-    m.chunks = inode->chunks;
+    m.pages = inode->pages;
     m.rdev = inode->rdev;
     m.parent = inode->parent;
     m.entries = inode->entries;
@@ -166,7 +166,7 @@ void inode_put(struct fs_call *call, const struct inode *inode)
 {
     INVARIANT(mode_known(inode->mode));
     INVARIANT(inode->size <= FS_FILE_MAX);
-    fs_expect(call, inode->chunks <= (inode->size + CHUNK_SIZE - 1) / CHUNK_SIZE); /* I3 */
+    fs_expect(call, inode->pages <= (inode->size + PAGE_BYTES - 1) / PAGE_BYTES); /* I3 */
     ws_put(call->ws, key_inode(inode->ino), inode_encode(&call->ws->arena, inode));
 }
 
@@ -175,7 +175,7 @@ struct fs_attr inode_attr(const struct inode *inode)
     return (struct fs_attr){
         .ino = inode->ino,
         .size = inode->size,
-        .blocks = inode->chunks * (CHUNK_SIZE / 512),
+        .blocks = inode->pages * (PAGE_BYTES / 512),
         .mode = inode->mode,
         .uid = inode->uid,
         .gid = inode->gid,

@@ -6,8 +6,8 @@
  *   I1  nlink of a directory is 2 + its subdirectories, or 0 once removed; of anything else the
  *       number of its names.
  *   I2  nlink is 0 exactly when the orphan mark exists.
- *   I3  chunks is the number of chunks of its blocks that hold data; none lies wholly beyond size,
- *       and bytes of a chunk beyond size are zeros.
+ *   I3  pages is the number of pages of its blocks that hold data; none lies wholly beyond size,
+ *       and bytes of a page beyond size are zeros.
  *   I4  entries is the number of names in a directory, without "." and "..".
  *   I5  the mode agrees with acl_access: owner and other bits with their entries, group bits with
  *       the mask.
@@ -53,7 +53,7 @@ struct inode_closed {
 struct inode {
     uint64_t ino;
     uint32_t mode, uid, gid, nlink;
-    uint64_t size, chunks, rdev, parent, entries, xattr_bytes, xattr_names;
+    uint64_t size, pages, rdev, parent, entries, xattr_bytes, xattr_names;
     uint64_t tree; /* Q1 of quota.h */
     int64_t atime, mtime, ctime, btime;
     struct bytes target;

@@ -61,14 +61,14 @@ static enum err block_pieces(struct fs_call *call, struct pieces *p, uint64_t at
     struct object_version block;
     enum err err = ws_get(call->ws, key, &block);
     while (err == OK && at < to) {
-        uint32_t offset = (uint32_t)(at % BLOCK_SIZE), chunk = offset / CHUNK_SIZE;
-        uint32_t in = offset % CHUNK_SIZE, length = CHUNK_SIZE - in;
+        uint32_t offset = (uint32_t)(at % BLOCK_SIZE), page = offset / PAGE_BYTES;
+        uint32_t in = offset % PAGE_BYTES, length = PAGE_BYTES - in;
         if (length > to - at)
             length = (uint32_t)(to - at);
         struct bytes own;
-        if (!block.present || !(block.chunks >> chunk & 1))
+        if (!block.present || !(block.pages >> page & 1))
             add_piece(p, (struct fs_piece){.type = FS_PIECE_HOLE, .length = length});
-        else if (ws_own_chunk(call->ws, key, chunk, &own))
+        else if (ws_own_page(call->ws, key, page, &own))
             own_pieces(p, own, in, length);
         else
             add_piece(
@@ -130,7 +130,7 @@ static enum err written(struct fs_call *call, struct inode *inode)
 
 static bool same_size(const struct inode *a, const struct inode *b)
 {
-    return a->size == b->size && a->chunks == b->chunks;
+    return a->size == b->size && a->pages == b->pages;
 }
 
 enum err fs_write(struct fs_call *call)

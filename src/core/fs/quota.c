@@ -58,7 +58,7 @@ bool quota_limit_decode(struct bytes value, struct quota_limit *out)
 
 struct bytes quota_use_encode(const struct quota_use *use, uint8_t *out)
 {
-    return encode(false, (uint64_t[NUMBERS]){use->chunks, use->files}, out);
+    return encode(false, (uint64_t[NUMBERS]){use->pages, use->files}, out);
 }
 
 bool quota_use_decode(struct bytes value, struct quota_use *out)

@@ -4,7 +4,7 @@
  *
  * Definitions
  *   account  a user, a group, or a directory with a limit: that with all that lies below it
- *   use      how many chunks of data and how many inodes belong to an account; what has no name
+ *   use      how many pages of data and how many inodes belong to an account; what has no name
  *            any more, because it is only open yet, belongs to none
  *   tree     of an inode: the directory whose account it belongs to, by its number; 0: none
  *   above    of a directory with a limit: the tree that it lies in
@@ -56,7 +56,7 @@ struct quota_limit {
 };
 
 struct quota_use {
-    uint64_t chunks, files;
+    uint64_t pages, files;
 };
 
 struct quota_head {

@@ -279,7 +279,7 @@ static enum err look_above(struct fs_call *call, struct quota_account account,
             return err;
         if (steps > QUOTA_NESTED)
             return ERR_CORRUPT;
-        r->left_bytes = left_of(limit.bytes, use.chunks * CHUNK_SIZE, r->left_bytes);
+        r->left_bytes = left_of(limit.bytes, use.pages * PAGE_BYTES, r->left_bytes);
         r->left_files = left_of(limit.files, use.files, r->left_files);
         account.id = account.type == QUOTA_DIRECTORY ? limit.above : 0;
     }
@@ -328,7 +328,7 @@ static enum err look_at(struct fs_call *call, struct quota_account account, stru
         return err;
     r->limit_bytes = limit.bytes;
     r->limit_files = limit.files;
-    r->used_bytes = use.chunks * CHUNK_SIZE;
+    r->used_bytes = use.pages * PAGE_BYTES;
     r->used_files = use.files;
     r->left_bytes = left_of(limit.bytes, r->used_bytes, r->left_bytes);
     r->left_files = left_of(limit.files, r->used_files, r->left_files);

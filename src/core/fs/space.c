@@ -69,21 +69,21 @@ enum err fs_fallocate(struct fs_call *call)
 
 /* --- seek --- */
 
-/* The first chunk at or after `chunk` of the file that holds data; `none` when there is none. */
-static enum err next_data(struct fs_call *call, uint64_t chunk, uint64_t none, uint64_t *out)
+/* The first page at or after `page` of the file that holds data; `none` when there is none. */
+static enum err next_data(struct fs_call *call, uint64_t page, uint64_t none, uint64_t *out)
 {
-    uint64_t last = none / BLOCK_CHUNKS;
-    for (uint64_t at = chunk / BLOCK_CHUNKS; at <= last;) {
+    uint64_t last = none / BLOCK_PAGES;
+    for (uint64_t at = page / BLOCK_PAGES; at <= last;) {
         struct ws_scan scan;
         enum err err = ws_scan(
             call->ws, &(struct ws_range){OBJECT_BLOCK, call->op->ino, at, last, SCAN_DATA}, &scan);
         if (err != OK)
             return err;
         for (uint32_t i = 0; i < scan.count; i++) {
-            uint64_t base = scan.found[i].key.sub * BLOCK_CHUNKS;
-            uint32_t mask = scan.found[i].version.chunks;
-            if (chunk > base)
-                mask &= UINT32_MAX << (chunk - base);
+            uint64_t base = scan.found[i].key.sub * BLOCK_PAGES;
+            uint32_t mask = scan.found[i].version.pages;
+            if (page > base)
+                mask &= UINT32_MAX << (page - base);
             if (mask) {
                 *out = base + (uint32_t)__builtin_ctz(mask);
                 return OK;
@@ -97,14 +97,14 @@ static enum err next_data(struct fs_call *call, uint64_t chunk, uint64_t none, u
     return OK;
 }
 
-/* The first chunk at or after `chunk` that holds none. */
-static enum err next_hole(struct fs_call *call, uint64_t chunk, uint64_t none, uint64_t *out)
+/* The first page at or after `page` that holds none. */
+static enum err next_hole(struct fs_call *call, uint64_t page, uint64_t none, uint64_t *out)
 {
-    uint64_t last = none / BLOCK_CHUNKS;
-    *out = chunk;
+    uint64_t last = none / BLOCK_PAGES;
+    *out = page;
     while (*out < none) {
         struct ws_scan scan;
-        uint64_t at = *out / BLOCK_CHUNKS;
+        uint64_t at = *out / BLOCK_PAGES;
         enum err err = ws_scan(
             call->ws, &(struct ws_range){OBJECT_BLOCK, call->op->ino, at, last, SCAN_HOLE}, &scan);
         if (err != OK)
@@ -112,13 +112,13 @@ static enum err next_hole(struct fs_call *call, uint64_t chunk, uint64_t none, u
         for (uint32_t i = 0; i < scan.count; i++, at++) {
             if (scan.found[i].key.sub != at)
                 return OK;
-            uint32_t holes = ~scan.found[i].version.chunks;
-            holes &= UINT32_MAX << (*out - at * BLOCK_CHUNKS);
+            uint32_t holes = ~scan.found[i].version.pages;
+            holes &= UINT32_MAX << (*out - at * BLOCK_PAGES);
             if (holes) {
-                *out = at * BLOCK_CHUNKS + (uint32_t)__builtin_ctz(holes);
+                *out = at * BLOCK_PAGES + (uint32_t)__builtin_ctz(holes);
                 return OK;
             }
-            *out = (at + 1) * BLOCK_CHUNKS;
+            *out = (at + 1) * BLOCK_PAGES;
         }
         if (!scan.more || !scan.count)
             return OK;
@@ -141,17 +141,17 @@ enum err fs_seek(struct fs_call *call)
         return ERR_INVAL;
     if (op->offset >= inode.size)
         return ERR_NXIO;
-    uint64_t none = (inode.size + CHUNK_SIZE - 1) / CHUNK_SIZE, found = none;
+    uint64_t none = (inode.size + PAGE_BYTES - 1) / PAGE_BYTES, found = none;
     bool data = op->flags == SEEK_TO_DATA;
-    if (data && inode.chunks)
-        err = next_data(call, op->offset / CHUNK_SIZE, none, &found);
+    if (data && inode.pages)
+        err = next_data(call, op->offset / PAGE_BYTES, none, &found);
     else if (!data)
-        err = next_hole(call, op->offset / CHUNK_SIZE, none, &found);
+        err = next_hole(call, op->offset / PAGE_BYTES, none, &found);
     if (err != OK)
         return err;
     if (data && found >= none)
         return ERR_NXIO;
-    uint64_t offset = found * CHUNK_SIZE;
+    uint64_t offset = found * PAGE_BYTES;
     if (offset < op->offset)
         offset = op->offset;
     call->result->offset = offset < inode.size ? offset : inode.size;
@@ -165,15 +165,15 @@ struct copying {
     uint64_t at, into, length;
 };
 
-/* Reads the source's chunks, all at once. */
+/* Reads the source's pages, all at once. */
 static enum err fetch_source(struct fs_call *call, const struct copying *c)
 {
     enum err err = OK;
-    uint64_t last = (c->at + c->length - 1) / CHUNK_SIZE;
-    for (uint64_t chunk = c->at / CHUNK_SIZE; chunk <= last; chunk++) {
+    uint64_t last = (c->at + c->length - 1) / PAGE_BYTES;
+    for (uint64_t page = c->at / PAGE_BYTES; page <= last; page++) {
         const uint8_t *data;
-        enum err one = ws_get_chunk(call->ws, key_block(c->from->ino, chunk / BLOCK_CHUNKS),
-                                    (uint32_t)(chunk % BLOCK_CHUNKS), &data);
+        enum err one = ws_get_page(call->ws, key_block(c->from->ino, page / BLOCK_PAGES),
+                                   (uint32_t)(page % BLOCK_PAGES), &data);
         if (one != OK)
             err = one;
     }
@@ -184,12 +184,12 @@ static void gather_bytes(struct fs_call *call, uint64_t ino, uint64_t at, struct
 {
     uint8_t *out = (uint8_t *)(uintptr_t)into.data;
     for (size_t done = 0; done < into.len;) {
-        uint64_t chunk = (at + done) / CHUNK_SIZE;
-        uint32_t in = (uint32_t)((at + done) % CHUNK_SIZE);
-        size_t n = CHUNK_SIZE - in < into.len - done ? CHUNK_SIZE - in : into.len - done;
+        uint64_t page = (at + done) / PAGE_BYTES;
+        uint32_t in = (uint32_t)((at + done) % PAGE_BYTES);
+        size_t n = PAGE_BYTES - in < into.len - done ? PAGE_BYTES - in : into.len - done;
         const uint8_t *data;
-        enum err err = ws_get_chunk(call->ws, key_block(ino, chunk / BLOCK_CHUNKS),
-                                    (uint32_t)(chunk % BLOCK_CHUNKS), &data);
+        enum err err = ws_get_page(call->ws, key_block(ino, page / BLOCK_PAGES),
+                                   (uint32_t)(page % BLOCK_PAGES), &data);
         INVARIANT(err == OK);
         memcpy(out + done, data + in, n);
         done += n;
@@ -216,23 +216,23 @@ static enum err copy_hole(struct fs_call *call, const struct copying *c, uint64_
 }
 
 /* Where the run that starts at `at` ends, and whether it is a hole. Runs matter only when both
- * files' chunks lie alike. */
+ * files' pages lie alike. */
 static enum err run_end(struct fs_call *call, const struct copying *c, uint64_t at, uint64_t *to,
                         bool *hole)
 {
     uint64_t end = c->at + c->length;
     *to = end;
     *hole = false;
-    if (c->at % CHUNK_SIZE != c->into % CHUNK_SIZE) {
+    if (c->at % PAGE_BYTES != c->into % PAGE_BYTES) {
         MARK(copy_apart);
         return OK;
     }
-    for (uint64_t next = at; next < end; next = (next / CHUNK_SIZE + 1) * CHUNK_SIZE) {
+    for (uint64_t next = at; next < end; next = (next / PAGE_BYTES + 1) * PAGE_BYTES) {
         struct object_version block;
         enum err err = ws_get(call->ws, key_block(c->from->ino, next / BLOCK_SIZE), &block);
         if (err != OK)
             return err;
-        bool none = !block.present || !(block.chunks >> (next % BLOCK_SIZE / CHUNK_SIZE) & 1);
+        bool none = !block.present || !(block.pages >> (next % BLOCK_SIZE / PAGE_BYTES) & 1);
         if (next == at) {
             *hole = none;
         } else if (none != *hole) {

@@ -26,7 +26,7 @@ void fs_stat(const struct fs_attr *attr, struct stat *st)
         .st_gid = attr->gid,
         .st_rdev = attr->rdev,
         .st_size = (off_t)attr->size,
-        .st_blksize = CHUNK_SIZE,
+        .st_blksize = PAGE_BYTES,
         .st_blocks = (blkcnt_t)attr->blocks,
         .st_atim = fs_timespec(attr->atime),
         .st_mtim = fs_timespec(attr->mtime),

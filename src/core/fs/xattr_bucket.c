@@ -101,14 +101,14 @@ enum err xattr_read(struct fs_call *call, const struct xattr_bucket *bucket, con
     *value = x->value;
     if (!x->long_length)
         return OK;
-    uint32_t chunks = (x->long_length + CHUNK_SIZE - 1) / CHUNK_SIZE;
-    uint8_t *buf = arena_alloc(&call->ws->arena, (size_t)chunks * CHUNK_SIZE);
+    uint32_t pages = (x->long_length + PAGE_BYTES - 1) / PAGE_BYTES;
+    uint8_t *buf = arena_alloc(&call->ws->arena, (size_t)pages * PAGE_BYTES);
     enum err err = OK;
-    for (uint32_t i = 0; i < chunks; i++) {
+    for (uint32_t i = 0; i < pages; i++) {
         const uint8_t *data;
-        enum err one = ws_get_chunk(call->ws, key_long(bucket, x), i, &data);
+        enum err one = ws_get_page(call->ws, key_long(bucket, x), i, &data);
         if (one == OK)
-            memcpy(buf + (size_t)i * CHUNK_SIZE, data, CHUNK_SIZE);
+            memcpy(buf + (size_t)i * PAGE_BYTES, data, PAGE_BYTES);
         else
             err = one;
     }
@@ -183,7 +183,7 @@ enum err xattr_store(struct fs_call *call, struct inode *inode, struct xattr_buc
     ws_put(call->ws, bucket->key, value);
     if (x->long_length) {
         MARK(xattr_long);
-        ws_write_chunks(call->ws, key_long(bucket, x), 0, set->value, NULL);
+        ws_write_pages(call->ws, key_long(bucket, x), 0, set->value, NULL);
     }
     return OK;
 }

@@ -164,7 +164,7 @@ static void fetched(struct store_read *read)
     struct request *request = OWNER(read, struct request, read);
     INVARIANT(request->stage == STAGE_EXECUTE);
     if (read->err == OK) {
-        fetch_chunks_arrived(&request->ws, read);
+        fetch_pages_arrived(&request->ws, read);
     } else {
         request->err = read->err;
         request->stage = STAGE_END;

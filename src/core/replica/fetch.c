@@ -4,8 +4,8 @@
  *
  * Law
  *   G1  Objects and ranges are supplied in the turn of the loop in which they were asked for; only
- *       chunks may come later.
- *   G2  Chunks that came later may be newer than their block object. The block is in the read set,
+ *       pages may come later.
+ *   G2  Pages that came later may be newer than their block object. The block is in the read set,
  *       so fetch_still_valid tells; nothing that was read is used before it has.
  */
 #include "core/replica/fetch.h"
@@ -78,22 +78,22 @@ static enum err fetch_object(struct workspace *ws, struct store *store, struct o
     return err;
 }
 
-/* One read for the chunks of all needs. */
-static enum fetch_outcome fetch_chunks(struct workspace *ws, struct store *store,
-                                       struct store_read *read, uint32_t count)
+/* One read for the pages of all needs. */
+static enum fetch_outcome fetch_pages(struct workspace *ws, struct store *store,
+                                      struct store_read *read, uint32_t count)
 {
     struct store_range *ranges = arena_alloc(&ws->arena, sizeof *ranges * count);
     uint32_t filled = 0;
     for (uint32_t i = 0; i < ws->need_count; i++) {
         const struct ws_need *need = &ws->needs[i];
-        if (need->type != WS_NEED_CHUNKS)
+        if (need->type != WS_NEED_PAGES)
             continue;
-        INVARIANT(need->count > 0 && need->first + need->count <= BLOCK_CHUNKS);
+        INVARIANT(need->count > 0 && need->first + need->count <= BLOCK_PAGES);
         ranges[filled++] = (struct store_range){
             .block = need->key,
-            .offset = need->first * CHUNK_SIZE,
-            .length = need->count * CHUNK_SIZE,
-            .into = arena_alloc(&ws->arena, (size_t)need->count * CHUNK_SIZE),
+            .offset = need->first * PAGE_BYTES,
+            .length = need->count * PAGE_BYTES,
+            .into = arena_alloc(&ws->arena, (size_t)need->count * PAGE_BYTES),
         };
     }
     INVARIANT(filled == count);
@@ -103,24 +103,24 @@ static enum fetch_outcome fetch_chunks(struct workspace *ws, struct store *store
         return FETCH_LATER;
     if (read->err != OK)
         return FETCH_FAILED;
-    fetch_chunks_arrived(ws, read);
+    fetch_pages_arrived(ws, read);
     return FETCH_DONE;
 }
 
-void fetch_chunks_arrived(struct workspace *ws, const struct store_read *read)
+void fetch_pages_arrived(struct workspace *ws, const struct store_read *read)
 {
     INVARIANT(read->err == OK);
     for (uint32_t i = 0; i < read->count; i++) {
         const struct store_range *range = &read->ranges[i];
-        ws_supply_chunks(ws, range->block, range->offset / CHUNK_SIZE, range->length / CHUNK_SIZE,
-                         range->into);
+        ws_supply_pages(ws, range->block, range->offset / PAGE_BYTES, range->length / PAGE_BYTES,
+                        range->into);
     }
     ws_clear_needs(ws);
 }
 
 enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct store_read *read)
 {
-    uint32_t chunks = 0;
+    uint32_t pages = 0;
     read->err = OK;
     for (uint32_t i = 0; i < ws->need_count && read->err == OK; i++) {
         struct ws_need need = ws->needs[i];
@@ -131,15 +131,15 @@ enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct
         case WS_NEED_SCAN:
             read->err = fetch_scan(ws, store, &need, read->at);
             break;
-        case WS_NEED_CHUNKS:
-            chunks++;
+        case WS_NEED_PAGES:
+            pages++;
             break;
         }
     }
     if (read->err != OK)
         return FETCH_FAILED;
-    if (chunks)
-        return fetch_chunks(ws, store, read, chunks);
+    if (pages)
+        return fetch_pages(ws, store, read, pages);
     ws_clear_needs(ws);
     return FETCH_DONE;
 }

@@ -11,7 +11,7 @@
 
 enum fetch_outcome {
     FETCH_DONE,   /* every need is supplied: run the operation again */
-    FETCH_LATER,  /* read->done runs once; call fetch_chunks_arrived from there when read->err is OK
+    FETCH_LATER,  /* read->done runs once; call fetch_pages_arrived from there when read->err is OK
                    */
     FETCH_FAILED, /* read->err says why */
 };
@@ -19,7 +19,7 @@ enum fetch_outcome {
 /* Supplies all needs of the workspace as they were at read->at (STAMP_MAX: as they are). read->done
  * must be set; the workspace must not be touched until it ran. */
 enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct store_read *read);
-void fetch_chunks_arrived(struct workspace *ws, const struct store_read *read);
+void fetch_pages_arrived(struct workspace *ws, const struct store_read *read);
 
 /* True when every version and every range that was read is still the newest in the store. */
 bool fetch_still_valid(struct workspace *ws, struct store *store);

@@ -25,7 +25,7 @@ static int64_t size_of(struct growth *g, const struct object_key *key,
     int64_t size = ENTRY_BYTES + (int64_t)version->value.len;
     if (key->kind == OBJECT_INODE &&
         inode_decode(&g->ws->arena, key->ino, version->value, &inode) == OK)
-        size += (int64_t)inode.chunks * CHUNK_SIZE;
+        size += (int64_t)inode.pages * PAGE_BYTES;
     return size;
 }
 

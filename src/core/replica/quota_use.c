@@ -20,8 +20,8 @@
 #define LENIENT_NS UINT64_C(5000000000)  /* so long may a change be under way */
 
 struct difference {
-    int64_t chunks, files;
-    uint64_t nameless; /* chunks of a file that grows, and has no name: it must not by itself be
+    int64_t pages, files;
+    uint64_t nameless; /* pages of a file that grows, and has no name: it must not by itself be
                           larger than what is left */
 };
 
@@ -95,7 +95,7 @@ static bool is_near(const struct quotas *quotas, const struct quota_limit *limit
                     const struct quota_use *use)
 {
     uint64_t agents = quotas->agents;
-    return (limit->bytes && limit->bytes < use->chunks * CHUNK_SIZE + agents * NEAR_BYTES) ||
+    return (limit->bytes && limit->bytes < use->pages * PAGE_BYTES + agents * NEAR_BYTES) ||
            (limit->files && limit->files < use->files + agents * NEAR_FILES);
 }
 
@@ -213,7 +213,7 @@ static struct tally *tally_of(struct tallies *t, struct quota_account account)
 
 static void add(struct tally *tally, const struct difference *d)
 {
-    tally->change.chunks += d->chunks;
+    tally->change.pages += d->pages;
     tally->change.files += d->files;
     tally->change.nameless += d->nameless;
 }
@@ -247,7 +247,7 @@ static void count_for_all(struct tallies *t, const struct inode *inode, const st
 /* What has no name any more, and is only open yet, counts for nobody. */
 static void count_inode(struct tallies *t, const struct inode *inode, int64_t sign)
 {
-    struct difference d = {.chunks = sign * (int64_t)inode->chunks, .files = sign};
+    struct difference d = {.pages = sign * (int64_t)inode->pages, .files = sign};
     if (inode->nlink)
         count_for_all(t, inode, &d);
 }
@@ -264,14 +264,14 @@ static void count_write(struct tallies *t, const struct write *write)
         err = inode_decode(arena, write->key.ino, write->value, &is);
     if (err != OK)
         t->err = err;
-    bool same = was.mode && is.mode && was.chunks == is.chunks && was.tree == is.tree &&
+    bool same = was.mode && is.mode && was.pages == is.pages && was.tree == is.tree &&
                 was.uid == is.uid && was.gid == is.gid && !was.nlink == !is.nlink;
     if (err != OK || same)
         return;
     count_inode(t, &was, MUTANT(quota_never_shrinks) ? 0 : -1);
     count_inode(t, &is, 1);
-    if (is.mode && !is.nlink && is.chunks > was.chunks)
-        count_for_all(t, &is, &(struct difference){.nameless = is.chunks});
+    if (is.mode && !is.nlink && is.pages > was.pages)
+        count_for_all(t, &is, &(struct difference){.nameless = is.pages});
 }
 
 /* --- sums --- */
@@ -297,7 +297,7 @@ static struct quota_use use_of(struct tallies *t, const struct tally *tally)
 {
     struct quota_use use;
     load_use(t, tally->account, &use);
-    return (struct quota_use){sum(use.chunks, tally->change.chunks),
+    return (struct quota_use){sum(use.pages, tally->change.pages),
                               sum(use.files, tally->change.files)};
 }
 
@@ -317,8 +317,8 @@ static void move_directories(struct tallies *t)
         if (t->err != OK || tally->above == tally->limit.above)
             continue;
         struct quota_use all = use_of(t, tally);
-        struct difference goes = {-(int64_t)all.chunks, -(int64_t)all.files, 0};
-        struct difference comes = {(int64_t)all.chunks, (int64_t)all.files, 0};
+        struct difference goes = {-(int64_t)all.pages, -(int64_t)all.files, 0};
+        struct difference comes = {(int64_t)all.pages, (int64_t)all.files, 0};
         count_up(t, tally->above, &goes);
         tally->above = tally->limit.above;
         count_up(t, tally->above, &comes);
@@ -329,8 +329,8 @@ static bool is_beyond(const struct tally *tally, const struct quota_use *use)
 {
     const struct quota_limit *limit = &tally->limit;
     const struct difference *change = &tally->change;
-    bool grows = change->chunks > 0 || change->nameless;
-    return (grows && limit->bytes && use->chunks + change->nameless > limit->bytes / CHUNK_SIZE) ||
+    bool grows = change->pages > 0 || change->nameless;
+    return (grows && limit->bytes && use->pages + change->nameless > limit->bytes / PAGE_BYTES) ||
            (change->files > 0 && limit->files && use->files > limit->files);
 }
 
@@ -339,7 +339,7 @@ static void put_use(struct tallies *t, const struct tally *tally, const struct q
 {
     struct write *write = &all->items[all->count++];
     *write = (struct write){.action = WRITE_PUT, .key = quota_use_key(tally->account)};
-    if (use->chunks || use->files) {
+    if (use->pages || use->files) {
         write->value = quota_use_encode(use, arena_alloc(&t->quotas->arena, QUOTA_BYTES));
         return;
     }
@@ -358,7 +358,7 @@ static enum err add_uses(struct tallies *t, bool must, struct write_set *all)
     *all = (struct write_set){items, t->writes->count};
     for (const struct tally *tally = t->first; tally && t->err == OK; tally = tally->next) {
         const struct difference *change = &tally->change;
-        if (!change->chunks && !change->files && !change->nameless)
+        if (!change->pages && !change->files && !change->nameless)
             continue;
         struct quota_use use = use_of(t, tally);
         if (is_near(t->quotas, &tally->limit, &use)) /* who is refused has to hear of it, too */
@@ -367,7 +367,7 @@ static enum err add_uses(struct tallies *t, bool must, struct write_set *all)
             MARK(quota_reached);
             return ERR_DQUOT;
         }
-        if (change->chunks || change->files)
+        if (change->pages || change->files)
             put_use(t, tally, &use, all);
     }
     return t->err;

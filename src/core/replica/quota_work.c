@@ -59,7 +59,7 @@ static void add(struct step *step, struct quota_account account, const struct in
         step->sums = sum;
         step->sum_count++;
     }
-    sum->use.chunks += inode->chunks;
+    sum->use.pages += inode->pages;
     sum->use.files++;
 }
 
@@ -90,7 +90,7 @@ static void put_sum(struct step *step, const struct sum *sum)
         err = ERR_CORRUPT;
     if (err != OK)
         step->err = err;
-    use.chunks += sum->use.chunks;
+    use.pages += sum->use.pages;
     use.files += sum->use.files;
     quotas_counted(&step->replica->quotas, step->replica->store, sum->account, &use);
     uint8_t *bytes = arena_alloc(&step->arena, QUOTA_BYTES);

@@ -19,7 +19,7 @@
 
 #define LOOK_NS UINT64_C(5000000)
 
-/* What an entry of a record takes beside its value, at most: key, stamp, sums of 32 chunks. */
+/* What an entry of a record takes beside its value, at most: key, stamp, sums of 32 pages. */
 #define ENTRY_MOST 256u
 
 static void look(struct env_timer *timer);

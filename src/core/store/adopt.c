@@ -11,7 +11,7 @@
 
 static bool is_run(const struct entry *entry)
 {
-    return entry->action == WRITE_CHUNKS || entry->action == WRITE_PUNCH ||
+    return entry->action == WRITE_PAGES || entry->action == WRITE_PUNCH ||
            entry->action == WRITE_ELSEWHERE;
 }
 
@@ -22,11 +22,11 @@ static bool goes_on(const struct entry *last, const struct entry *entry)
     if (order != 0)
         return order > 0 && !(last->replaces && last->action == WRITE_DELETE);
     return is_run(last) && is_run(entry) &&
-           last->first_chunk + entry_chunks(last) <= entry->first_chunk;
+           last->first_page + entry_pages(last) <= entry->first_page;
 }
 
 /* As export.c makes them: each object once; its versions in order, the first one whole; of a block,
- * each as runs of chunks, in order. */
+ * each as runs of pages, in order. */
 static bool well_formed(const struct shipment *s)
 {
     for (uint32_t i = 0; i < s->count; i++) {

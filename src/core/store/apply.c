@@ -4,14 +4,14 @@
  *
  * Law
  *   A1  Applying commits and what the cleaner moved does not depend on the order: of two entries
- *       for the same small object, or the same chunk, the one with the greater stamp holds; with
+ *       for the same small object, or the same page, the one with the greater stamp holds; with
  *       equal stamps (a copy moved by the cleaner) the later place. So commit, replay after a crash
  *       and rebuilding the index from the log are the same function.
  *   A2  `oldest` of an object is at or before the first segment that has bytes of it.
  *   A3  A deletion or hole is remembered while older bytes of the object may be in the log (A2);
  *       otherwise rebuilding the index would bring them back.
  *   A4  Each segment's live is the sum of the weights of what the index refers to in it, each
- *       counted once although several versions of a block may share chunks.
+ *       counted once although several versions of a block may share pages.
  *   A5  An adopted entry does depend on it: no version of its object from before it in the log
  *       stays, whatever their stamps. Nothing of them is moved behind it (they are dead), so that a
  *       rebuild, which reads the log in order, comes to the same, as long as it meets the adopted
@@ -31,13 +31,13 @@
 #include "core/store/store_private.h"
 #include "core/store/versions.h"
 
-#define HOLE_WEIGHT 1u /* of a chunk's hole that the cleaner had to keep, or that is elsewhere */
+#define HOLE_WEIGHT 1u /* of a page's hole that the cleaner had to keep, or that is elsewhere */
 
-static uint32_t chunk_weight(const struct chunk *chunk)
+static uint32_t page_weight(const struct page *page)
 {
-    if (chunk->state == CHUNK_DATA)
-        return chunk->len;
-    bool counts = chunk->state == CHUNK_ELSEWHERE || (chunk->state == CHUNK_HOLE && chunk->counted);
+    if (page->state == PAGE_DATA)
+        return page->len;
+    bool counts = page->state == PAGE_ELSEWHERE || (page->state == PAGE_HOLE && page->counted);
     return counts ? HOLE_WEIGHT : 0;
 }
 
@@ -52,7 +52,7 @@ static void account(struct store *store, struct place place, int64_t delta)
         segments_live(&store->segments, place.segment, delta);
 }
 
-bool chunk_same(const struct chunk *a, const struct chunk *b)
+bool page_same(const struct page *a, const struct page *b)
 {
     return a->state == b->state && stamp_compare(a->stamp, b->stamp) == 0 &&
            a->place.segment == b->place.segment && a->place.offset == b->place.offset;
@@ -61,9 +61,9 @@ bool chunk_same(const struct chunk *a, const struct chunk *b)
 uint64_t version_alone(const struct version *version, const struct version *next)
 {
     uint64_t bytes = version->block ? 0 : small_weight(version);
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++)
-        if (!chunk_same(&version->chunks[i], &next->chunks[i]))
-            bytes += chunk_weight(&version->chunks[i]);
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (!page_same(&version->pages[i], &next->pages[i]))
+            bytes += page_weight(&version->pages[i]);
     return bytes;
 }
 
@@ -72,13 +72,13 @@ uint64_t version_alone(const struct version *version, const struct version *next
 static void forget_block(struct store *store, const struct version *version,
                          const struct version *next, const struct version *before)
 {
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        const struct chunk *chunk = &version->chunks[i];
-        if (next && chunk_same(chunk, &next->chunks[i]))
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        const struct page *page = &version->pages[i];
+        if (next && page_same(page, &next->pages[i]))
             continue;
-        if (before && chunk_same(chunk, &before->chunks[i]))
+        if (before && page_same(page, &before->pages[i]))
             continue;
-        account(store, chunk->place, -(int64_t)chunk_weight(chunk));
+        account(store, page->place, -(int64_t)page_weight(page));
     }
 }
 
@@ -288,36 +288,36 @@ static enum err apply_small(struct store *store, const struct entry *entry)
     return OK;
 }
 
-/* What the entry says of chunk i of the block. */
-static struct chunk entry_chunk(const struct entry *entry, uint32_t i)
+/* What the entry says of page i of the block. */
+static struct page entry_page(const struct entry *entry, uint32_t i)
 {
-    struct chunk chunk = {
-        .state = CHUNK_HOLE, .counted = entry->moved, .place = entry->frame, .stamp = entry->stamp};
+    struct page page = {
+        .state = PAGE_HOLE, .counted = entry->moved, .place = entry->frame, .stamp = entry->stamp};
     if (entry->action == WRITE_ELSEWHERE)
-        chunk.state = CHUNK_ELSEWHERE;
-    if (entry->action != WRITE_CHUNKS)
-        return chunk;
-    uint32_t n = i - entry->first_chunk, rest = entry->length - n * CHUNK_SIZE;
-    chunk.state = CHUNK_DATA;
-    chunk.counted = false;
-    chunk.len = (uint16_t)min_u32(rest, CHUNK_SIZE);
-    chunk.sum = entry->sums[n];
-    chunk.place = (struct place){entry->payload.segment, entry->payload.offset + n * CHUNK_SIZE};
-    return chunk;
+        page.state = PAGE_ELSEWHERE;
+    if (entry->action != WRITE_PAGES)
+        return page;
+    uint32_t n = i - entry->first_page, rest = entry->length - n * PAGE_BYTES;
+    page.state = PAGE_DATA;
+    page.counted = false;
+    page.len = (uint16_t)min_u32(rest, PAGE_BYTES);
+    page.sum = entry->sums[n];
+    page.place = (struct place){entry->payload.segment, entry->payload.offset + n * PAGE_BYTES};
+    return page;
 }
 
-static bool chunk_wins(const struct chunk *a, const struct chunk *b)
+static bool page_wins(const struct page *a, const struct page *b)
 {
-    int order = b->state == CHUNK_ABSENT ? 1 : stamp_compare(a->stamp, b->stamp);
+    int order = b->state == PAGE_ABSENT ? 1 : stamp_compare(a->stamp, b->stamp);
     return order > 0 || (order == 0 && place_later(a->place, b->place));
 }
 
 static void entry_range(const struct entry *entry, uint32_t *first, uint32_t *end)
 {
     bool whole = entry->action == WRITE_DELETE;
-    *first = whole ? 0 : entry->first_chunk;
-    *end = whole ? BLOCK_CHUNKS : entry->first_chunk + entry_chunks(entry);
-    INVARIANT(*first < *end && *end <= BLOCK_CHUNKS);
+    *first = whole ? 0 : entry->first_page;
+    *end = whole ? BLOCK_PAGES : entry->first_page + entry_pages(entry);
+    INVARIANT(*first < *end && *end <= BLOCK_PAGES);
 }
 
 /* The common case: the entry makes the block's newest version. */
@@ -328,12 +328,12 @@ static void apply_new_block(struct store *store, const struct entry *entry,
     uint32_t first, end;
     entry_range(entry, &first, &end);
     next.stamp = entry->stamp;
-    if (MUTANT(apply_loses_chunk) && end - first > 1)
+    if (MUTANT(apply_loses_page) && end - first > 1)
         end--;
     next.oldest = old->oldest ? min_u32(old->oldest, entry->frame.segment) : entry->frame.segment;
     for (uint32_t i = first; i < end; i++) {
-        next.chunks[i] = entry_chunk(entry, i);
-        account(store, next.chunks[i].place, chunk_weight(&next.chunks[i]));
+        next.pages[i] = entry_page(entry, i);
+        account(store, next.pages[i].place, page_weight(&next.pages[i]));
     }
     if (old->oldest)
         supersede(store, entry, old, &next);
@@ -347,8 +347,8 @@ static bool lacks(const struct entry *entry, const struct version *version)
     bool some = false;
     entry_range(entry, &first, &end);
     for (uint32_t i = first; i < end && !some; i++) {
-        struct chunk chunk = entry_chunk(entry, i);
-        some = chunk_wins(&chunk, &version->chunks[i]);
+        struct page page = entry_page(entry, i);
+        some = page_wins(&page, &version->pages[i]);
     }
     return some;
 }
@@ -396,22 +396,21 @@ static bool recall_block(struct store *store, const struct entry *entry, uint32_
     return true;
 }
 
-/* The chunk gives way to another, of a later time or only at a later place. */
-static void let_go(struct store *store, const struct chunk *chunk, const struct chunk *other)
+/* The page gives way to another, of a later time or only at a later place. */
+static void let_go(struct store *store, const struct page *page, const struct page *other)
 {
-    account(store, chunk->place, -(int64_t)chunk_weight(chunk));
-    if (chunk->state == CHUNK_HOLE && chunk->counted &&
-        stamp_compare(chunk->stamp, other->stamp) == 0)
-        segments_gain_nothing(&store->segments, chunk->place.segment, HOLE_WEIGHT);
+    account(store, page->place, -(int64_t)page_weight(page));
+    if (page->state == PAGE_HOLE && page->counted && stamp_compare(page->stamp, other->stamp) == 0)
+        segments_gain_nothing(&store->segments, page->place.segment, HOLE_WEIGHT);
 }
 
 /* An entry not newer than the newest version: changes the versions that include its stamp (A1),
- * counting shared chunks once (A4). */
+ * counting shared pages once (A4). */
 static enum err apply_old_block(struct store *store, const struct entry *entry,
                                 struct version *version)
 {
-    struct chunk was[BLOCK_CHUNKS] = {0};
-    bool added[BLOCK_CHUNKS] = {false}, newest = true;
+    struct page was[BLOCK_PAGES] = {0};
+    bool added[BLOCK_PAGES] = {false}, newest = true;
     uint32_t first, end;
     struct stamp last = version->stamp;
     if (entry->frame.segment < version->oldest) { /* A2 */
@@ -428,16 +427,16 @@ static enum err apply_old_block(struct store *store, const struct entry *entry,
         bool changed = newest && entry->frame.segment < version->oldest;
         version->oldest = min_u32(version->oldest, entry->frame.segment);
         for (uint32_t i = first; i < end; i++) {
-            struct chunk chunk = entry_chunk(entry, i), *slot = &version->chunks[i];
-            if (!chunk_wins(&chunk, slot))
+            struct page page = entry_page(entry, i), *slot = &version->pages[i];
+            if (!page_wins(&page, slot))
                 continue;
-            if (slot->state != CHUNK_ABSENT && !(added[i] && chunk_same(slot, &was[i])))
-                let_go(store, slot, &chunk);
+            if (slot->state != PAGE_ABSENT && !(added[i] && page_same(slot, &was[i])))
+                let_go(store, slot, &page);
             if (!added[i])
-                account(store, chunk.place, chunk_weight(&chunk));
+                account(store, page.place, page_weight(&page));
             added[i] = changed = true;
             was[i] = *slot;
-            *slot = chunk;
+            *slot = page;
         }
         if (changed)
             index_put(store, &entry->key, version, newest, false);
@@ -446,8 +445,8 @@ static enum err apply_old_block(struct store *store, const struct entry *entry,
     }
     /* What an older version, which keeps it, shares with the last that was changed, stays. */
     for (uint32_t i = first; i < end && !err; i++)
-        if (added[i] && chunk_same(&version->chunks[i], &was[i]))
-            account(store, was[i].place, chunk_weight(&was[i]));
+        if (added[i] && page_same(&version->pages[i], &was[i]))
+            account(store, was[i].place, page_weight(&was[i]));
     if (recalled)
         forget_before(store, entry);
     return err == ERR_NOENT ? OK : err;
@@ -483,12 +482,12 @@ enum err apply_entry(struct store *store, const struct entry *entry)
 
 uint32_t entry_log_weight(const struct entry *entry)
 {
-    if (entry->action == WRITE_CHUNKS)
+    if (entry->action == WRITE_PAGES)
         return entry->length;
     /* What the cleaner wrote again is as small as it gets: moving it once more gives nothing back,
      * and a cleaner that thought so would never end. */
     if (entry->moved && object_kind_is_block(entry->key.kind))
-        return HOLE_WEIGHT * (entry->action == WRITE_DELETE ? BLOCK_CHUNKS : entry_chunks(entry));
+        return HOLE_WEIGHT * (entry->action == WRITE_DELETE ? BLOCK_PAGES : entry_pages(entry));
     /* room for what its holes count for, when the cleaner keeps them */
-    return entry->weight + (object_kind_is_block(entry->key.kind) ? BLOCK_CHUNKS * HOLE_WEIGHT : 0);
+    return entry->weight + (object_kind_is_block(entry->key.kind) ? BLOCK_PAGES * HOLE_WEIGHT : 0);
 }

@@ -11,14 +11,14 @@
 static void count_version(struct store *store, const struct version *version, uint64_t *live)
 {
     const struct segments *table = &store->segments;
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++) {
-        const struct chunk *chunk = &version->chunks[i];
-        if (chunk->state == CHUNK_ABSENT)
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++) {
+        const struct page *page = &version->pages[i];
+        if (page->state == PAGE_ABSENT)
             continue;
-        INVARIANT(segments_find(table, chunk->place.segment) != NULL);
-        INVARIANT(version->oldest <= chunk->place.segment); /* apply.c, A2 */
-        bool counts = chunk->state == CHUNK_ELSEWHERE || chunk->counted;
-        live[chunk->place.segment] += chunk->state == CHUNK_DATA ? chunk->len : counts ? 1 : 0;
+        INVARIANT(segments_find(table, page->place.segment) != NULL);
+        INVARIANT(version->oldest <= page->place.segment); /* apply.c, A2 */
+        bool counts = page->state == PAGE_ELSEWHERE || page->counted;
+        live[page->place.segment] += page->state == PAGE_DATA ? page->len : counts ? 1 : 0;
     }
     if (version->block)
         return;
@@ -30,12 +30,12 @@ static void count_version(struct store *store, const struct version *version, ui
 /* What versions share is counted once. */
 static void hide_shared(struct version *version, const struct version *newer)
 {
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++) {
-        struct chunk *chunk = &version->chunks[i];
-        const struct chunk *other = &newer->chunks[i];
-        if (chunk->state == other->state && place_lsn(chunk->place) == place_lsn(other->place) &&
-            stamp_compare(chunk->stamp, other->stamp) == 0)
-            chunk->state = CHUNK_ABSENT;
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++) {
+        struct page *page = &version->pages[i];
+        const struct page *other = &newer->pages[i];
+        if (page->state == other->state && place_lsn(page->place) == place_lsn(other->place) &&
+            stamp_compare(page->stamp, other->stamp) == 0)
+            page->state = PAGE_ABSENT;
     }
 }
 

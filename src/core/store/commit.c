@@ -45,7 +45,7 @@ static void tell_of_writes(struct store *store, const struct append *append)
                                   .payload = pieces};
     for (uint32_t i = 0; i < append->count; i++) {
         struct bytes value = append->writes[i].value;
-        if (append->writes[i].action != WRITE_CHUNKS)
+        if (append->writes[i].action != WRITE_PAGES)
             continue;
         pieces[record.payload_count++] = (struct env_iov){(void *)(uintptr_t)value.data, value.len};
         record.payload_len += value.len;
@@ -59,20 +59,20 @@ static void entry_of_write(struct store *store, const struct write *write, struc
     *entry = (struct entry){.action = write->action,
                             .key = write->key,
                             .value = write->value,
-                            .first_chunk = write->first_chunk,
-                            .length = write->action == WRITE_CHUNKS ? (uint32_t)write->value.len
-                                                                    : write->chunks,
+                            .first_page = write->first_page,
+                            .length = write->action == WRITE_PAGES ? (uint32_t)write->value.len
+                                                                   : write->pages,
                             .stamp = stamp};
     if (write->action == WRITE_PUT)
         INVARIANT(write->value.len <= OBJECT_VALUE_MAX && !object_kind_is_block(write->key.kind));
-    if (write->action != WRITE_CHUNKS)
+    if (write->action != WRITE_PAGES)
         return;
-    uint32_t n = entry_chunks(entry);
-    INVARIANT(n > 0 && write->first_chunk + n <= BLOCK_CHUNKS);
+    uint32_t n = entry_pages(entry);
+    INVARIANT(n > 0 && write->first_page + n <= BLOCK_PAGES);
     uint32_t *sums = ARENA_ARRAY(&store->arena, uint32_t, n);
     for (uint32_t i = 0; i < n; i++) {
-        uint32_t offset = i * CHUNK_SIZE, rest = entry->length - offset;
-        sums[i] = checksum32(write->value.data + offset, rest < CHUNK_SIZE ? rest : CHUNK_SIZE);
+        uint32_t offset = i * PAGE_BYTES, rest = entry->length - offset;
+        sums[i] = checksum32(write->value.data + offset, rest < PAGE_BYTES ? rest : PAGE_BYTES);
     }
     entry->sums = sums;
     entry->value = (struct bytes){NULL, 0};

@@ -4,9 +4,9 @@
  * up when none does any more.
  *
  * Law
- *   D1  A range covers all that the damage may have spoiled: the bytes of a chunk, or everything
+ *   D1  A range covers all that the damage may have spoiled: the bytes of a page, or everything
  *       from a frame that cannot be read to the next one that can.
- *   D2  What the index says of an object lies in a range, or not: values by their record, chunks by
+ *   D2  What the index says of an object lies in a range, or not: values by their record, pages by
  *       their bytes, deletions and holes by their record.
  *   D3  A range to which no version in the index refers holds nothing that a rebuilt index would
  *       need (M2): its segment can be cleaned past it. Nothing new ever lies in an old place, so
@@ -67,15 +67,15 @@ static bool refer(const struct damage *damage, struct place place)
     return range != NULL;
 }
 
-/* A chunk may begin before the range that its end lies in. */
-static bool refer_chunk(const struct damage *damage, const struct chunk *chunk)
+/* A page may begin before the range that its end lies in. */
+static bool refer_page(const struct damage *damage, const struct page *page)
 {
-    struct place last = chunk->place;
-    if (chunk->state == CHUNK_ABSENT)
+    struct place last = page->place;
+    if (page->state == PAGE_ABSENT)
         return false;
-    if (chunk->state == CHUNK_DATA)
-        last.offset += chunk->len - 1u;
-    bool first = refer(damage, chunk->place);
+    if (page->state == PAGE_DATA)
+        last.offset += page->len - 1u;
+    bool first = refer(damage, page->place);
     return refer(damage, last) || first;
 }
 
@@ -84,8 +84,8 @@ bool damage_refers(const struct damage *damage, const struct version *version)
     bool any = false;
     if (!version->block)
         return refer(damage, version->place);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++)
-        any |= refer_chunk(damage, &version->chunks[i]);
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+        any |= refer_page(damage, &version->pages[i]);
     return any;
 }
 

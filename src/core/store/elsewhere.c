@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * elsewhere.c: see elsewhere.h. Bytes come and go as the cleaner moves them: the same chunks with
+ * elsewhere.c: see elsewhere.h. Bytes come and go as the cleaner moves them: the same pages with
  * the same stamps, at a later place in the log (apply.c, A1).
  */
 #include "core/store/elsewhere.h"
@@ -22,8 +22,8 @@ bool store_wants_bytes(const struct store *store, const struct object_key *key)
 static bool is_elsewhere(const struct version *version)
 {
     bool some = false;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS && !some; i++)
-        some = version->chunks[i].state == CHUNK_ELSEWHERE;
+    for (uint32_t i = 0; i < BLOCK_PAGES && !some; i++)
+        some = version->pages[i].state == PAGE_ELSEWHERE;
     return some;
 }
 
@@ -42,11 +42,11 @@ enum err store_find_elsewhere(struct store *store, struct object_key *block)
     return err;
 }
 
-/* --- the same chunks at another place --- */
+/* --- the same pages at another place --- */
 
 struct moving {
-    struct entry entries[BLOCK_CHUNKS];
-    const uint8_t *payloads[BLOCK_CHUNKS];
+    struct entry entries[BLOCK_PAGES];
+    const uint8_t *payloads[BLOCK_PAGES];
     uint32_t count;
 };
 
@@ -73,27 +73,27 @@ static enum err move(struct store *store, struct moving *m, enum log_claim claim
 
 /* --- filling --- */
 
-/* What another replica has of the block, chunk by chunk. */
+/* What another replica has of the block, page by page. */
 struct filled {
     struct stamp stamp;
     struct {
         const uint8_t *bytes; /* NULL: it holds nothing */
         const uint32_t *sum;
         uint32_t len;
-    } chunks[BLOCK_CHUNKS];
+    } pages[BLOCK_PAGES];
 };
 
 static void fill_entry(struct filled *f, const struct entry *entry, const uint8_t *payload)
 {
-    bool holds = entry->action == WRITE_CHUNKS, whole = entry->action == WRITE_DELETE;
-    uint32_t first = whole ? 0 : entry->first_chunk;
-    uint32_t end = whole ? BLOCK_CHUNKS : first + entry_chunks(entry);
+    bool holds = entry->action == WRITE_PAGES, whole = entry->action == WRITE_DELETE;
+    uint32_t first = whole ? 0 : entry->first_page;
+    uint32_t end = whole ? BLOCK_PAGES : first + entry_pages(entry);
     f->stamp = entry->stamp;
     for (uint32_t i = first; i < end; i++) {
-        uint32_t at = (i - first) * CHUNK_SIZE, rest = holds ? entry->length - at : 0;
-        f->chunks[i].bytes = holds ? payload + at : NULL;
-        f->chunks[i].sum = holds ? &entry->sums[i - first] : NULL;
-        f->chunks[i].len = rest < CHUNK_SIZE ? rest : CHUNK_SIZE;
+        uint32_t at = (i - first) * PAGE_BYTES, rest = holds ? entry->length - at : 0;
+        f->pages[i].bytes = holds ? payload + at : NULL;
+        f->pages[i].sum = holds ? &entry->sums[i - first] : NULL;
+        f->pages[i].len = rest < PAGE_BYTES ? rest : PAGE_BYTES;
     }
 }
 
@@ -108,7 +108,7 @@ static enum err take_apart(struct store *store, const struct store_filling *fill
         if (!object_key_equal(&entry->key, &filling->block) || entry->action == WRITE_ELSEWHERE)
             return ERR_DECODE;
         fill_entry(out, entry, payload);
-        payload += entry->action == WRITE_CHUNKS ? entry->length : 0;
+        payload += entry->action == WRITE_PAGES ? entry->length : 0;
     }
     return err;
 }
@@ -135,16 +135,16 @@ enum err store_fill(struct store *store, const struct store_filling *filling)
         return err == ERR_NOENT ? OK : err;
     if (!is_same(store, &version, from.stamp, filling->last))
         return ERR_AGAIN;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        if (version.chunks[i].state != CHUNK_ELSEWHERE || !from.chunks[i].bytes)
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        if (version.pages[i].state != PAGE_ELSEWHERE || !from.pages[i].bytes)
             continue;
-        m.payloads[m.count] = from.chunks[i].bytes;
-        m.entries[m.count++] = (struct entry){.action = WRITE_CHUNKS,
+        m.payloads[m.count] = from.pages[i].bytes;
+        m.entries[m.count++] = (struct entry){.action = WRITE_PAGES,
                                               .key = filling->block,
-                                              .first_chunk = i,
-                                              .length = from.chunks[i].len,
-                                              .sums = from.chunks[i].sum,
-                                              .stamp = version.chunks[i].stamp};
+                                              .first_page = i,
+                                              .length = from.pages[i].len,
+                                              .sums = from.pages[i].sum,
+                                              .stamp = version.pages[i].stamp};
     }
     return move(store, &m, CLAIM_NEW);
 }
@@ -156,13 +156,13 @@ static enum err let_go(struct store *store, const struct object_key *block)
     struct version version;
     struct moving m = {.count = 0};
     enum err err = lookup(store, block, STAMP_MAX, &version);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS && !err; i++)
-        if (version.chunks[i].state == CHUNK_DATA)
+    for (uint32_t i = 0; i < BLOCK_PAGES && !err; i++)
+        if (version.pages[i].state == PAGE_DATA)
             m.entries[m.count++] = (struct entry){.action = WRITE_ELSEWHERE,
                                                   .key = *block,
-                                                  .first_chunk = i,
+                                                  .first_page = i,
                                                   .length = 1,
-                                                  .stamp = version.chunks[i].stamp};
+                                                  .stamp = version.pages[i].stamp};
     arena_reset(&store->arena);
     if (err)
         return err == ERR_NOENT ? OK : err;

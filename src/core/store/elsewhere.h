@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
  * elsewhere.h: a store that has the bytes of some files only. Of the others it knows everything
- * else: which chunks hold data, and since when.
+ * else: which pages hold data, and since when.
  *
  * Law
- *   E1  A chunk that is elsewhere holds data. Whoever reads it gets ELSEWHERE, and never zeros.
+ *   E1  A page that is elsewhere holds data. Whoever reads it gets ELSEWHERE, and never zeros.
  *   E2  Whether bytes are here changes no version: the store is the same volume at the same stamp,
  *       and compares with others as if it had everything.
  *   E3  What is committed here comes with its bytes. Only what others have made may be elsewhere.

@@ -57,15 +57,15 @@ static struct entry *add_entry(struct exporting *e, const struct object_key *key
     return entry;
 }
 
-/* How many chunks from `first` on one entry can carry: all but the last are full, and all differ
+/* How many pages from `first` on one entry can carry: all but the last are full, and all differ
  * from the version before. */
 static uint32_t run_of(const struct version *version, uint32_t first, const struct version *before)
 {
     uint32_t n = 0;
-    while (first + n < BLOCK_CHUNKS && version->chunks[first + n].state == CHUNK_DATA &&
-           !(before && chunk_same(&version->chunks[first + n], &before->chunks[first + n]))) {
+    while (first + n < BLOCK_PAGES && version->pages[first + n].state == PAGE_DATA &&
+           !(before && page_same(&version->pages[first + n], &before->pages[first + n]))) {
         n++;
-        if (version->chunks[first + n - 1].len < CHUNK_SIZE)
+        if (version->pages[first + n - 1].len < PAGE_BYTES)
             break;
     }
     return n;
@@ -76,10 +76,10 @@ static uint32_t elsewhere_of(const struct exporting *e, const struct version *ve
                              uint32_t first, const struct version *before)
 {
     uint32_t n = 0;
-    while (first + n < BLOCK_CHUNKS &&
-           (version->chunks[first + n].state == CHUNK_ELSEWHERE ||
-            (e->export->bare && version->chunks[first + n].state == CHUNK_DATA)) &&
-           !(before && chunk_same(&version->chunks[first + n], &before->chunks[first + n])))
+    while (first + n < BLOCK_PAGES &&
+           (version->pages[first + n].state == PAGE_ELSEWHERE ||
+            (e->export->bare && version->pages[first + n].state == PAGE_DATA)) &&
+           !(before && page_same(&version->pages[first + n], &before->pages[first + n])))
         n++;
     return n;
 }
@@ -89,29 +89,29 @@ static void add_run(struct exporting *e, const struct object_key *key,
 {
     uint32_t *sums = ARENA_ARRAY(&e->arena, uint32_t, n);
     for (uint32_t c = 0; c < n; c++)
-        sums[c] = version->chunks[first + c].sum;
-    struct entry *entry = add_entry(e, key, version->stamp, WRITE_CHUNKS);
-    entry->first_chunk = first;
-    entry->length = (n - 1) * CHUNK_SIZE + version->chunks[first + n - 1].len;
+        sums[c] = version->pages[first + c].sum;
+    struct entry *entry = add_entry(e, key, version->stamp, WRITE_PAGES);
+    entry->first_page = first;
+    entry->length = (n - 1) * PAGE_BYTES + version->pages[first + n - 1].len;
     entry->sums = sums;
     e->payload_len += entry->length;
     e->range_count++;
 }
 
-/* Chunks of which no bytes come along. */
+/* Pages of which no bytes come along. */
 static void add_empty(struct exporting *e, const struct object_key *key, const struct entry *what)
 {
     struct entry *entry = add_entry(e, key, what->stamp, what->action);
-    entry->first_chunk = what->first_chunk;
+    entry->first_page = what->first_page;
     entry->length = what->length;
 }
 
 static void add_hole(struct exporting *e, const struct object_key *key, struct stamp stamp,
-                     uint32_t chunk)
+                     uint32_t page)
 {
     add_empty(
         e, key,
-        &(struct entry){.action = WRITE_PUNCH, .first_chunk = chunk, .length = 1, .stamp = stamp});
+        &(struct entry){.action = WRITE_PUNCH, .first_page = page, .length = 1, .stamp = stamp});
 }
 
 /* `before`: the version that the entries before it have made, or NULL. */
@@ -119,24 +119,24 @@ static void add_block(struct exporting *e, const struct object_key *key,
                       const struct version *version, const struct version *before)
 {
     uint32_t count = e->count;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS;) {
+    for (uint32_t i = 0; i < BLOCK_PAGES;) {
         uint32_t away = key->kind == OBJECT_BLOCK ? elsewhere_of(e, version, i, before) : 0;
         uint32_t n = away ? away : run_of(version, i, before);
         if (away)
             add_empty(e, key,
                       &(struct entry){.action = WRITE_ELSEWHERE,
-                                      .first_chunk = i,
+                                      .first_page = i,
                                       .length = n,
                                       .stamp = version->stamp});
         else if (n)
             add_run(e, key, version, i, n);
-        else if (before && chunk_holds(&before->chunks[i]) && !chunk_holds(&version->chunks[i]))
+        else if (before && page_holds(&before->pages[i]) && !page_holds(&version->pages[i]))
             add_hole(e, key, version->stamp, i);
         i += n ? n : 1;
     }
-    /* It is another version all the same: some chunk that is none was punched again. */
-    for (uint32_t i = 0; i < BLOCK_CHUNKS && before && e->count == count; i++)
-        if (!chunk_holds(&version->chunks[i]))
+    /* It is another version all the same: some page that is none was punched again. */
+    for (uint32_t i = 0; i < BLOCK_PAGES && before && e->count == count; i++)
+        if (!page_holds(&version->pages[i]))
             add_hole(e, key, version->stamp, i);
 }
 
@@ -152,10 +152,10 @@ static void add_small(struct exporting *e, const struct object_key *key,
 static uint64_t cost_of(const struct version *version, const struct version *before)
 {
     uint64_t cost = ENTRY_COST + version->value.len;
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++)
-        if (chunk_holds(&version->chunks[i]) &&
-            !(before && chunk_same(&version->chunks[i], &before->chunks[i])))
-            cost += version->chunks[i].len + sizeof version->chunks[i].sum + ENTRY_COST / 8;
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (page_holds(&version->pages[i]) &&
+            !(before && page_same(&version->pages[i], &before->pages[i])))
+            cost += version->pages[i].len + sizeof version->pages[i].sum + ENTRY_COST / 8;
     return cost;
 }
 
@@ -360,10 +360,10 @@ static void plan_read(struct exporting *e)
     e->ranges = ARENA_ARRAY(&e->arena, struct store_range, e->range_count + 1);
     for (uint32_t i = 0; i < e->count; i++) {
         const struct entry *entry = &e->entries[i];
-        if (entry->action != WRITE_CHUNKS)
+        if (entry->action != WRITE_PAGES)
             continue;
         e->ranges[n++] = (struct store_range){.block = entry->key,
-                                              .offset = entry->first_chunk * CHUNK_SIZE,
+                                              .offset = entry->first_page * PAGE_BYTES,
                                               .length = entry->length,
                                               .into = e->payload + at,
                                               .at = entry->stamp};

@@ -93,10 +93,10 @@ enum err segment_header_check(const uint8_t *in, const uint8_t uuid[16], uint32_
     return intact && found == number && memcmp(owner, uuid, 16) == 0 ? OK : ERR_CORRUPT;
 }
 
-uint32_t entry_chunks(const struct entry *entry)
+uint32_t entry_pages(const struct entry *entry)
 {
-    if (entry->action == WRITE_CHUNKS)
-        return (entry->length + CHUNK_SIZE - 1) / CHUNK_SIZE;
+    if (entry->action == WRITE_PAGES)
+        return (entry->length + PAGE_BYTES - 1) / PAGE_BYTES;
     return entry->action == WRITE_PUNCH || entry->action == WRITE_ELSEWHERE ? entry->length : 0;
 }
 
@@ -110,16 +110,16 @@ static bool entry_well_formed(const Pactfs__Entry *e)
         return !block && e->value.len <= OBJECT_VALUE_MAX;
     case WRITE_DELETE:
         return true;
-    case WRITE_CHUNKS:
-        return block && e->length > 0 && e->length <= BLOCK_SIZE && e->first_chunk < BLOCK_CHUNKS &&
-               e->n_sums == (e->length + CHUNK_SIZE - 1) / CHUNK_SIZE &&
-               e->first_chunk + e->n_sums <= BLOCK_CHUNKS;
+    case WRITE_PAGES:
+        return block && e->length > 0 && e->length <= BLOCK_SIZE && e->first_page < BLOCK_PAGES &&
+               e->n_sums == (e->length + PAGE_BYTES - 1) / PAGE_BYTES &&
+               e->first_page + e->n_sums <= BLOCK_PAGES;
     case WRITE_ELSEWHERE:
         block = e->kind == OBJECT_BLOCK;
         /* fallthrough */
     case WRITE_PUNCH:
-        return block && e->length > 0 && e->length <= BLOCK_CHUNKS &&
-               e->first_chunk < BLOCK_CHUNKS && e->first_chunk + e->length <= BLOCK_CHUNKS;
+        return block && e->length > 0 && e->length <= BLOCK_PAGES && e->first_page < BLOCK_PAGES &&
+               e->first_page + e->length <= BLOCK_PAGES;
     default:
         return false;
     }
@@ -131,7 +131,7 @@ static bool record_well_formed(const Pactfs__Record *message, const struct recor
     for (size_t i = 0; i < message->n_entries; i++) {
         if (!entry_well_formed(message->entries[i]))
             return false;
-        if (message->entries[i]->action == WRITE_CHUNKS)
+        if (message->entries[i]->action == WRITE_PAGES)
             payload += message->entries[i]->length;
     }
     return payload == record->frame.payload_len;
@@ -156,7 +156,7 @@ enum err record_decode(const struct record_in *record, struct arena *arena,
         entry = (struct entry){.action = (enum write_action)e->action,
                                .key = key,
                                .value = {e->value.data, e->value.len},
-                               .first_chunk = e->first_chunk,
+                               .first_page = e->first_page,
                                .length = e->length,
                                .sums = e->sums,
                                .stamp = flags & FRAME_OWN_STAMPS
@@ -170,7 +170,7 @@ enum err record_decode(const struct record_in *record, struct arena *arena,
                                .follows = !first && (flags & FRAME_ADOPTED)};
         last = &entry.key;
         each(ctx, &entry);
-        if (e->action == WRITE_CHUNKS)
+        if (e->action == WRITE_PAGES)
             payload += e->length;
     }
     return OK;
@@ -233,11 +233,11 @@ static void entry_to_message(const struct entry *entry, bool own_stamp, Pactfs__
     e->sub = entry->key.sub;
     e->value = (ProtobufCBinaryData){entry->value.len, (uint8_t *)(uintptr_t)entry->value.data};
     if (object_kind_is_block(entry->key.kind) && entry->action != WRITE_DELETE) {
-        e->first_chunk = entry->first_chunk;
+        e->first_page = entry->first_page;
         e->length = entry->length;
     }
-    if (entry->action == WRITE_CHUNKS) {
-        e->n_sums = entry_chunks(entry);
+    if (entry->action == WRITE_PAGES) {
+        e->n_sums = entry_pages(entry);
         e->sums = (uint32_t *)(uintptr_t)entry->sums;
     }
     if (own_stamp) {

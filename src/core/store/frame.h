@@ -4,14 +4,14 @@
  *
  *     segment  = header (SEGMENT_HEADER bytes), records one after another, then zeros or the end of
  *                the file
- *     record   = frame (FRAME_SIZE bytes), head (a protobuf Record), payload (raw chunks), zeros up
+ *     record   = frame (FRAME_SIZE bytes), head (a protobuf Record), payload (raw pages), zeros up
  *                to a multiple of 8
  *
  * Records are numbered: `sequence` grows by one from record to record across segments.
  * `incarnation` is the number of the run of the node that wrote it. `durable` is a place in the log
  * up to which everything was durable when the record was made: a reader that finds an unreadable
  * record before that place knows it for damage, not for the torn end of a crash. The frame's
- * checksum covers frame and head; each chunk of the payload has its own in the head.
+ * checksum covers frame and head; each page of the payload has its own in the head.
  */
 #ifndef PACTFS_STORE_FRAME_H
 #define PACTFS_STORE_FRAME_H
@@ -74,18 +74,18 @@ enum err segment_header_check(const uint8_t *in, const uint8_t uuid[16], uint32_
 struct entry {
     enum write_action action;
     struct object_key key;
-    struct bytes value;           /* PUT */
-    uint32_t first_chunk, length; /* CHUNKS: bytes; PUNCH, ELSEWHERE: chunks */
-    const uint32_t *sums;         /* CHUNKS: one for each chunk */
+    struct bytes value;          /* PUT */
+    uint32_t first_page, length; /* PAGES: bytes; PUNCH, ELSEWHERE: pages */
+    const uint32_t *sums;        /* PAGES: one for each page */
     struct stamp stamp;
     struct place frame;   /* of the record */
-    struct place payload; /* CHUNKS: of the first byte */
+    struct place payload; /* PAGES: of the first byte */
     uint32_t weight;      /* bytes of the encoded entry */
     bool moved;
     bool replaces; /* adopted: no version of the object that was there before stays */
     bool follows;  /* adopted: a later version than that of the entry before, which stays */
 };
-uint32_t entry_chunks(const struct entry *entry);
+uint32_t entry_pages(const struct entry *entry);
 
 /* Decodes a record's head and calls each(ctx, entry) for every entry, in order; the entry's memory
  * is valid during the call. DECODE when it is not a valid Record (nothing was called then). `at` is

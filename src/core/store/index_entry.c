@@ -33,51 +33,51 @@ enum err index_key_decode(struct bytes key, struct object_key *object, struct st
     return OK;
 }
 
-/* The length of the run of chunks from `first` on that one run entry can describe. */
-static uint32_t run_length(const struct chunk *chunks, uint32_t first)
+/* The length of the run of pages from `first` on that one run entry can describe. */
+static uint32_t run_length(const struct page *pages, uint32_t first)
 {
-    const struct chunk *a = &chunks[first];
+    const struct page *a = &pages[first];
     uint32_t n = 1;
-    for (; first + n < BLOCK_CHUNKS; n++) {
-        const struct chunk *last = &chunks[first + n - 1], *b = &chunks[first + n];
+    for (; first + n < BLOCK_PAGES; n++) {
+        const struct page *last = &pages[first + n - 1], *b = &pages[first + n];
         if (b->state != a->state || b->counted != a->counted ||
             stamp_compare(a->stamp, b->stamp) != 0)
             break;
-        uint32_t step = a->state == CHUNK_DATA ? CHUNK_SIZE : 0;
+        uint32_t step = a->state == PAGE_DATA ? PAGE_BYTES : 0;
         if (b->place.segment != a->place.segment || b->place.offset != a->place.offset + n * step)
             break;
-        if (a->state == CHUNK_DATA && last->len != CHUNK_SIZE)
+        if (a->state == PAGE_DATA && last->len != PAGE_BYTES)
             break;
     }
     return n;
 }
 
-static void put_run(struct cursor *c, const struct chunk *chunks, uint32_t first, uint32_t n)
+static void put_run(struct cursor *c, const struct page *pages, uint32_t first, uint32_t n)
 {
-    const struct chunk *a = &chunks[first];
+    const struct page *a = &pages[first];
     put_u8(c, (uint8_t)first);
     put_u8(c, (uint8_t)n);
     put_u8(c, (uint8_t)(a->state | (a->counted ? 0x10 : 0)));
-    put_u16(c, chunks[first + n - 1].len);
+    put_u16(c, pages[first + n - 1].len);
     put_u32(c, a->place.segment);
     put_u32(c, a->place.offset);
     put_u64(c, a->stamp.time);
     put_u32(c, a->stamp.node);
-    for (uint32_t i = 0; a->state == CHUNK_DATA && i < n; i++)
-        put_u32(c, chunks[first + i].sum);
+    for (uint32_t i = 0; a->state == PAGE_DATA && i < n; i++)
+        put_u32(c, pages[first + i].sum);
 }
 
 static void put_block(struct cursor *c, const struct version *version)
 {
     uint8_t *count = c->at;
     put_u8(c, 0);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS;) {
-        if (version->chunks[i].state == CHUNK_ABSENT) {
+    for (uint32_t i = 0; i < BLOCK_PAGES;) {
+        if (version->pages[i].state == PAGE_ABSENT) {
             i++;
             continue;
         }
-        uint32_t n = run_length(version->chunks, i);
-        put_run(c, version->chunks, i, n);
+        uint32_t n = run_length(version->pages, i);
+        put_run(c, version->pages, i, n);
         ++*count;
         i += n;
     }
@@ -129,33 +129,33 @@ static bool get_run(struct cursor *c, struct version *version)
     uint32_t first = get_u8(c), n = get_u8(c);
     uint8_t state = get_u8(c);
     uint16_t tail = get_u16(c);
-    struct chunk a = {.state = state & 0xf, .counted = (state & 0x10) != 0};
+    struct page a = {.state = state & 0xf, .counted = (state & 0x10) != 0};
     a.place.segment = get_u32(c);
     a.place.offset = get_u32(c);
     a.stamp.time = get_u64(c);
     a.stamp.node = get_u32(c);
-    if (c->bad || n == 0 || first + n > BLOCK_CHUNKS ||
-        (a.state != CHUNK_DATA && a.state != CHUNK_HOLE && a.state != CHUNK_ELSEWHERE))
+    if (c->bad || n == 0 || first + n > BLOCK_PAGES ||
+        (a.state != PAGE_DATA && a.state != PAGE_HOLE && a.state != PAGE_ELSEWHERE))
         return false;
-    if (a.state == CHUNK_DATA && (tail == 0 || tail > CHUNK_SIZE))
+    if (a.state == PAGE_DATA && (tail == 0 || tail > PAGE_BYTES))
         return false;
     for (uint32_t i = 0; i < n; i++) {
-        struct chunk *chunk = &version->chunks[first + i];
-        if (chunk->state != CHUNK_ABSENT)
+        struct page *page = &version->pages[first + i];
+        if (page->state != PAGE_ABSENT)
             return false;
-        *chunk = a;
-        if (a.state != CHUNK_DATA)
+        *page = a;
+        if (a.state != PAGE_DATA)
             continue;
-        chunk->place.offset = a.place.offset + i * CHUNK_SIZE;
-        chunk->len = i + 1 == n ? tail : CHUNK_SIZE;
-        chunk->sum = get_u32(c);
+        page->place.offset = a.place.offset + i * PAGE_BYTES;
+        page->len = i + 1 == n ? tail : PAGE_BYTES;
+        page->sum = get_u32(c);
     }
     return !c->bad;
 }
 
 static bool get_block(struct cursor *c, struct version *version)
 {
-    memset(version->chunks, 0, sizeof version->chunks);
+    memset(version->pages, 0, sizeof version->pages);
     for (uint32_t runs = get_u8(c); runs > 0; runs--)
         if (!get_run(c, version))
             return false;
@@ -197,16 +197,16 @@ enum err index_value_decode(const struct object_key *object, struct stamp stamp,
     return c.bad || cursor_left(&c) != 0 ? ERR_CORRUPT : OK;
 }
 
-uint32_t version_chunks(const struct version *version)
+uint32_t version_pages(const struct version *version)
 {
     uint32_t bits = 0;
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++)
-        if (chunk_holds(&version->chunks[i]))
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (page_holds(&version->pages[i]))
             bits |= UINT32_C(1) << i;
     return bits;
 }
 
 bool version_present(const struct version *version)
 {
-    return version->block ? version_chunks(version) != 0 : version->present;
+    return version->block ? version_pages(version) != 0 : version->present;
 }

@@ -2,7 +2,7 @@
  *
  * index_entry.h: the index's keys and values.
  *
- * The index maps (object, stamp) to a version: a small value itself, or a map of where each chunk
+ * The index maps (object, stamp) to a version: a small value itself, or a map of where each page
  * of a block lies. A key is kind, ino, sub (big endian) and the stamp inverted, so that versions of
  * an object stand together, newest first. Each value ends with a checksum over key and value: a
  * flipped bit is found, not served.
@@ -28,15 +28,15 @@ enum {
 #define INDEX_KEY        29u /* with the stamp */
 #define INDEX_VALUE_MAX  8000u
 
-enum chunk_state { CHUNK_ABSENT = 0, CHUNK_DATA = 1, CHUNK_HOLE = 2, CHUNK_ELSEWHERE = 3 };
+enum page_state { PAGE_ABSENT = 0, PAGE_DATA = 1, PAGE_HOLE = 2, PAGE_ELSEWHERE = 3 };
 
-/* A HOLE remembers that a chunk was punched or deleted at a stamp, as long as older bytes of it may
- * be in the log; an ABSENT chunk was never written. Both read as zeros. ELSEWHERE is data that this
+/* A HOLE remembers that a page was punched or deleted at a stamp, as long as older bytes of it may
+ * be in the log; an ABSENT page was never written. Both read as zeros. ELSEWHERE is data that this
  * store does not have (elsewhere.h): it cannot be read. */
-struct chunk {
-    enum chunk_state state;
+struct page {
+    enum page_state state;
     bool counted;       /* HOLE: its record was moved by the cleaner and counts as live */
-    uint16_t len;       /* DATA: bytes stored, 1 to CHUNK_SIZE; the rest is zeros */
+    uint16_t len;       /* DATA: bytes stored, 1 to PAGE_BYTES; the rest is zeros */
     uint32_t sum;       /* DATA: checksum32 of those bytes */
     struct place place; /* DATA: of the bytes; HOLE, ELSEWHERE: of the record */
     struct stamp stamp; /* of the write that made it so */
@@ -44,14 +44,14 @@ struct chunk {
 
 struct version {
     struct stamp stamp;
-    bool block;         /* then only chunks, stamp and oldest count */
+    bool block;         /* then only pages, stamp and oldest count */
     bool present;       /* small values; false: deleted at stamp */
     bool counted;       /* deleted, and moved by the cleaner: counts as live */
     uint32_t weight;    /* small values: bytes of its entry in the log */
     struct place place; /* small values: of its record */
     uint32_t oldest;    /* no bytes of this object are in a segment before this one */
     struct bytes value; /* points into what was decoded */
-    struct chunk chunks[BLOCK_CHUNKS];
+    struct page pages[BLOCK_PAGES];
 };
 
 /* `key` receives INDEX_KEY bytes; with INDEX_OBJECT_KEY bytes it is the prefix of all versions. */
@@ -71,12 +71,12 @@ bool index_entry_sound(struct bytes key, struct bytes value);
 bool index_version_sound(struct bytes key, struct bytes value); /* likewise, of a version */
 
 /* Does it hold data, here or elsewhere? */
-static inline bool chunk_holds(const struct chunk *chunk)
+static inline bool page_holds(const struct page *page)
 {
-    return chunk->state == CHUNK_DATA || chunk->state == CHUNK_ELSEWHERE;
+    return page->state == PAGE_DATA || page->state == PAGE_ELSEWHERE;
 }
-/* The bit map of chunks that hold data. */
-uint32_t version_chunks(const struct version *version);
+/* The bit map of pages that hold data. */
+uint32_t version_pages(const struct version *version);
 bool version_present(const struct version *version);
 
 #endif

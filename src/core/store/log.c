@@ -189,7 +189,7 @@ static uint32_t payload_length(const struct append *append)
 {
     uint32_t len = 0;
     for (uint32_t i = 0; i < append->count; i++)
-        if (append->entries[i].action == WRITE_CHUNKS)
+        if (append->entries[i].action == WRITE_PAGES)
             len += append->entries[i].length;
     return len;
 }
@@ -198,7 +198,7 @@ static uint32_t payload_length(const struct append *append)
 static uint32_t entries_logged(const struct append *append)
 {
     uint32_t last = append->count ? append->count - 1 : 0;
-    if (MUTANT(log_loses_entry) && last > 0 && append->entries[last].action != WRITE_CHUNKS)
+    if (MUTANT(log_loses_entry) && last > 0 && append->entries[last].action != WRITE_PAGES)
         return last;
     return append->count;
 }
@@ -214,7 +214,7 @@ static void place_entries(struct store *store, struct append *append, struct pla
         entry->frame = at;
         entry->payload = (struct place){at.segment, payload};
         entry->moved = (append->flags & FRAME_MOVED) != 0;
-        payload += entry->action == WRITE_CHUNKS ? entry->length : 0;
+        payload += entry->action == WRITE_PAGES ? entry->length : 0;
         segments_append(&store->segments, head, entry_log_weight(entry));
         head->tombs += entry->action == WRITE_DELETE || entry->action == WRITE_PUNCH;
     }
@@ -254,7 +254,7 @@ static void append_record(struct store *store, struct append *append, const stru
     if (append->payload.data)
         append_run(log, append, (struct place){at.segment, at.offset + used});
     for (uint32_t i = 0; i < append->count && !append->payload.data; i++)
-        if (append->entries[i].action == WRITE_CHUNKS)
+        if (append->entries[i].action == WRITE_PAGES)
             append_payload(log, append, i);
     used += frame->payload_len;
     uint32_t pad = (uint32_t)(frame_record_len(frame) - used);

@@ -166,7 +166,7 @@ enum err store_get(struct store *store, struct object_key key, struct stamp at,
     out->stamp = version.stamp;
     out->present = version_present(&version);
     out->value = version.value;
-    out->chunks = version_chunks(&version);
+    out->pages = version_pages(&version);
     return OK;
 }
 

@@ -24,7 +24,7 @@
 #include "core/store/versions.h"
 
 #define BATCH_BYTES   (1u << 20)
-#define TOGETHER_MOST (2 * BLOCK_CHUNKS) /* entries that one makes: runs of chunks, and of holes */
+#define TOGETHER_MOST (2 * BLOCK_PAGES) /* entries that one makes: runs of pages, and of holes */
 
 static enum err flush(struct cleaner *cleaner)
 {
@@ -57,7 +57,7 @@ static bool is_there(const struct move_batch *batch, const struct entry *entry)
         if (!object_key_equal(&other->key, &entry->key))
             return false;
         if (other->action == entry->action && stamp_compare(other->stamp, entry->stamp) == 0 &&
-            other->first_chunk == entry->first_chunk && other->length == entry->length)
+            other->first_page == entry->first_page && other->length == entry->length)
             return true;
     }
     return false;
@@ -75,7 +75,7 @@ static void add(struct cleaner *cleaner, const struct entry *entry, const uint8_
     if (MUTANT(cleaner_moves_dead))
         batch->entries[batch->count].stamp = store_last_stamp(cleaner->store);
     batch->payloads[batch->count++] = payload;
-    batch->bytes += entry->action == WRITE_CHUNKS ? entry->length : (uint32_t)entry->value.len;
+    batch->bytes += entry->action == WRITE_PAGES ? entry->length : (uint32_t)entry->value.len;
 }
 
 /* What goes with one entry goes into one record: V3 holds after a crash, too. */
@@ -147,24 +147,24 @@ static enum err move_small(struct cleaner *cleaner, const struct entry *entry)
     return OK;
 }
 
-/* Does the entry say anything of chunk i? The next entry of a record may go on with the next chunk
+/* Does the entry say anything of page i? The next entry of a record may go on with the next page
  * of the same block, and with its bytes right behind these. */
 static bool covers(const struct entry *entry, uint32_t i)
 {
     return entry->action == WRITE_DELETE ||
-           (i >= entry->first_chunk && i - entry->first_chunk < entry_chunks(entry));
+           (i >= entry->first_page && i - entry->first_page < entry_pages(entry));
 }
 
-/* Is this entry the source of chunk i of the block? */
-static bool chunk_from(const struct entry *entry, const struct chunk *chunk, uint32_t i)
+/* Is this entry the source of page i of the block? */
+static bool page_from(const struct entry *entry, const struct page *page, uint32_t i)
 {
-    if (!covers(entry, i) || stamp_compare(chunk->stamp, entry->stamp) != 0)
+    if (!covers(entry, i) || stamp_compare(page->stamp, entry->stamp) != 0)
         return false;
-    if (entry->action != WRITE_CHUNKS)
-        return chunk->state == (entry->action == WRITE_ELSEWHERE ? CHUNK_ELSEWHERE : CHUNK_HOLE) &&
-               place_lsn(chunk->place) == place_lsn(entry->frame);
-    return chunk->state == CHUNK_DATA && chunk->place.segment == entry->payload.segment &&
-           chunk->place.offset == entry->payload.offset + (i - entry->first_chunk) * CHUNK_SIZE;
+    if (entry->action != WRITE_PAGES)
+        return page->state == (entry->action == WRITE_ELSEWHERE ? PAGE_ELSEWHERE : PAGE_HOLE) &&
+               place_lsn(page->place) == place_lsn(entry->frame);
+    return page->state == PAGE_DATA && page->place.segment == entry->payload.segment &&
+           page->place.offset == entry->payload.offset + (i - entry->first_page) * PAGE_BYTES;
 }
 
 /* The oldest version that may have something of the entry: what that one does not have was written
@@ -179,9 +179,9 @@ static enum err first_with(struct store *store, const struct entry *entry, struc
     return err;
 }
 
-/* The chunks of the block that some version takes from this entry. */
-static enum err live_chunks(struct store *store, const struct entry *entry, uint32_t *bits,
-                            struct version *newest)
+/* The pages of the block that some version takes from this entry. */
+static enum err live_pages(struct store *store, const struct entry *entry, uint32_t *bits,
+                           struct version *newest)
 {
     enum err err = lookup(store, &entry->key, STAMP_MAX, newest);
     *bits = 0;
@@ -189,8 +189,8 @@ static enum err live_chunks(struct store *store, const struct entry *entry, uint
         return err == ERR_NOENT ? OK : err;
     struct version version = *newest;
     err = first_with(store, entry, &version);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS && !err; i++)
-        if (chunk_from(entry, &version.chunks[i], i))
+    for (uint32_t i = 0; i < BLOCK_PAGES && !err; i++)
+        if (page_from(entry, &version.pages[i], i))
             *bits |= UINT32_C(1) << i;
     return err;
 }
@@ -200,14 +200,14 @@ static void forget_holes(struct store *store, const struct entry *entry, struct 
                          uint32_t bits)
 {
     bool left = false;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        struct chunk *chunk = &version->chunks[i];
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        struct page *page = &version->pages[i];
         if (bits >> i & 1) {
-            if (chunk->counted)
-                segments_live(&store->segments, chunk->place.segment, -1);
-            *chunk = (struct chunk){.state = CHUNK_ABSENT};
+            if (page->counted)
+                segments_live(&store->segments, page->place.segment, -1);
+            *page = (struct page){.state = PAGE_ABSENT};
         }
-        left |= chunk->state != CHUNK_ABSENT;
+        left |= page->state != PAGE_ABSENT;
     }
     if (left)
         index_put(store, &entry->key, version, true, false);
@@ -219,37 +219,37 @@ static void add_run(struct cleaner *cleaner, const struct entry *entry, const ui
                     uint32_t first, uint32_t n)
 {
     struct entry run = *entry;
-    run.first_chunk = first;
-    if (entry->action != WRITE_CHUNKS) {
+    run.first_page = first;
+    if (entry->action != WRITE_PAGES) {
         MARK(cleaner_moved_hole);
         run.action = entry->action == WRITE_ELSEWHERE ? WRITE_ELSEWHERE : WRITE_PUNCH;
         run.length = n;
         add(cleaner, &run, NULL);
         return;
     }
-    MARK(cleaner_moved_chunks);
-    uint32_t skip = first - entry->first_chunk, rest = entry->length - skip * CHUNK_SIZE;
-    run.length = rest < n * CHUNK_SIZE ? rest : n * CHUNK_SIZE;
+    MARK(cleaner_moved_pages);
+    uint32_t skip = first - entry->first_page, rest = entry->length - skip * PAGE_BYTES;
+    run.length = rest < n * PAGE_BYTES ? rest : n * PAGE_BYTES;
     run.sums = entry->sums + skip;
-    add(cleaner, &run, payload + skip * CHUNK_SIZE);
+    add(cleaner, &run, payload + skip * PAGE_BYTES);
 }
 
-/* V3: those of the newest version that hide some of these chunks. */
+/* V3: those of the newest version that hide some of these pages. */
 static void move_holes_along(struct cleaner *cleaner, const struct object_key *key,
                              const struct version *newest, uint32_t bits)
 {
-    for (uint32_t i = 0, n; i < BLOCK_CHUNKS; i += n) {
-        const struct chunk *first = &newest->chunks[i];
+    for (uint32_t i = 0, n; i < BLOCK_PAGES; i += n) {
+        const struct page *first = &newest->pages[i];
         n = 1;
-        if (!(bits >> i & 1) || first->state != CHUNK_HOLE)
+        if (!(bits >> i & 1) || first->state != PAGE_HOLE)
             continue;
-        while (i + n < BLOCK_CHUNKS && bits >> (i + n) & 1 &&
-               newest->chunks[i + n].state == CHUNK_HOLE &&
-               stamp_compare(newest->chunks[i + n].stamp, first->stamp) == 0)
+        while (i + n < BLOCK_PAGES && bits >> (i + n) & 1 &&
+               newest->pages[i + n].state == PAGE_HOLE &&
+               stamp_compare(newest->pages[i + n].stamp, first->stamp) == 0)
             n++;
         struct entry hole = {.action = WRITE_PUNCH,
                              .key = *key,
-                             .first_chunk = i,
+                             .first_page = i,
                              .length = n,
                              .stamp = first->stamp};
         if (!MUTANT(cleaner_leaves_deletion))
@@ -263,18 +263,18 @@ static enum err move_block(struct cleaner *cleaner, const struct entry *entry,
     struct store *store = cleaner->store;
     struct version newest;
     uint32_t bits;
-    enum err err = live_chunks(store, entry, &bits, &newest);
+    enum err err = live_pages(store, entry, &bits, &newest);
     if (err || bits == 0)
         return err;
-    bool holds = entry->action == WRITE_CHUNKS || entry->action == WRITE_ELSEWHERE;
+    bool holds = entry->action == WRITE_PAGES || entry->action == WRITE_ELSEWHERE;
     if (!holds && forgettable(store, &entry->key, &newest, entry->frame.segment)) {
         MARK(cleaner_forgot_hole);
         forget_holes(store, entry, &newest, bits);
         return OK;
     }
-    for (uint32_t i = 0; i < BLOCK_CHUNKS;) {
+    for (uint32_t i = 0; i < BLOCK_PAGES;) {
         uint32_t n = 0;
-        while (i + n < BLOCK_CHUNKS && bits >> (i + n) & 1)
+        while (i + n < BLOCK_PAGES && bits >> (i + n) & 1)
             n++;
         if (n)
             add_run(cleaner, entry, payload, i, n);

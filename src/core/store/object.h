@@ -6,8 +6,8 @@
  * attributes that share a hash, a block of file data, or a mark that an inode has no name left. It
  * is named by a key (kind, inode number, sub) and has versions, each at a stamp. Kinds other than
  * BLOCK have a small value (at most OBJECT_VALUE_MAX bytes) that is replaced whole. A block is
- * BLOCK_CHUNKS chunks of CHUNK_SIZE bytes; chunks are written and punched one by one, an absent
- * chunk reads as zeros.
+ * BLOCK_PAGES pages of PAGE_BYTES bytes; pages are written and punched one by one, an absent
+ * page reads as zeros.
  */
 #ifndef PACTFS_STORE_OBJECT_H
 #define PACTFS_STORE_OBJECT_H
@@ -19,9 +19,9 @@
 #include "core/base/bytes.h"
 #include "core/base/stamp.h"
 
-#define CHUNK_SIZE   4096u
-#define BLOCK_CHUNKS 32u
-#define BLOCK_SIZE   (CHUNK_SIZE * BLOCK_CHUNKS) /* 128 KiB */
+#define PAGE_BYTES  4096u
+#define BLOCK_PAGES 32u
+#define BLOCK_SIZE  (PAGE_BYTES * BLOCK_PAGES) /* 128 KiB */
 
 /* A small value stays in the index, so it has to be small; larger ones (long attribute
  * values) are kept as blocks by the file service. */
@@ -42,7 +42,7 @@ enum object_kind {
     OBJECT_KIND_COUNT
 };
 
-/* True for the kinds that are made of chunks. */
+/* True for the kinds that are made of pages. */
 static inline bool object_kind_is_block(uint8_t kind)
 {
     return kind == OBJECT_BLOCK || kind == OBJECT_XATTR_DATA;
@@ -105,7 +105,7 @@ struct object_version {
     struct stamp stamp; /* STAMP_ZERO when the object never existed (as far as is remembered) */
     bool present;       /* false: never made, or deleted at `stamp` */
     struct bytes value; /* kinds other than block, when present; owned by whoever answered */
-    uint32_t chunks;    /* blocks, when present: bit i set = chunk i holds data */
+    uint32_t pages;     /* blocks, when present: bit i set = page i holds data */
 };
 
 #endif

@@ -2,10 +2,10 @@
  *
  * read.c: bytes of blocks, verified before anybody sees them.
  *
- * A read is cut into pieces, one for each run of chunks that lie together in the log. Bytes that
+ * A read is cut into pieces, one for each run of pages that lie together in the log. Bytes that
  * are still in memory are copied; the rest is read from the segment files, at once when the kernel
  * has it at hand, else later: all those pieces together, while the loop goes on. When the last has
- * come, every chunk touched, which was read whole, is checked against its checksum.
+ * come, every page touched, which was read whole, is checked against its checksum.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,20 +16,20 @@
 
 struct read_job;
 
-/* Chunks that stand together in the log and go together into memory. */
+/* Pages that stand together in the log and go together into memory. */
 struct read_piece {
     struct env_read later;
     struct read_job *job;    /* while it is read later */
     struct segment *segment; /* while it is kept from being removed */
     struct place place;
     uint32_t len; /* bytes in the log */
-    uint32_t chunks;
+    uint32_t pages;
     uint8_t *buf;    /* len bytes: inside `into`, or bounce */
     uint8_t *bounce; /* NULL when the bytes go straight to where they belong */
     uint32_t skip;   /* bounce: bytes before those wanted */
     uint8_t *into;
     uint32_t want; /* bounce: bytes wanted (beyond len: zeros) */
-    uint32_t sums[BLOCK_CHUNKS];
+    uint32_t sums[BLOCK_PAGES];
 };
 
 struct read_job {
@@ -66,7 +66,7 @@ static void make_room(struct read_job *job)
     job->room = room;
 }
 
-/* Its checksums are not cleared: `chunks` says how many there are. */
+/* Its checksums are not cleared: `pages` says how many there are. */
 static struct read_piece *add_piece(struct read_job *job, struct place place, uint8_t *buf)
 {
     if (job->count == job->room)
@@ -101,38 +101,37 @@ static bool in_memory(const struct store *store, struct place place)
     return place_lsn(place) >= place_lsn(store->log.written);
 }
 
-/* True when the chunk goes on where the piece ends, in the log and in memory. */
+/* True when the page goes on where the piece ends, in the log and in memory. */
 static bool joins(const struct store *store, const struct read_piece *piece,
-                  const struct chunk *chunk, const uint8_t *into)
+                  const struct page *page, const uint8_t *into)
 {
-    return piece && !piece->bounce && piece->chunks < BLOCK_CHUNKS &&
-           piece->len % CHUNK_SIZE == 0 &&
-           in_memory(store, piece->place) == in_memory(store, chunk->place) &&
-           piece->place.segment == chunk->place.segment &&
-           piece->place.offset + piece->len == chunk->place.offset &&
+    return piece && !piece->bounce && piece->pages < BLOCK_PAGES && piece->len % PAGE_BYTES == 0 &&
+           in_memory(store, piece->place) == in_memory(store, page->place) &&
+           piece->place.segment == page->place.segment &&
+           piece->place.offset + piece->len == page->place.offset &&
            piece->buf + piece->len == into;
 }
 
-/* One chunk of a range: `from` to `end` are the bytes of the chunk that are wanted. */
-static void add_chunk(struct read_job *job, const struct chunk *chunk, uint32_t from, uint32_t end,
-                      uint8_t *into)
+/* One page of a range: `from` to `end` are the bytes of the page that are wanted. */
+static void add_page(struct read_job *job, const struct page *page, uint32_t from, uint32_t end,
+                     uint8_t *into)
 {
-    if (chunk->state != CHUNK_DATA || from >= chunk->len) {
+    if (page->state != PAGE_DATA || from >= page->len) {
         memset(into, 0, end - from);
         return;
     }
-    bool straight = from == 0 && end >= chunk->len;
+    bool straight = from == 0 && end >= page->len;
     struct read_piece *last = job->count ? &job->pieces[job->count - 1] : NULL;
-    if (!straight || !joins(job->store, last, chunk, into))
-        last = add_piece(job, chunk->place, into);
-    last->sums[last->chunks++] = chunk->sum;
-    last->len += chunk->len;
+    if (!straight || !joins(job->store, last, page, into))
+        last = add_piece(job, page->place, into);
+    last->sums[last->pages++] = page->sum;
+    last->len += page->len;
     if (straight) {
-        memset(into + chunk->len, 0, end - chunk->len);
+        memset(into + page->len, 0, end - page->len);
         return;
     }
-    MARK(read_part_of_chunk);
-    last->bounce = last->buf = malloc(CHUNK_SIZE);
+    MARK(read_part_of_page);
+    last->bounce = last->buf = malloc(PAGE_BYTES);
     INVARIANT(last->bounce != NULL);
     last->skip = from;
     last->into = into;
@@ -153,13 +152,13 @@ static enum err plan_range(struct read_job *job, const struct store_range *range
     if (err)
         return err;
     uint32_t end = range->offset + range->length;
-    for (uint32_t i = range->offset / CHUNK_SIZE; i * CHUNK_SIZE < end; i++) {
-        uint32_t base = i * CHUNK_SIZE;
+    for (uint32_t i = range->offset / PAGE_BYTES; i * PAGE_BYTES < end; i++) {
+        uint32_t base = i * PAGE_BYTES;
         uint32_t from = range->offset > base ? range->offset - base : 0;
-        uint32_t to = end - base < CHUNK_SIZE ? end - base : CHUNK_SIZE;
-        if (version.chunks[i].state == CHUNK_ELSEWHERE && !MUTANT(elsewhere_reads_zeros))
+        uint32_t to = end - base < PAGE_BYTES ? end - base : PAGE_BYTES;
+        if (version.pages[i].state == PAGE_ELSEWHERE && !MUTANT(elsewhere_reads_zeros))
             return ERR_ELSEWHERE;
-        add_chunk(job, &version.chunks[i], from, to, range->into + (base + from - range->offset));
+        add_page(job, &version.pages[i], from, to, range->into + (base + from - range->offset));
     }
     return OK;
 }
@@ -169,12 +168,12 @@ static void drop_job(struct loose *loose)
     free_job(OWNER(loose, struct read_job, loose));
 }
 
-/* Checks the chunks of a piece and hands them over. */
+/* Checks the pages of a piece and hands them over. */
 static enum err finish_piece(struct read_job *job, const struct read_piece *piece)
 {
-    for (uint32_t i = 0; i < piece->chunks; i++) {
-        uint32_t offset = i * CHUNK_SIZE;
-        uint32_t len = piece->len - offset < CHUNK_SIZE ? piece->len - offset : CHUNK_SIZE;
+    for (uint32_t i = 0; i < piece->pages; i++) {
+        uint32_t offset = i * PAGE_BYTES;
+        uint32_t len = piece->len - offset < PAGE_BYTES ? piece->len - offset : PAGE_BYTES;
         if (checksum32(piece->buf + offset, len) == piece->sums[i] || MUTANT(read_unchecked))
             continue;
         job->bad = (struct place){piece->place.segment, piece->place.offset + offset};
@@ -192,7 +191,7 @@ static void copy_from_memory(struct store *store, struct read_piece *piece)
 {
     MARK(read_from_memory);
     for (uint32_t done = 0; done < piece->len;) {
-        uint32_t n = piece->len - done < CHUNK_SIZE ? piece->len - done : CHUNK_SIZE;
+        uint32_t n = piece->len - done < PAGE_BYTES ? piece->len - done : PAGE_BYTES;
         struct place place = {piece->place.segment, piece->place.offset + done};
         const uint8_t *pending = log_pending_bytes(store, place, n);
         INVARIANT(pending != NULL);
@@ -214,8 +213,7 @@ static void conclude(struct read_job *job)
         return;
     if (job->err == ERR_CORRUPT) {
         MARK(read_refused);
-        store_note_problem(job->store, "a chunk of file data does not match its checksum",
-                           job->bad);
+        store_note_problem(job->store, "a page of file data does not match its checksum", job->bad);
     }
     for (uint32_t i = 0; i < job->read->count; i++)
         memset(job->read->ranges[i].into, 0, job->read->ranges[i].length);

@@ -151,10 +151,10 @@ struct verify {
 static void verify_entry(void *ctx, const struct entry *entry)
 {
     const struct verify *verify = ctx;
-    uint32_t n = entry_chunks(entry);
-    for (uint32_t i = 0; entry->action == WRITE_CHUNKS && i < n; i++) {
-        uint32_t offset = entry->payload.offset + i * CHUNK_SIZE;
-        uint32_t rest = entry->length - i * CHUNK_SIZE, len = rest < CHUNK_SIZE ? rest : CHUNK_SIZE;
+    uint32_t n = entry_pages(entry);
+    for (uint32_t i = 0; entry->action == WRITE_PAGES && i < n; i++) {
+        uint32_t offset = entry->payload.offset + i * PAGE_BYTES;
+        uint32_t rest = entry->length - i * PAGE_BYTES, len = rest < PAGE_BYTES ? rest : PAGE_BYTES;
         const uint8_t *bytes = verify->record->bytes + (offset - verify->record->offset);
         if (checksum32(bytes, len) != entry->sums[i])
             verify->bad(verify->ctx, offset, len);

@@ -134,7 +134,7 @@ struct store_export {
     struct stamp at;
     struct stamp gone_by; /* what was deleted behind `at`, up to this stamp, is not present */
     uint32_t most_bytes;
-    bool bare; /* of files only which chunks hold data, and not the bytes (elsewhere.h) */
+    bool bare; /* of files only which pages hold data, and not the bytes (elsewhere.h) */
     void (*done)(struct store_export *export); /* once, on the loop, unless it finished at once */
     /* out */
     enum err err;          /* OK; CORRUPT, IO: what was read is of no use */

@@ -38,7 +38,7 @@ struct scrubbing {
     struct found found[FOUND_MAX];
     uint32_t found_count;
     struct damage damage;
-    uint32_t bad; /* offset of the first bad chunk of a record */
+    uint32_t bad; /* offset of the first bad page of a record */
     uint64_t records, bytes;
     struct object_key at;
     struct env_timer timer;
@@ -114,7 +114,7 @@ static void check_header(struct scrubbing *s)
     free(header);
 }
 
-static void bad_chunk(void *ctx, uint32_t offset, uint32_t length)
+static void bad_page(void *ctx, uint32_t offset, uint32_t length)
 {
     struct scrubbing *s = ctx;
     add_damage(s, offset, (uint64_t)offset + length, false);
@@ -127,7 +127,7 @@ static void check_payload(struct scrubbing *s, const struct reader_record *recor
     struct place at = {s->numbers[s->current], record->offset};
     arena_reset(&s->arena);
     s->bad = 0;
-    if (record_each_bad(record, at, &s->arena, bad_chunk, s)) {
+    if (record_each_bad(record, at, &s->arena, bad_page, s)) {
         s->bad = at.offset;
         add_damage(s, at.offset, at.offset + frame_record_len(&record->frame), true);
     }
@@ -228,9 +228,8 @@ static bool places_known(const struct store *store, const struct version *versio
 {
     if (!version->block)
         return place_known(store, version->place);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++)
-        if (version->chunks[i].state != CHUNK_ABSENT &&
-            !place_known(store, version->chunks[i].place))
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+        if (version->pages[i].state != PAGE_ABSENT && !place_known(store, version->pages[i].place))
             return false;
     return true;
 }

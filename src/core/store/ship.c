@@ -34,9 +34,9 @@ static void keep_entry(void *ctx, const struct entry *entry)
 /* The checksums of an entry's bytes, which begin at `data`. */
 static bool intact(const struct entry *entry, const uint8_t *data)
 {
-    for (uint32_t i = 0; i < entry_chunks(entry); i++) {
-        uint32_t offset = i * CHUNK_SIZE, rest = entry->length - offset;
-        if (checksum32(data + offset, rest < CHUNK_SIZE ? rest : CHUNK_SIZE) != entry->sums[i])
+    for (uint32_t i = 0; i < entry_pages(entry); i++) {
+        uint32_t offset = i * PAGE_BYTES, rest = entry->length - offset;
+        if (checksum32(data + offset, rest < PAGE_BYTES ? rest : PAGE_BYTES) != entry->sums[i])
             return false;
     }
     return true;
@@ -61,7 +61,7 @@ enum err shipment_open(struct store *store, const struct store_shipped *shipped,
         if (!object_kind_is_shared(entry->key.kind) ||
             (entry->action == WRITE_ELSEWHERE && store->identity.format < FORMAT_PARTIAL))
             return ERR_DECODE;
-        if (entry->action != WRITE_CHUNKS)
+        if (entry->action != WRITE_PAGES)
             continue;
         if (!intact(entry, shipped->payload.data + at) && !MUTANT(ship_payload_unchecked))
             return ERR_CORRUPT;
@@ -89,12 +89,12 @@ void shipment_thin(struct store *store, const struct store_shipped *shipped, str
     for (uint32_t i = 0; i < s->count; i++) {
         struct entry *entry = &s->entries[i];
         payloads[i] = at;
-        if (entry->action != WRITE_CHUNKS)
+        if (entry->action != WRITE_PAGES)
             continue;
         at += entry->length;
         if (store_wants_bytes(store, &entry->key))
             continue;
-        entry->length = entry_chunks(entry);
+        entry->length = entry_pages(entry);
         entry->action = WRITE_ELSEWHERE;
         entry->sums = NULL;
         thins = true;

@@ -6,7 +6,7 @@
  *   M1  What a commit was answered OK for is in the log's order before everything answered later.
  *   M2  The index as seen by lookups (active overlay, frozen overlay, index on disk, in this
  *       order) equals the result of applying all entries of the log in any order (see apply.c: the
- *       greater stamp wins, chunk by chunk).
+ *       greater stamp wins, page by page).
  *   M3  The index on disk never refers to bytes that are not durable in the log.
  *   M4  durable <= written <= appended, as places in the log.
  *   M5  A segment file is removed only when no durable index refers to it (S3).
@@ -60,7 +60,7 @@ void index_put(struct store *store, const struct object_key *key, const struct v
 
 /* Applies one entry (M2). Accounting included. */
 enum err apply_entry(struct store *store, const struct entry *entry);
-bool chunk_same(const struct chunk *a, const struct chunk *b); /* the same bytes, once in the log */
+bool page_same(const struct page *a, const struct page *b); /* the same bytes, once in the log */
 /* The bytes that this version has, and `next`, the one behind it, has not. */
 uint64_t version_alone(const struct version *version, const struct version *next);
 /* Forgets a version that is not the newest (policy), or a deletion that hides nothing any more. */

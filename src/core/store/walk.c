@@ -79,7 +79,7 @@ static bool tell_object(void *ctx, const struct object_key *key, const struct ve
     struct object_version out = {.stamp = version->stamp,
                                  .present = version_present(version),
                                  .value = version->value,
-                                 .chunks = version_chunks(version)};
+                                 .pages = version_pages(version)};
     telling->walk->history = telling->visit->history;
     return telling->each(telling->ctx, key, &out);
 }
@@ -107,28 +107,28 @@ enum err store_walk(struct store *store, struct store_walk *walk,
 static uint64_t bytes_of(const struct version *version)
 {
     uint64_t bytes = version->weight;
-    for (uint32_t i = 0; version->block && i < BLOCK_CHUNKS; i++)
-        bytes += version->chunks[i].state == CHUNK_DATA ? version->chunks[i].len : 0u;
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        bytes += version->pages[i].state == PAGE_DATA ? version->pages[i].len : 0u;
     return bytes;
 }
 
 static uint64_t contents_of(const struct object_key *key, const struct version *version)
 {
-    uint8_t name[INDEX_KEY], chunks[BLOCK_CHUNKS * 12] = {0};
-    struct cursor c = cursor_over(chunks, sizeof chunks);
+    uint8_t name[INDEX_KEY], pages[BLOCK_PAGES * 12] = {0};
+    struct cursor c = cursor_over(pages, sizeof pages);
     index_key_encode(key, STAMP_ZERO, name);
     uint64_t hash = checksum64(name, sizeof name, 0);
     if (!version->block)
         return checksum64(version->value.data, version->value.len, hash) | 1;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        const struct chunk *chunk = &version->chunks[i];
-        if (chunk->state != CHUNK_DATA)
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        const struct page *page = &version->pages[i];
+        if (page->state != PAGE_DATA)
             continue;
         put_u32(&c, i);
-        put_u32(&c, chunk->len);
-        put_u32(&c, chunk->sum);
+        put_u32(&c, page->len);
+        put_u32(&c, page->sum);
     }
-    return checksum64(chunks, sizeof chunks - cursor_left(&c), hash) | 1;
+    return checksum64(pages, sizeof pages - cursor_left(&c), hash) | 1;
 }
 
 enum err store_contents(struct store *store, const struct object_key *key,

@@ -8,7 +8,7 @@
  *         in it: sub 8, version
  *     changes, as staged_pack has them
  *
- * with version: time 8, node 4, chunks 4; all zero: it is not there.
+ * with version: time 8, node 4, pages 4; all zero: it is not there.
  */
 #include "core/txn/carried.h"
 
@@ -36,7 +36,7 @@ static void put_version(struct cursor *to, const struct object_version *version)
 {
     put_u64(to, version->present ? version->stamp.time : 0);
     put_u32(to, version->present ? version->stamp.node : 0);
-    put_u32(to, version->present ? version->chunks : 0);
+    put_u32(to, version->present ? version->pages : 0);
 }
 
 static bool pack_object(void *ctx, const struct object_key *key, struct stamp stamp)
@@ -117,7 +117,7 @@ static struct object_version get_version(struct cursor *from)
 {
     struct object_version version = {.stamp = {.time = get_u64(from)}};
     version.stamp.node = get_u32(from);
-    version.chunks = get_u32(from);
+    version.pages = get_u32(from);
     version.present = version.stamp.time != 0;
     return version;
 }

@@ -85,8 +85,8 @@ static void put_change(struct cursor *c, const struct write *write)
     put_u8(c, write->key.kind);
     put_u64(c, write->key.ino);
     put_u64(c, write->key.sub);
-    put_u32(c, write->first_chunk);
-    put_u32(c, write->chunks);
+    put_u32(c, write->first_page);
+    put_u32(c, write->pages);
     put_u32(c, (uint32_t)write->value.len);
     if (write->value.len)
         put_bytes(c, write->value.data, write->value.len);
@@ -115,9 +115,9 @@ struct bytes staged_pack(const struct write_set *writes, uint32_t *at, uint32_t 
 static bool change_is_sound(const struct write *w)
 {
     bool block = object_kind_is_block(w->key.kind);
-    uint32_t chunks = (uint32_t)((w->value.len + CHUNK_SIZE - 1) / CHUNK_SIZE);
-    bool inside = w->first_chunk < BLOCK_CHUNKS && w->chunks > 0 &&
-                  w->chunks <= BLOCK_CHUNKS - w->first_chunk;
+    uint32_t pages = (uint32_t)((w->value.len + PAGE_BYTES - 1) / PAGE_BYTES);
+    bool inside =
+        w->first_page < BLOCK_PAGES && w->pages > 0 && w->pages <= BLOCK_PAGES - w->first_page;
     if (w->key.kind == OBJECT_NONE || !object_kind_is_shared(w->key.kind) ||
         w->key.kind == OBJECT_SESSION)
         return false;
@@ -126,8 +126,8 @@ static bool change_is_sound(const struct write *w)
         return !block && w->value.len <= OBJECT_VALUE_MAX;
     case WRITE_DELETE:
         return w->value.len == 0;
-    case WRITE_CHUNKS:
-        return block && inside && w->value.len > 0 && chunks == w->chunks;
+    case WRITE_PAGES:
+        return block && inside && w->value.len > 0 && pages == w->pages;
     case WRITE_PUNCH:
         return block && inside && w->value.len == 0;
     case WRITE_ELSEWHERE:
@@ -145,8 +145,8 @@ enum err staged_unpack(struct bytes group, void (*each)(void *ctx, const struct 
         w.key.kind = get_u8(&c);
         w.key.ino = get_u64(&c);
         w.key.sub = get_u64(&c);
-        w.first_chunk = get_u32(&c);
-        w.chunks = get_u32(&c);
+        w.first_page = get_u32(&c);
+        w.pages = get_u32(&c);
         w.value.len = get_u32(&c);
         w.value.data = get_bytes(&c, w.value.len);
         if (c.bad || !change_is_sound(&w))

@@ -16,7 +16,7 @@
                           */
 #define NEEDS_MIN 32u
 
-static const uint8_t zero_chunk[CHUNK_SIZE];
+static const uint8_t zero_page[PAGE_BYTES];
 
 static void table_new(struct workspace *ws, uint32_t size)
 {
@@ -155,12 +155,12 @@ static void view_block(const struct ws_object *object, struct object_version *ve
     const struct ws_block *block = object->block;
     bool had = version->present;
     if (!had)
-        version->chunks = 0;
+        version->pages = 0;
     if (!object->write)
         return;
     INVARIANT(block != NULL);
-    version->chunks = (version->chunks & ~block->clear) | block->set;
-    version->present = version->chunks != 0;
+    version->pages = (version->pages & ~block->clear) | block->set;
+    version->present = version->pages != 0;
 }
 
 void ws_object_view(const struct ws_object *object, struct object_version *version)
@@ -171,7 +171,7 @@ void ws_object_view(const struct ws_object *object, struct object_version *versi
     } else if (object->write) {
         version->present = object->write->action == WRITE_PUT;
         version->value = object->write->value;
-        version->chunks = 0;
+        version->pages = 0;
     }
 }
 
@@ -198,23 +198,23 @@ static void need_object(struct workspace *ws, struct ws_object *object)
     need->key = object->key;
 }
 
-/* Chunks of one block that are next to each other are asked for together. */
-static void need_chunk(struct workspace *ws, struct ws_object *object, uint32_t chunk)
+/* Pages of one block that are next to each other are asked for together. */
+static void need_page(struct workspace *ws, struct ws_object *object, uint32_t page)
 {
     struct ws_block *block = ws_block_of(ws, object);
-    if (block->wanted >> chunk & 1)
+    if (block->wanted >> page & 1)
         return;
-    block->wanted |= UINT32_C(1) << chunk;
+    block->wanted |= UINT32_C(1) << page;
     struct ws_need *last = ws->need_count ? &ws->needs[ws->need_count - 1] : NULL;
-    if (last && last->type == WS_NEED_CHUNKS && object_key_equal(&last->key, &object->key) &&
-        last->first + last->count == chunk) {
+    if (last && last->type == WS_NEED_PAGES && object_key_equal(&last->key, &object->key) &&
+        last->first + last->count == page) {
         last->count++;
         return;
     }
     struct ws_need *need = ws_note_need(ws);
-    need->type = WS_NEED_CHUNKS;
+    need->type = WS_NEED_PAGES;
     need->key = object->key;
-    need->first = chunk;
+    need->first = page;
     need->count = 1;
 }
 
@@ -254,63 +254,63 @@ enum err ws_get(struct workspace *ws, struct object_key key, struct object_versi
     return OK;
 }
 
-static struct bytes own_bytes(const struct ws_block *block, uint32_t chunk)
+static struct bytes own_bytes(const struct ws_block *block, uint32_t page)
 {
-    const struct ws_write *w = block->own[chunk];
-    INVARIANT(w != NULL && w->action == WRITE_CHUNKS);
-    INVARIANT(chunk >= w->first && chunk < w->first + w->count);
-    size_t at = (size_t)(chunk - w->first) * CHUNK_SIZE;
+    const struct ws_write *w = block->own[page];
+    INVARIANT(w != NULL && w->action == WRITE_PAGES);
+    INVARIANT(page >= w->first && page < w->first + w->count);
+    size_t at = (size_t)(page - w->first) * PAGE_BYTES;
     size_t left = w->value.len - at;
-    return (struct bytes){w->value.data + at, left < CHUNK_SIZE ? left : CHUNK_SIZE};
+    return (struct bytes){w->value.data + at, left < PAGE_BYTES ? left : PAGE_BYTES};
 }
 
-bool ws_own_chunk(struct workspace *ws, struct object_key key, uint32_t chunk, struct bytes *data)
+bool ws_own_page(struct workspace *ws, struct object_key key, uint32_t page, struct bytes *data)
 {
-    INVARIANT(chunk < BLOCK_CHUNKS);
+    INVARIANT(page < BLOCK_PAGES);
     const struct ws_object *object = ws_object_find(ws, &key);
-    if (!object || !object->block || !(object->block->set >> chunk & 1))
+    if (!object || !object->block || !(object->block->set >> page & 1))
         return false;
-    *data = own_bytes(object->block, chunk);
+    *data = own_bytes(object->block, page);
     return true;
 }
 
-static const uint8_t *own_padded(struct workspace *ws, struct ws_block *block, uint32_t chunk)
+static const uint8_t *own_padded(struct workspace *ws, struct ws_block *block, uint32_t page)
 {
-    struct bytes data = own_bytes(block, chunk);
-    if (data.len == CHUNK_SIZE)
+    struct bytes data = own_bytes(block, page);
+    if (data.len == PAGE_BYTES)
         return data.data;
-    if (block->padded_of[chunk] != block->own[chunk]) {
-        uint8_t *full = arena_alloc(&ws->arena, CHUNK_SIZE);
+    if (block->padded_of[page] != block->own[page]) {
+        uint8_t *full = arena_alloc(&ws->arena, PAGE_BYTES);
         memcpy(full, data.data, data.len);
-        memset(full + data.len, 0, CHUNK_SIZE - data.len);
-        block->padded[chunk] = full;
-        block->padded_of[chunk] = block->own[chunk];
+        memset(full + data.len, 0, PAGE_BYTES - data.len);
+        block->padded[page] = full;
+        block->padded_of[page] = block->own[page];
     }
-    return block->padded[chunk];
+    return block->padded[page];
 }
 
-enum err ws_get_chunk(struct workspace *ws, struct object_key key, uint32_t chunk,
-                      const uint8_t **data)
+enum err ws_get_page(struct workspace *ws, struct object_key key, uint32_t page,
+                     const uint8_t **data)
 {
-    INVARIANT(chunk < BLOCK_CHUNKS);
+    INVARIANT(page < BLOCK_PAGES);
     struct ws_object *object = ws_object_at(ws, key);
     struct ws_block *block = ws_block_of(ws, object);
-    if (block->set >> chunk & 1) {
-        *data = own_padded(ws, block, chunk);
+    if (block->set >> page & 1) {
+        *data = own_padded(ws, block, page);
         return OK;
     }
-    if (block->clear >> chunk & 1) {
-        *data = zero_chunk;
+    if (block->clear >> page & 1) {
+        *data = zero_page;
         return OK;
     }
-    if (object->supplied && !(object->base.present && (object->base.chunks >> chunk & 1))) {
-        *data = zero_chunk;
-    } else if (object->supplied && block->base[chunk]) {
-        *data = block->base[chunk];
+    if (object->supplied && !(object->base.present && (object->base.pages >> page & 1))) {
+        *data = zero_page;
+    } else if (object->supplied && block->base[page]) {
+        *data = block->base[page];
     } else {
         if (!object->supplied)
             need_object(ws, object);
-        need_chunk(ws, object, chunk);
+        need_page(ws, object, page);
         return ERR_NEED;
     }
     object->read = true;
@@ -328,26 +328,26 @@ void ws_supply(struct workspace *ws, struct object_key key, const struct object_
     object->base = *version;
     object->base.value = (struct bytes){0};
     if (!version->present) {
-        object->base.chunks = 0;
+        object->base.pages = 0;
     } else if (!object_kind_is_block(key.kind)) {
-        object->base.chunks = 0;
+        object->base.pages = 0;
         object->base.value.data = arena_copy(&ws->arena, version->value.data, version->value.len);
         object->base.value.len = version->value.len;
     }
 }
 
-void ws_supply_chunks(struct workspace *ws, struct object_key key, uint32_t first, uint32_t count,
-                      const uint8_t *data)
+void ws_supply_pages(struct workspace *ws, struct object_key key, uint32_t first, uint32_t count,
+                     const uint8_t *data)
 {
-    INVARIANT(first <= BLOCK_CHUNKS && count <= BLOCK_CHUNKS - first);
+    INVARIANT(first <= BLOCK_PAGES && count <= BLOCK_PAGES - first);
     struct ws_object *object = ws_object_at(ws, key);
     INVARIANT(object->supplied);
     struct ws_block *block = ws_block_of(ws, object);
-    uint8_t *copy = arena_alloc(&ws->arena, (size_t)count * CHUNK_SIZE);
-    memcpy(copy, data, (size_t)count * CHUNK_SIZE);
+    uint8_t *copy = arena_alloc(&ws->arena, (size_t)count * PAGE_BYTES);
+    memcpy(copy, data, (size_t)count * PAGE_BYTES);
     for (uint32_t i = 0; i < count; i++) {
         if (!block->base[first + i])
-            block->base[first + i] = copy + (size_t)i * CHUNK_SIZE;
+            block->base[first + i] = copy + (size_t)i * PAGE_BYTES;
     }
 }
 

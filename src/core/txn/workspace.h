@@ -14,8 +14,8 @@
  *       scanned range, and the stamp at which each was supplied.
  *   W3  After ws_rollback(mark) the write set is what it was at ws_mark(); the read set and
  *       supplied objects stay.
- *   W4  The write set holds at most one PUT or DELETE per object, and non-overlapping chunk writes
- *       per block (a later write to the same chunk replaces the earlier; a DELETE drops the chunk
+ *   W4  The write set holds at most one PUT or DELETE per object, and non-overlapping page writes
+ *       per block (a later write to the same page replaces the earlier; a DELETE drops the page
  *       writes before it).
  */
 #ifndef PACTFS_TXN_WORKSPACE_H
@@ -29,7 +29,7 @@ struct ws_object; /* private */
 
 enum ws_need_type {
     WS_NEED_OBJECT, /* supply key by ws_supply */
-    WS_NEED_CHUNKS, /* supply chunks [first, first + count) of block key by ws_supply_chunks */
+    WS_NEED_PAGES,  /* supply pages [first, first + count) of block key by ws_supply_pages */
     WS_NEED_SCAN,   /* supply by ws_supply_scan: keys of kind/ino with sub in [from, to], in order,
                        at most `limit` */
 };
@@ -37,7 +37,7 @@ enum ws_need_type {
 struct ws_need {
     enum ws_need_type type;
     struct object_key key; /* SCAN: kind and ino; sub is unused */
-    uint32_t first, count; /* CHUNKS */
+    uint32_t first, count; /* PAGES */
     uint64_t from, to;     /* SCAN, both inclusive */
     uint32_t limit;        /* SCAN */
 };
@@ -64,11 +64,11 @@ struct workspace {
     struct ws_scan_entry *scans;    /* private list */
     struct ws_write *writes;        /* private list, newest first */
     uint64_t serial;
-    uint64_t bytes; /* payload bytes in the write set (a chunk counts in full), for limits */
+    uint64_t bytes; /* payload bytes in the write set (a page counts in full), for limits */
 };
 
-/* How many chunks a block's mask names. */
-static inline uint32_t ws_count_chunks(uint32_t mask)
+/* How many pages a block's mask names. */
+static inline uint32_t ws_count_pages(uint32_t mask)
 {
     uint32_t n = 0;
     for (; mask; mask &= mask - 1)
@@ -90,15 +90,14 @@ enum err ws_get(struct workspace *ws, struct object_key key, struct object_versi
 /* Notes a need without asking, so that several objects are fetched at once. Does nothing when it
  * is held. */
 void ws_want(struct workspace *ws, struct object_key key);
-/* The bytes of one chunk as this workspace sees it: CHUNK_SIZE bytes, zero padded, valid until
- * ws_reset. OK or NEED. An absent chunk gives zeros without a need (the block itself may be
+/* The bytes of one page as this workspace sees it: PAGE_BYTES bytes, zero padded, valid until
+ * ws_reset. OK or NEED. An absent page gives zeros without a need (the block itself may be
  * needed first). */
-enum err ws_get_chunk(struct workspace *ws, struct object_key block, uint32_t chunk,
-                      const uint8_t **data);
-/* If the chunk was written in this workspace: true and its bytes (data.len <= CHUNK_SIZE, zeros
+enum err ws_get_page(struct workspace *ws, struct object_key block, uint32_t page,
+                     const uint8_t **data);
+/* If the page was written in this workspace: true and its bytes (data.len <= PAGE_BYTES, zeros
  * after that). */
-bool ws_own_chunk(struct workspace *ws, struct object_key block, uint32_t chunk,
-                  struct bytes *data);
+bool ws_own_page(struct workspace *ws, struct object_key block, uint32_t page, struct bytes *data);
 /* Objects of a kind and inode with sub in [from, to], at most `limit`: OK or NEED. */
 #define WS_SCAN_MAX 65536u
 struct ws_range {
@@ -108,16 +107,16 @@ struct ws_range {
 };
 enum err ws_scan(struct workspace *ws, const struct ws_range *range, struct ws_scan *out);
 
-/* Writes. `value` is copied into the workspace, except chunk data, which stays with `owner`
+/* Writes. `value` is copied into the workspace, except page data, which stays with `owner`
  * (referenced once more) or, when owner is NULL, is copied. */
 void ws_put(struct workspace *ws, struct object_key key, struct bytes value);
 void ws_delete(struct workspace *ws, struct object_key key);
-void ws_write_chunks(struct workspace *ws, struct object_key block, uint32_t first_chunk,
-                     struct bytes data, struct shared *owner);
-/* As ws_write_chunks, for bytes that lie in ws->arena already: no copy. */
-void ws_write_chunks_arena(struct workspace *ws, struct object_key block, uint32_t first_chunk,
-                           struct bytes data);
-void ws_punch(struct workspace *ws, struct object_key block, uint32_t first_chunk, uint32_t chunks);
+void ws_write_pages(struct workspace *ws, struct object_key block, uint32_t first_page,
+                    struct bytes data, struct shared *owner);
+/* As ws_write_pages, for bytes that lie in ws->arena already: no copy. */
+void ws_write_pages_arena(struct workspace *ws, struct object_key block, uint32_t first_page,
+                          struct bytes data);
+void ws_punch(struct workspace *ws, struct object_key block, uint32_t first_page, uint32_t pages);
 
 uint64_t ws_mark(const struct workspace *ws);
 void ws_rollback(struct workspace *ws, uint64_t mark);
@@ -127,10 +126,10 @@ void ws_rollback(struct workspace *ws, uint64_t mark);
 /* Answers to needs. Values are copied. Supplying an object that is held already changes nothing
  * (W1). */
 void ws_supply(struct workspace *ws, struct object_key key, const struct object_version *version);
-/* `data` is count * CHUNK_SIZE bytes, zero padded; copied. The block object itself must have been
+/* `data` is count * PAGE_BYTES bytes, zero padded; copied. The block object itself must have been
  * supplied. */
-void ws_supply_chunks(struct workspace *ws, struct object_key block, uint32_t first, uint32_t count,
-                      const uint8_t *data);
+void ws_supply_pages(struct workspace *ws, struct object_key block, uint32_t first, uint32_t count,
+                     const uint8_t *data);
 /* Also supplies every object found. `more`: the limit was reached. */
 void ws_supply_scan(struct workspace *ws, const struct ws_need *need, const struct ws_found *found,
                     uint32_t count, bool more);
@@ -148,7 +147,7 @@ bool ws_each_write_since(const struct workspace *ws, uint64_t mark,
 bool ws_each_read(struct workspace *ws,
                   bool (*each)(void *ctx, const struct object_key *key, struct stamp stamp),
                   void *ctx);
-/* Objects with what they hold (no chunks), until each answers false: those that were written, as
+/* Objects with what they hold (no pages), until each answers false: those that were written, as
  * they are then; or else those that were read and not written. The stamp is that of what was
  * supplied. */
 bool ws_each_object(struct workspace *ws, bool written,
@@ -160,11 +159,11 @@ bool ws_each_scan(struct workspace *ws,
                   bool (*each)(void *ctx, const struct ws_need *range, const struct ws_scan *found),
                   void *ctx);
 
-/* Writes into `to` what was written elsewhere. `lasts`: chunk data without an owner stays where it
+/* Writes into `to` what was written elsewhere. `lasts`: page data without an owner stays where it
  * is for as long as `to` does; else it is copied. */
 void ws_write(struct workspace *to, const struct write *write, bool lasts);
 /* Puts into the empty workspace `to` what `from` has of the objects for which stays(ctx, key) is
- * true: what was supplied (but no chunks), read, scanned and written. `from` has no needs. */
+ * true: what was supplied (but no pages), read, scanned and written. `from` has no needs. */
 void ws_copy(struct workspace *to, struct workspace *from,
              bool (*stays)(void *ctx, const struct object_key *key), void *ctx);
 /* Of the needs (there are some), leaves those for which is(ctx, key) is what it is for the first,

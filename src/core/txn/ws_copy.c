@@ -13,14 +13,14 @@ void ws_write(struct workspace *to, const struct write *write, bool lasts)
     case WRITE_DELETE:
         ws_delete(to, write->key);
         break;
-    case WRITE_CHUNKS:
+    case WRITE_PAGES:
         if (lasts && !write->owner)
-            ws_write_chunks_arena(to, write->key, write->first_chunk, write->value);
+            ws_write_pages_arena(to, write->key, write->first_page, write->value);
         else
-            ws_write_chunks(to, write->key, write->first_chunk, write->value, write->owner);
+            ws_write_pages(to, write->key, write->first_page, write->value, write->owner);
         break;
     case WRITE_PUNCH:
-        ws_punch(to, write->key, write->first_chunk, write->chunks);
+        ws_punch(to, write->key, write->first_page, write->pages);
         break;
     case WRITE_ELSEWHERE:
         INVARIANT(false);

@@ -6,8 +6,8 @@
  * record in a list, newest first, that remembers what it replaced, so that a rollback takes records
  * off and puts the old state back.
  *
- * Own writes of a block are two masks: `set` (chunks written here, by the record in own[]) and
- * `clear` (chunks whose base does not count any more). The block as seen is (base & ~clear) | set.
+ * Own writes of a block are two masks: `set` (pages written here, by the record in own[]) and
+ * `clear` (pages whose base does not count any more). The block as seen is (base & ~clear) | set.
  */
 #ifndef PACTFS_TXN_WS_PRIVATE_H
 #define PACTFS_TXN_WS_PRIVATE_H
@@ -26,16 +26,15 @@ struct ws_write {
     enum write_action action;
     uint32_t first, count;
     uint32_t set_before, clear_before;
-    struct ws_write *
-        *own_before; /* CHUNKS: own[first, first + count) before; NULL: all were NULL */
+    struct ws_write **own_before; /* PAGES: own[first, first + count) before; NULL: all were NULL */
 };
 
 struct ws_block {
     struct ws_write
-        *own[BLOCK_CHUNKS]; /* which record wrote a chunk; counts where `set` has its bit */
-    const uint8_t *base[BLOCK_CHUNKS];   /* supplied bytes */
-    const uint8_t *padded[BLOCK_CHUNKS]; /* a short own chunk in full length, made on demand */
-    const struct ws_write *padded_of[BLOCK_CHUNKS];
+        *own[BLOCK_PAGES]; /* which record wrote a page; counts where `set` has its bit */
+    const uint8_t *base[BLOCK_PAGES];   /* supplied bytes */
+    const uint8_t *padded[BLOCK_PAGES]; /* a short own page in full length, made on demand */
+    const struct ws_write *padded_of[BLOCK_PAGES];
     uint32_t set, clear;
     uint32_t wanted;
 };
@@ -48,7 +47,7 @@ struct ws_object {
     bool read;     /* part of the read set */
     struct object_version base;
     struct ws_write *write; /* the newest own write */
-    struct ws_block *block; /* of block kinds, made with the first write or chunk */
+    struct ws_block *block; /* of block kinds, made with the first write or page */
     struct ws_object *next; /* in order of appearance */
 };
 

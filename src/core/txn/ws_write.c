@@ -3,16 +3,16 @@
  * ws_write.c: the writes of a workspace: recording, taking back, and gathering the write set.
  *
  * An object appears in the write set where its newest write is. A block appears once, as what its
- * masks say: nothing of it left: DELETE; otherwise runs of CHUNKS and PUNCH. What never existed and
+ * masks say: nothing of it left: DELETE; otherwise runs of PAGES and PUNCH. What never existed and
  * does not exist now is not mentioned.
  */
 #include <string.h>
 
 #include "core/txn/ws_private.h"
 
-static uint32_t chunk_mask(uint32_t first, uint32_t count)
+static uint32_t page_mask(uint32_t first, uint32_t count)
 {
-    uint32_t low = count == BLOCK_CHUNKS ? UINT32_MAX : (UINT32_C(1) << count) - 1;
+    uint32_t low = count == BLOCK_PAGES ? UINT32_MAX : (UINT32_C(1) << count) - 1;
     return low << first;
 }
 
@@ -45,8 +45,8 @@ static size_t value_len(const struct ws_write *w)
 /* Sets the masks of a block and keeps the count of payload bytes. */
 static void set_masks(struct workspace *ws, struct ws_block *block, uint32_t set, uint32_t clear)
 {
-    ws->bytes -= (uint64_t)ws_count_chunks(block->set) * CHUNK_SIZE;
-    ws->bytes += (uint64_t)ws_count_chunks(set) * CHUNK_SIZE;
+    ws->bytes -= (uint64_t)ws_count_pages(block->set) * PAGE_BYTES;
+    ws->bytes += (uint64_t)ws_count_pages(set) * PAGE_BYTES;
     block->set = set;
     block->clear = clear;
 }
@@ -70,8 +70,8 @@ void ws_delete(struct workspace *ws, struct object_key key)
         ws->bytes -= value_len(w->before);
 }
 
-/* Points own[] of the chunks at `w` and remembers what was there. */
-static void take_chunks(struct workspace *ws, struct ws_write *w)
+/* Points own[] of the pages at `w` and remembers what was there. */
+static void take_pages(struct workspace *ws, struct ws_write *w)
 {
     struct ws_write **own = w->object->block->own + w->first;
     bool some = false;
@@ -84,42 +84,42 @@ static void take_chunks(struct workspace *ws, struct ws_write *w)
         own[i] = w;
 }
 
-static void write_chunks(struct workspace *ws, struct object_key key, uint32_t first,
-                         struct bytes data, struct shared *owner)
+static void write_pages(struct workspace *ws, struct object_key key, uint32_t first,
+                        struct bytes data, struct shared *owner)
 {
-    INVARIANT(data.len > 0 && first < BLOCK_CHUNKS);
-    INVARIANT(data.len <= (size_t)(BLOCK_CHUNKS - first) * CHUNK_SIZE);
-    struct ws_write *w = record(ws, key, WRITE_CHUNKS);
+    INVARIANT(data.len > 0 && first < BLOCK_PAGES);
+    INVARIANT(data.len <= (size_t)(BLOCK_PAGES - first) * PAGE_BYTES);
+    struct ws_write *w = record(ws, key, WRITE_PAGES);
     w->first = first;
-    w->count = (uint32_t)((data.len + CHUNK_SIZE - 1) / CHUNK_SIZE);
+    w->count = (uint32_t)((data.len + PAGE_BYTES - 1) / PAGE_BYTES);
     w->value = data;
     w->owner = shared_ref(owner);
-    take_chunks(ws, w);
+    take_pages(ws, w);
     struct ws_block *block = w->object->block;
-    uint32_t mask = chunk_mask(first, w->count);
+    uint32_t mask = page_mask(first, w->count);
     set_masks(ws, block, block->set | mask, block->clear & ~mask);
 }
 
-void ws_write_chunks(struct workspace *ws, struct object_key block, uint32_t first_chunk,
-                     struct bytes data, struct shared *owner)
+void ws_write_pages(struct workspace *ws, struct object_key block, uint32_t first_page,
+                    struct bytes data, struct shared *owner)
 {
     if (!owner)
         data.data = arena_copy(&ws->arena, data.data, data.len);
-    write_chunks(ws, block, first_chunk, data, owner);
+    write_pages(ws, block, first_page, data, owner);
 }
 
-void ws_write_chunks_arena(struct workspace *ws, struct object_key block, uint32_t first_chunk,
-                           struct bytes data)
+void ws_write_pages_arena(struct workspace *ws, struct object_key block, uint32_t first_page,
+                          struct bytes data)
 {
-    write_chunks(ws, block, first_chunk, data, NULL);
+    write_pages(ws, block, first_page, data, NULL);
 }
 
-void ws_punch(struct workspace *ws, struct object_key key, uint32_t first_chunk, uint32_t chunks)
+void ws_punch(struct workspace *ws, struct object_key key, uint32_t first_page, uint32_t pages)
 {
-    INVARIANT(chunks > 0 && first_chunk < BLOCK_CHUNKS && chunks <= BLOCK_CHUNKS - first_chunk);
+    INVARIANT(pages > 0 && first_page < BLOCK_PAGES && pages <= BLOCK_PAGES - first_page);
     struct ws_write *w = record(ws, key, WRITE_PUNCH);
     struct ws_block *block = w->object->block;
-    uint32_t mask = chunk_mask(first_chunk, chunks);
+    uint32_t mask = page_mask(first_page, pages);
     set_masks(ws, block, block->set & ~mask, block->clear | mask);
 }
 
@@ -147,7 +147,7 @@ static void take_back(struct workspace *ws, struct ws_write *w)
         object->block->set = w->set_before;
         object->block->clear = w->clear_before;
     }
-    for (uint32_t i = 0; w->action == WRITE_CHUNKS && i < w->count; i++)
+    for (uint32_t i = 0; w->action == WRITE_PAGES && i < w->count; i++)
         object->block->own[w->first + i] = w->own_before ? w->own_before[i] : NULL;
     shared_unref(w->owner);
     w->owner = NULL;
@@ -179,37 +179,36 @@ static void emit(struct gather *g, struct write item)
     g->count++;
 }
 
-/* Chunks [first, first + count) that one record wrote. */
-static void emit_chunks(struct gather *g, const struct ws_object *o, uint32_t first, uint32_t count)
+/* Pages [first, first + count) that one record wrote. */
+static void emit_pages(struct gather *g, const struct ws_object *o, uint32_t first, uint32_t count)
 {
     const struct ws_write *w = o->block->own[first];
-    size_t at = (size_t)(first - w->first) * CHUNK_SIZE;
+    size_t at = (size_t)(first - w->first) * PAGE_BYTES;
     size_t len = w->value.len - at;
-    if (len > (size_t)count * CHUNK_SIZE)
-        len = (size_t)count * CHUNK_SIZE;
-    emit(g, (struct write){.action = WRITE_CHUNKS,
+    if (len > (size_t)count * PAGE_BYTES)
+        len = (size_t)count * PAGE_BYTES;
+    emit(g, (struct write){.action = WRITE_PAGES,
                            .key = o->key,
                            .value = {w->value.data + at, len},
-                           .first_chunk = first,
-                           .chunks = count,
+                           .first_page = first,
+                           .pages = count,
                            .owner = w->owner});
 }
 
 static void emit_runs(struct gather *g, const struct ws_object *o, uint32_t punched)
 {
     const struct ws_block *block = o->block;
-    for (uint32_t i = 0, end; i < BLOCK_CHUNKS; i = end) {
+    for (uint32_t i = 0, end; i < BLOCK_PAGES; i = end) {
         end = i + 1;
         if (block->set >> i & 1) {
-            while (end < BLOCK_CHUNKS && (block->set >> end & 1) &&
-                   block->own[end] == block->own[i])
+            while (end < BLOCK_PAGES && (block->set >> end & 1) && block->own[end] == block->own[i])
                 end++;
-            emit_chunks(g, o, i, end - i);
+            emit_pages(g, o, i, end - i);
         } else if (punched >> i & 1) {
-            while (end < BLOCK_CHUNKS && (punched >> end & 1))
+            while (end < BLOCK_PAGES && (punched >> end & 1))
                 end++;
             emit(g, (struct write){
-                        .action = WRITE_PUNCH, .key = o->key, .first_chunk = i, .chunks = end - i});
+                        .action = WRITE_PUNCH, .key = o->key, .first_page = i, .pages = end - i});
         }
     }
 }
@@ -217,7 +216,7 @@ static void emit_runs(struct gather *g, const struct ws_object *o, uint32_t punc
 static void emit_block(struct gather *g, const struct ws_object *o)
 {
     const struct ws_block *block = o->block;
-    uint32_t base = !o->supplied ? UINT32_MAX : o->base.present ? o->base.chunks : 0;
+    uint32_t base = !o->supplied ? UINT32_MAX : o->base.present ? o->base.pages : 0;
     uint32_t left = (base & ~block->clear) | block->set;
     bool was = !o->supplied || o->base.present;
     if (left)
@@ -269,11 +268,11 @@ static void check_block(const struct ws_object *o)
 {
     const struct ws_block *block = o->block;
     INVARIANT((block->set & block->clear) == 0);
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
         if (!(block->set >> i & 1))
             continue;
         const struct ws_write *w = block->own[i];
-        INVARIANT(w != NULL && w->object == o && w->action == WRITE_CHUNKS);
+        INVARIANT(w != NULL && w->object == o && w->action == WRITE_PAGES);
         INVARIANT(i >= w->first && i < w->first + w->count);
     }
 }
@@ -281,7 +280,7 @@ static void check_block(const struct ws_object *o)
 static uint64_t object_bytes(const struct ws_object *o)
 {
     if (o->block)
-        return (uint64_t)ws_count_chunks(o->block->set) * CHUNK_SIZE;
+        return (uint64_t)ws_count_pages(o->block->set) * PAGE_BYTES;
     return value_len(o->write);
 }
 

@@ -19,7 +19,7 @@
 
 #define VERSIONS_MOST  1024u
 #define MAP_ENTRY      20u
-#define PIECE_BLOCKS   (PIECE_SIZE / (CHUNK_SIZE * BLOCK_CHUNKS))
+#define PIECE_BLOCKS   (PIECE_SIZE / (PAGE_BYTES * BLOCK_PAGES))
 #define SEGMENT_PIECES (FS_XATTR_MAX / MAP_ENTRY / PIECE_BLOCKS) /* in one reply */
 
 struct map_fetch {

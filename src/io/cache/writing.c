@@ -265,7 +265,7 @@ static void write_direct(struct writing *w)
 
 static uint64_t blocks_for(uint64_t bytes)
 {
-    return (bytes + CHUNK_SIZE - 1) / CHUNK_SIZE * (CHUNK_SIZE / 512);
+    return (bytes + PAGE_BYTES - 1) / PAGE_BYTES * (PAGE_BYTES / 512);
 }
 
 static void drafted(struct env_job *job)

@@ -259,7 +259,7 @@ void attr_to_wire(const struct fs_attr *attr, struct fuse_attr *out)
         .uid = attr->uid,
         .gid = attr->gid,
         .rdev = (uint32_t)attr->rdev,
-        .blksize = CHUNK_SIZE,
+        .blksize = PAGE_BYTES,
     };
 }
 

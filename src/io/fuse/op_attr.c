@@ -132,10 +132,10 @@ static void reply_space(struct mount *mount, fuse_req_t req, const struct quota_
         space.total = report->limit_bytes;
         space.available = left < space.available ? left : space.available;
     }
-    uint64_t available = space.available / CHUNK_SIZE, total = space.total / CHUNK_SIZE;
+    uint64_t available = space.available / PAGE_BYTES, total = space.total / PAGE_BYTES;
     struct statvfs out = {
-        .f_bsize = CHUNK_SIZE,
-        .f_frsize = CHUNK_SIZE,
+        .f_bsize = PAGE_BYTES,
+        .f_frsize = PAGE_BYTES,
         .f_blocks = total,
         .f_bfree = available,
         .f_bavail = available,

@@ -51,7 +51,7 @@ static void on_object(void *ctx, const struct object_key *key, const struct obje
         mix(l, version->value.data, version->value.len);
         return;
     }
-    mix(l, &version->chunks, sizeof version->chunks);
+    mix(l, &version->pages, sizeof version->pages);
     l->blocks = grow(l->blocks, l->count, &l->room, sizeof *l->blocks);
     l->blocks[l->count++] = *key;
 }

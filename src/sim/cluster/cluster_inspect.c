@@ -164,7 +164,7 @@ static bool is_stored(void *ctx, const struct ws_found *object)
     enum err err = store_get(cached->store, object->key, STAMP_MAX, &there);
     bool same = !err && here->present == there.present;
     if (same && object_kind_is_block(object->key.kind))
-        same = here->chunks == there.chunks;
+        same = here->pages == there.pages;
     else if (same && here->present)
         same = (back || stamp_compare(here->stamp, there.stamp) == 0) &&
                here->value.len == there.value.len &&

@@ -54,7 +54,7 @@ static void draw(struct cluster_limits *limits)
 {
     struct run *run = cluster_run(limits->cluster);
     struct fs_op *op = &limits->request.op;
-    uint32_t what = run_below(run, 8), chunks = run_below(run, 16), files = run_below(run, 24);
+    uint32_t what = run_below(run, 8), pages = run_below(run, 16), files = run_below(run, 24);
     op->cred.checked = true;
     op->ino = what < 5 ? draw_inode(limits->cluster) : FS_ROOT_INO;
     if (what < 5)
@@ -64,7 +64,7 @@ static void draw(struct cluster_limits *limits)
     else
         snprintf(limits->name, sizeof limits->name, "%s%u", QUOTA_ATTRIBUTE_USER,
                  run_below(run, 32));
-    snprintf(limits->value, sizeof limits->value, "bytes=%u files=%u", chunks * CHUNK_SIZE, files);
+    snprintf(limits->value, sizeof limits->value, "bytes=%u files=%u", pages * PAGE_BYTES, files);
     op->code = run_below(run, 3) ? FS_SETXATTR : FS_REMOVEXATTR;
     op->name = bytes_from(limits->name);
     if (op->code == FS_SETXATTR)

@@ -11,7 +11,7 @@
 
 #define FILE_INO    7u
 #define FILE_MOST   (12u << 20)
-#define FILE_BLOCK  ((uint64_t)CHUNK_SIZE * BLOCK_CHUNKS)
+#define FILE_BLOCK  ((uint64_t)PAGE_BYTES * BLOCK_PAGES)
 #define FILE_BLOCKS (FILE_MOST / FILE_BLOCK)
 
 struct file {

@@ -256,7 +256,7 @@ static void another_primary(void **state)
     end_world(w);
 }
 
-/* K6: a log that is gone on with in the middle of a chunk, whose bytes nobody has told us. */
+/* K6: a log that is gone on with in the middle of a page, whose bytes nobody has told us. */
 static void appends_to_what_is_there(void **state)
 {
     static const uint8_t bytes[4100];

@@ -63,7 +63,7 @@ static struct item *make_item(struct fixture *f, struct object_key key)
 
 static void free_item(struct item *item)
 {
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++)
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
         free(item->data[i]);
     free((void *)(uintptr_t)item->value.data);
     free(item);
@@ -84,21 +84,21 @@ static struct object_version version_of(const struct item *item)
 {
     if (!item)
         return (struct object_version){.stamp = STAMP_ZERO};
-    return (struct object_version){item->stamp, true, item->value, item->chunks};
+    return (struct object_version){item->stamp, true, item->value, item->pages};
 }
 
 /* --- answering needs --- */
 
-static void supply_chunks(struct fixture *f, const struct ws_need *need)
+static void supply_pages(struct fixture *f, const struct ws_need *need)
 {
-    uint8_t *buf = calloc(need->count, CHUNK_SIZE);
+    uint8_t *buf = calloc(need->count, PAGE_BYTES);
     struct item *item = fixture_find(f, need->key);
     assert_non_null(buf);
     for (uint32_t i = 0; item && i < need->count; i++) {
         if (item->data[need->first + i])
-            memcpy(buf + (size_t)i * CHUNK_SIZE, item->data[need->first + i], CHUNK_SIZE);
+            memcpy(buf + (size_t)i * PAGE_BYTES, item->data[need->first + i], PAGE_BYTES);
     }
-    ws_supply_chunks(&f->ws, need->key, need->first, need->count, buf);
+    ws_supply_pages(&f->ws, need->key, need->first, need->count, buf);
     free(buf);
 }
 
@@ -127,8 +127,8 @@ static void supply_one(struct fixture *f, const struct ws_need *need)
         version = version_of(fixture_find(f, need->key));
         ws_supply(&f->ws, need->key, &version);
         break;
-    case WS_NEED_CHUNKS:
-        supply_chunks(f, need);
+    case WS_NEED_PAGES:
+        supply_pages(f, need);
         break;
     case WS_NEED_SCAN:
         supply_scan(f, need);
@@ -150,38 +150,38 @@ static void check_write(const struct write_set *set, size_t at)
 {
     const struct write *w = &set->items[at];
     bool small = w->action == WRITE_PUT || w->action == WRITE_DELETE;
-    if (w->action == WRITE_CHUNKS) {
+    if (w->action == WRITE_PAGES) {
         assert_true(w->value.len > 0);
-        assert_int_equal(w->chunks, (w->value.len + CHUNK_SIZE - 1) / CHUNK_SIZE);
+        assert_int_equal(w->pages, (w->value.len + PAGE_BYTES - 1) / PAGE_BYTES);
     }
     if (!small)
-        assert_true(w->chunks > 0 && w->first_chunk + w->chunks <= BLOCK_CHUNKS);
+        assert_true(w->pages > 0 && w->first_page + w->pages <= BLOCK_PAGES);
     assert_true(w->value.len <= (small ? OBJECT_VALUE_MAX : BLOCK_SIZE));
     for (size_t i = set->count > 400 ? at : 0; i < at; i++) { /* large sets: quadratic, left out */
         const struct write *o = &set->items[i];
         if (!object_key_equal(&o->key, &w->key))
             continue;
         assert_false(small || o->action == WRITE_PUT || o->action == WRITE_DELETE);
-        assert_true(o->first_chunk + o->chunks <= w->first_chunk ||
-                    w->first_chunk + w->chunks <= o->first_chunk);
+        assert_true(o->first_page + o->pages <= w->first_page ||
+                    w->first_page + w->pages <= o->first_page);
     }
 }
 
-static void apply_chunks(struct item *item, const struct write *w)
+static void apply_pages(struct item *item, const struct write *w)
 {
-    for (uint32_t i = 0; i < w->chunks; i++) {
-        uint32_t c = w->first_chunk + i;
+    for (uint32_t i = 0; i < w->pages; i++) {
+        uint32_t c = w->first_page + i;
         free(item->data[c]);
         item->data[c] = NULL;
-        item->chunks &= ~(UINT32_C(1) << c);
+        item->pages &= ~(UINT32_C(1) << c);
         if (w->action == WRITE_PUNCH)
             continue;
-        size_t left = w->value.len - (size_t)i * CHUNK_SIZE;
-        item->data[c] = calloc(1, CHUNK_SIZE);
+        size_t left = w->value.len - (size_t)i * PAGE_BYTES;
+        item->data[c] = calloc(1, PAGE_BYTES);
         assert_non_null(item->data[c]);
-        memcpy(item->data[c], w->value.data + (size_t)i * CHUNK_SIZE,
-               left < CHUNK_SIZE ? left : CHUNK_SIZE);
-        item->chunks |= UINT32_C(1) << c;
+        memcpy(item->data[c], w->value.data + (size_t)i * PAGE_BYTES,
+               left < PAGE_BYTES ? left : PAGE_BYTES);
+        item->pages |= UINT32_C(1) << c;
     }
 }
 
@@ -192,7 +192,7 @@ static void fold(struct fixture *f, const void *data, size_t len)
 
 static void apply_write(struct fixture *f, const struct write *w)
 {
-    uint64_t head[] = {w->action, w->key.kind, w->key.ino, w->key.sub, w->first_chunk, w->chunks};
+    uint64_t head[] = {w->action, w->key.kind, w->key.ino, w->key.sub, w->first_page, w->pages};
     fold(f, head, sizeof head);
     if (w->value.len)
         fold(f, w->value.data, w->value.len);
@@ -204,7 +204,7 @@ static void apply_write(struct fixture *f, const struct write *w)
     struct item *item = make_item(f, w->key);
     item->stamp = (struct stamp){f->stamps, 1};
     if (w->action != WRITE_PUT) {
-        apply_chunks(item, w);
+        apply_pages(item, w);
         return;
     }
     free((void *)(uintptr_t)item->value.data);
@@ -374,8 +374,8 @@ static void copy_piece(struct fixture *f, const struct fs_piece *p, uint8_t *out
     assert_true(p->offset + p->length <= BLOCK_SIZE);
     for (uint32_t i = 0; i < p->length; i++) {
         uint32_t at = p->offset + i;
-        assert_non_null(item->data[at / CHUNK_SIZE]);
-        out[i] = item->data[at / CHUNK_SIZE][at % CHUNK_SIZE];
+        assert_non_null(item->data[at / PAGE_BYTES]);
+        out[i] = item->data[at / PAGE_BYTES][at % PAGE_BYTES];
     }
 }
 

@@ -15,8 +15,8 @@ struct item {
     struct object_key key;
     struct stamp stamp;
     struct bytes value;
-    uint32_t chunks;
-    uint8_t *data[BLOCK_CHUNKS];
+    uint32_t pages;
+    uint8_t *data[BLOCK_PAGES];
 };
 
 struct fixture {

@@ -281,7 +281,7 @@ static void changes_move_times(void **state)
     struct fs_op cached = {.code = FS_WRITE, .ino = ino, .value = text("y")};
     cached.flags = FS_WRITE_CACHED;
     assert_int_equal(fixture_apply(f, &cached), OK);
-    assert_int_equal(ws_write_set(&f->ws).count, 1); /* the chunk alone */
+    assert_int_equal(ws_write_set(&f->ws).count, 1); /* the page alone */
     struct fs_op times = {.code = FS_SETATTR, .ino = ino, .set = FS_SET_ATIME | FS_SET_MTIME};
     times.attr.atime = -5;
     times.attr.mtime = 7000000001;
@@ -369,7 +369,7 @@ static void files_have_a_greatest_size(void **state)
     assert_int_equal(fixture_apply(f, &op), ERR_FBIG);
     op = (struct fs_op){.code = FS_SEEK, .ino = ino, .offset = 5, .flags = 3};
     assert_int_equal(fixture_apply(f, &op), OK);
-    assert_int_equal(f->result.offset, FS_FILE_MAX - CHUNK_SIZE);
+    assert_int_equal(f->result.offset, FS_FILE_MAX - PAGE_BYTES);
     op = (struct fs_op){.code = FS_READ, .ino = ino, .offset = UINT64_MAX - 1, .length = 100};
     assert_int_equal(fixture_apply(f, &op), OK);
     assert_int_equal(f->result.length, 0);
@@ -473,7 +473,7 @@ static uint64_t problems_of(struct fixture *f)
     fs_check_begin(&check, &f->volume, count_problem, NULL);
     for (size_t i = 0; i < f->count; i++) {
         const struct item *item = f->items[i];
-        struct object_version v = {item->stamp, true, item->value, item->chunks};
+        struct object_version v = {item->stamp, true, item->value, item->pages};
         fs_check_object(&check, &item->key, &v);
     }
     fs_check_end(&check);
@@ -502,10 +502,10 @@ static void the_check_misses_no_lost_object(void **state)
         memmove(&f->items[i + 1], &f->items[i], (f->count - i) * sizeof *f->items);
         f->items[i] = lost;
         f->count++;
-        if (lost->chunks) { /* a chunk lost, one too many */
-            lost->chunks ^= 1;
+        if (lost->pages) { /* a page lost, one too many */
+            lost->pages ^= 1;
             assert_true(problems_of(f) > 0);
-            lost->chunks ^= 1;
+            lost->pages ^= 1;
         }
         if (lost->value.len > 2) { /* an object under another's name */
             lost->key.ino += 1000000;
@@ -551,7 +551,7 @@ static void the_check_compares_each_count(void **state)
         bad.parent += i == 0 ? ino : 0;
         bad.entries += i == 1;
         bad.nlink += i == 2 || i == 3;
-        bad.chunks += i == 4;
+        bad.pages += i == 4;
         bad.xattr_bytes += i == 5;
         bad.size = i == 6 ? 0 : bad.size;
         store_inode(f, &bad);

@@ -18,7 +18,7 @@
 #define CHILDREN  40
 #define XATTRS    6
 #define SIZE_MAX_ (700u * 1024)
-#define CHUNKS    (SIZE_MAX_ / CHUNK_SIZE + 1)
+#define PAGES     (SIZE_MAX_ / PAGE_BYTES + 1)
 #define T_DIR     0040000u
 #define T_REG     0100000u
 #define T_LNK     0120000u
@@ -44,7 +44,7 @@ struct node {
     struct child children[CHILDREN];
     int count;
     uint8_t *data; /* SIZE_MAX_ bytes, zeros behind the size */
-    bool *there;   /* per chunk */
+    bool *there;   /* per page */
     size_t size;
     struct attribute xattrs[XATTRS];
     bool used, linkable;
@@ -93,7 +93,7 @@ static void start_node(struct node *n, uint64_t ino, uint32_t type)
     n->nlink = type == T_DIR ? 2 : 1;
     if (type == T_REG) {
         n->data = calloc(1, SIZE_MAX_);
-        n->there = calloc(CHUNKS, sizeof *n->there);
+        n->there = calloc(PAGES, sizeof *n->there);
         assert_true(n->data && n->there);
     }
 }
@@ -141,14 +141,14 @@ static const char *draw_name(struct model *m)
 
 static void check_attr(const struct fs_attr *a, const struct node *n)
 {
-    uint64_t chunks = 0;
-    for (size_t i = 0; n->there && i < CHUNKS; i++)
-        chunks += n->there[i];
+    uint64_t pages = 0;
+    for (size_t i = 0; n->there && i < PAGES; i++)
+        pages += n->there[i];
     assert_int_equal(a->ino, n->ino);
     assert_int_equal(a->mode & 0170000, n->type);
     assert_int_equal(a->nlink, n->nlink);
     assert_int_equal(a->size, n->size);
-    assert_int_equal(a->blocks, chunks * 8);
+    assert_int_equal(a->blocks, pages * 8);
 }
 
 /* --- names --- */
@@ -355,19 +355,19 @@ static void model_zero(struct node *n, size_t from, size_t to)
     if (from >= n->size)
         return;
     if (to >= n->size)
-        to = CHUNKS * CHUNK_SIZE;
+        to = PAGES * PAGE_BYTES;
     size_t end = to < SIZE_MAX_ ? to : SIZE_MAX_;
     if (from >= end)
         return;
     memset(n->data + from, 0, end - from);
-    for (size_t c = (from + CHUNK_SIZE - 1) / CHUNK_SIZE; c < to / CHUNK_SIZE; c++)
+    for (size_t c = (from + PAGE_BYTES - 1) / PAGE_BYTES; c < to / PAGE_BYTES; c++)
         n->there[c] = false;
 }
 
 static void model_write(struct node *n, size_t at, const uint8_t *bytes, size_t len)
 {
     memcpy(n->data + at, bytes, len);
-    for (size_t c = at / CHUNK_SIZE; c <= (at + len - 1) / CHUNK_SIZE; c++)
+    for (size_t c = at / PAGE_BYTES; c <= (at + len - 1) / PAGE_BYTES; c++)
         n->there[c] = true;
     if (at + len > n->size)
         n->size = at + len;
@@ -375,14 +375,14 @@ static void model_write(struct node *n, size_t at, const uint8_t *bytes, size_t 
 
 static size_t draw_offset(struct model *m)
 {
-    uint32_t unit = draw(m, 3) ? 1 : CHUNK_SIZE;
+    uint32_t unit = draw(m, 3) ? 1 : PAGE_BYTES;
     uint32_t span = draw(m, 3) ? 20000 : SIZE_MAX_ - 160000;
     return (size_t)draw(m, span) / unit * unit;
 }
 
 static size_t draw_length(struct model *m)
 {
-    uint32_t unit = draw(m, 3) ? 1 : CHUNK_SIZE;
+    uint32_t unit = draw(m, 3) ? 1 : PAGE_BYTES;
     uint32_t span = draw(m, 4) ? 9000 : 150000;
     return (size_t)draw(m, span) / unit * unit;
 }
@@ -444,7 +444,7 @@ static void try_resize(struct model *m)
         return;
     size_t size = draw(m, 4) ? draw_offset(m) : 0;
     assert_int_equal(do_resize(&m->f, n->ino, size), OK);
-    model_zero(n, size, CHUNKS * CHUNK_SIZE);
+    model_zero(n, size, PAGES * PAGE_BYTES);
     n->size = size;
     check_attr(&m->f.result.attr, n);
 }
@@ -478,8 +478,8 @@ static void try_seek(struct model *m)
     size_t at = draw_offset(m), found = at;
     bool data = draw(m, 2);
     struct fs_op op = {.code = FS_SEEK, .ino = n->ino, .offset = at, .flags = data ? 3 : 4};
-    while (found < n->size && n->there[found / CHUNK_SIZE] != data)
-        found = (found / CHUNK_SIZE + 1) * CHUNK_SIZE;
+    while (found < n->size && n->there[found / PAGE_BYTES] != data)
+        found = (found / PAGE_BYTES + 1) * PAGE_BYTES;
     if (found > n->size)
         found = n->size;
     enum err want = at >= n->size || (data && found == n->size) ? ERR_NXIO : OK;
@@ -490,13 +490,13 @@ static void try_seek(struct model *m)
 
 static void model_copy(struct node *a, size_t at, struct node *b, size_t into, size_t len)
 {
-    bool alike = at % CHUNK_SIZE == into % CHUNK_SIZE;
+    bool alike = at % PAGE_BYTES == into % PAGE_BYTES;
     for (size_t done = 0, n; done < len; done += n) {
-        n = CHUNK_SIZE - (at + done) % CHUNK_SIZE;
+        n = PAGE_BYTES - (at + done) % PAGE_BYTES;
         if (n > len - done)
             n = len - done;
         size_t to = into + done;
-        if (!alike || a->there[(at + done) / CHUNK_SIZE]) {
+        if (!alike || a->there[(at + done) / PAGE_BYTES]) {
             model_write(b, to, a->data + at + done, n);
             continue;
         }

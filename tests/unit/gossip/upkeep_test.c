@@ -470,7 +470,7 @@ static void diverge(struct site *site, uint64_t ino, const char *text)
 {
     struct workspace ws;
     ws_init(&ws);
-    ws_write_chunks(&ws, key_block(ino, 0), 0, bytes_from(text), NULL);
+    ws_write_pages(&ws, key_block(ino, 0), 0, bytes_from(text), NULL);
     struct write_set writes = ws_write_set(&ws);
     assert_int_equal(
         replica_commit(((struct lazy *)(void *)site->manager)->replica, &writes, false), OK);

@@ -355,7 +355,7 @@ void replica_trim(struct replica *r, uint64_t floor)
 static void copy_volume(struct fixture *to, const struct fixture *from)
 {
     for (size_t i = 0; i < to->count; i++) {
-        for (uint32_t k = 0; k < BLOCK_CHUNKS; k++)
+        for (uint32_t k = 0; k < BLOCK_PAGES; k++)
             free(to->items[i]->data[k]);
         free((void *)(uintptr_t)to->items[i]->value.data);
         free(to->items[i]);
@@ -374,11 +374,11 @@ static void copy_volume(struct fixture *to, const struct fixture *from)
         if (old->value.len)
             memcpy(value, old->value.data, old->value.len);
         item->value.data = value;
-        for (uint32_t k = 0; k < BLOCK_CHUNKS; k++)
+        for (uint32_t k = 0; k < BLOCK_PAGES; k++)
             if (old->data[k]) {
-                item->data[k] = malloc(CHUNK_SIZE);
+                item->data[k] = malloc(PAGE_BYTES);
                 assert_non_null(item->data[k]);
-                memcpy(item->data[k], old->data[k], CHUNK_SIZE);
+                memcpy(item->data[k], old->data[k], PAGE_BYTES);
             }
         to->items[i] = item;
     }
@@ -488,10 +488,10 @@ static bool same_item(const struct item *a, const struct item *b)
     if (!a || !b)
         return a == b;
     bool same = object_key_equal(&a->key, &b->key) && a->value.len == b->value.len &&
-                a->chunks == b->chunks &&
+                a->pages == b->pages &&
                 (!a->value.len || !memcmp(a->value.data, b->value.data, a->value.len));
-    for (uint32_t i = 0; same && i < BLOCK_CHUNKS; i++)
-        same = !(a->chunks >> i & 1) || !memcmp(a->data[i], b->data[i], CHUNK_SIZE);
+    for (uint32_t i = 0; same && i < BLOCK_PAGES; i++)
+        same = !(a->pages >> i & 1) || !memcmp(a->data[i], b->data[i], PAGE_BYTES);
     return same;
 }
 

@@ -13,7 +13,7 @@
 
 #define MOST      24u
 #define TEXTS     400u
-#define LONG_TEXT 9000u /* more than two chunks */
+#define LONG_TEXT 9000u /* more than two pages */
 
 /* One side's view of a file in the root. */
 struct far {

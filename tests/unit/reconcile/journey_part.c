@@ -144,10 +144,10 @@ void emptied_in_part(void **state)
     journey_over(j);
 }
 
-/* Had a whole chunk been written into such a file, that would be there. */
+/* Had a whole page been written into such a file, that would be there. */
 void written_in_part(void **state)
 {
-    static const uint8_t chunk[CHUNK_SIZE] = "mine";
+    static const uint8_t page[PAGE_BYTES] = "mine";
     struct journey *j = journey_in_part(25);
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     uint64_t large = machine_make(other, "large");
@@ -155,15 +155,15 @@ void written_in_part(void **state)
     uint8_t text[5] = "";
     (void)state;
     machine_put(other, large, 0, "much");
-    machine_put(other, large, 80 * CHUNK_SIZE, "more");
+    machine_put(other, large, 80 * PAGE_BYTES, "more");
     sim_advance(j->sim, SECOND);
     journey_wait(j, all_together, "it may be cut off");
     cut_until_alone(j, 0);
     request_begin(&request);
     request.op = (struct fs_op){.code = FS_WRITE,
                                 .ino = large,
-                                .offset = 80 * CHUNK_SIZE,
-                                .value = {chunk, sizeof chunk},
+                                .offset = 80 * PAGE_BYTES,
+                                .value = {page, sizeof page},
                                 .cred.checked = true};
     assert_true(copy_make(m->apart, &request, &(struct remote_identity){0}));
     assert_int_equal(request.err, OK);
@@ -173,7 +173,7 @@ void written_in_part(void **state)
     journey_wait(j, all_together, "it is back");
     request_begin(&request);
     request.op =
-        (struct fs_op){.code = FS_READ, .ino = large, .offset = 80 * CHUNK_SIZE, .length = 4};
+        (struct fs_op){.code = FS_READ, .ino = large, .offset = 80 * PAGE_BYTES, .length = 4};
     request.into = text;
     machine_do(other, &request);
     assert_string_equal((const char *)text, "mine");

@@ -109,12 +109,12 @@ static struct item *copy_item(const struct item *from)
     if (from->value.len)
         memcpy(value, from->value.data, from->value.len);
     item->value.data = value;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
         if (!from->data[i])
             continue;
-        item->data[i] = malloc(CHUNK_SIZE);
+        item->data[i] = malloc(PAGE_BYTES);
         assert_non_null(item->data[i]);
-        memcpy(item->data[i], from->data[i], CHUNK_SIZE);
+        memcpy(item->data[i], from->data[i], PAGE_BYTES);
     }
     return item;
 }

@@ -178,7 +178,7 @@ static void test_blocks_of_a_file(void **state)
     struct request request = {0};
     uint64_t ino = fixture_make(f, FS_ROOT_INO, "file");
     fixture_write(f, ino, 0, "first");
-    fixture_write(f, ino, 7 * BLOCK_SIZE + 2 * CHUNK_SIZE, "second");
+    fixture_write(f, ino, 7 * BLOCK_SIZE + 2 * PAGE_BYTES, "second");
     uint64_t since = store_last_stamp(f->store).time;
     fixture_write(f, ino, 7 * BLOCK_SIZE, "third");
     request_for(&request, FS_SEEK, ino);

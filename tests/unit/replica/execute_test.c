@@ -78,7 +78,7 @@ static void start_write(struct fixture *f, struct request *request, uint64_t ino
     assert_false(replica_execute(f->replica, request));
 }
 
-/* Two writes into one chunk, both of which have to read it first: the one that comes second must
+/* Two writes into one page, both of which have to read it first: the one that comes second must
  * not undo the first. */
 static void the_loser_runs_again(void **state)
 {

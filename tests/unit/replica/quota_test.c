@@ -20,7 +20,7 @@
 #include "fixture.h"
 
 #define S     UINT64_C(1000000000)
-#define KIB_4 CHUNK_SIZE
+#define KIB_4 PAGE_BYTES
 #define ANNA  1000u
 #define MOST  64u
 

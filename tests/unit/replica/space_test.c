@@ -207,7 +207,7 @@ static void who_waits_for_room_is_not_alone(void **state)
     fixture_restart(&f, false);
     fixture_cold(&f);
     request_for(&change, FS_WRITE, ino);
-    change.op.value = text_bytes("part of a chunk, which is read before");
+    change.op.value = text_bytes("part of a page, which is read before");
     change.done = count_done;
     change.ctx = &written;
     assert_false(replica_execute(f.replica, &change));

@@ -215,8 +215,8 @@ static void check_kept(struct game *g)
         enum err err = OK;
         bool same = world_same(&g->pair.to, &g->pair.from.now, SMALLS + i, &err);
         bool holds = false;
-        for (uint32_t c = 0; c < BLOCK_CHUNKS; c++)
-            holds |= g->pair.from.now.chunk[i][c].seed != 0;
+        for (uint32_t c = 0; c < BLOCK_PAGES; c++)
+            holds |= g->pair.from.now.page[i][c].seed != 0;
         assert_true(same == (g->kept[world_block(i).ino - FIRST] || !holds));
     }
     check(g);

@@ -49,7 +49,7 @@ static void refuses_what_is_no_record(void **state)
     pair_commits(&p, 40);
     p.hold = true;
     pair_commits(&p, 1);
-    while (p.payload_len < 2 * CHUNK_SIZE) {
+    while (p.payload_len < 2 * PAGE_BYTES) {
         pair_ship(&p);
         pair_commits(&p, 1);
     }
@@ -57,9 +57,9 @@ static void refuses_what_is_no_record(void **state)
     refused(&p, ERR_DECODE, p.head, 0, 0);
     refused(&p, ERR_DECODE, p.head, p.head_len, p.payload_len - 1);
     refused(&p, ERR_LIMIT, p.head, p.head_len, SIZE_MAX / 2);
-    p.payload[CHUNK_SIZE] ^= 1;
+    p.payload[PAGE_BYTES] ^= 1;
     refused(&p, ERR_CORRUPT, p.head, p.head_len, p.payload_len);
-    p.payload[CHUNK_SIZE] ^= 1;
+    p.payload[PAGE_BYTES] ^= 1;
     pair_ship(&p);
     refused(&p, ERR_DECODE, p.head, p.head_len, p.payload_len); /* a second time */
     pair_same(&p);
@@ -324,7 +324,7 @@ static void a_tail_holds_the_log(void **state)
 
 struct payload {
     struct shared shared;
-    uint8_t bytes[5 * CHUNK_SIZE];
+    uint8_t bytes[5 * PAGE_BYTES];
 };
 
 static void payload_release(struct shared *shared)
@@ -339,8 +339,8 @@ static struct stamp commit_large(struct world *w, uint32_t n)
     payload->shared = (struct shared){1, payload_release};
     payload->bytes[n] = 1;
     struct write write = {
-        WRITE_CHUNKS,    {OBJECT_BLOCK, 5, n}, {payload->bytes, sizeof payload->bytes}, 0, 5,
-        &payload->shared};
+        WRITE_PAGES, {OBJECT_BLOCK, 5, n}, {payload->bytes, sizeof payload->bytes}, 0,
+        5,           &payload->shared};
     struct write_set set = {&write, 1};
     struct stamp stamp = hlc_next(&w->clock, w->env->ops->wall_ns(w->env));
     uint64_t lsn;

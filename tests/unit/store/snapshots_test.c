@@ -702,14 +702,14 @@ static struct scrubbing scrub(struct world *w)
 
 static const struct object_key rotten = {OBJECT_BLOCK, 7000, 0};
 
-static void write_letters(struct pair *p, char letter, uint32_t chunks)
+static void write_letters(struct pair *p, char letter, uint32_t pages)
 {
-    static char bytes[BLOCK_CHUNKS * CHUNK_SIZE];
+    static char bytes[BLOCK_PAGES * PAGE_BYTES];
     memset(bytes, letter, sizeof bytes);
-    struct write write = {.action = WRITE_CHUNKS,
+    struct write write = {.action = WRITE_PAGES,
                           .key = rotten,
-                          .value = {(uint8_t *)bytes, chunks * CHUNK_SIZE},
-                          .chunks = chunks};
+                          .value = {(uint8_t *)bytes, pages * PAGE_BYTES},
+                          .pages = pages};
     commit(&p->from, &write, 1, hlc_next(&p->from.clock, p->from.env->ops->wall_ns(p->from.env)));
     pair_ship(p);
 }

@@ -298,13 +298,13 @@ static void put(struct world *w, struct write write, uint64_t ago)
 
 static void fill_file(struct world *w, uint8_t text, uint64_t ago)
 {
-    uint8_t bytes[CHUNK_SIZE];
+    uint8_t bytes[PAGE_BYTES];
     memset(bytes, text, sizeof bytes);
     put(w,
-        (struct write){.action = WRITE_CHUNKS,
+        (struct write){.action = WRITE_PAGES,
                        .key = {OBJECT_BLOCK, FILE_INO, 0},
                        .value = {bytes, sizeof bytes},
-                       .chunks = 1},
+                       .pages = 1},
         ago);
 }
 

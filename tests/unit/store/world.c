@@ -182,24 +182,24 @@ static void change_small(struct world *w, struct change *change, uint32_t i)
     change->count++;
 }
 
-static void put_chunks(struct world *w, struct change *change, uint32_t i, struct write *write)
+static void put_pages(struct world *w, struct change *change, uint32_t i, struct write *write)
 {
-    uint32_t first = (uint32_t)(world_random(w) % BLOCK_CHUNKS);
-    uint32_t most = world_random(w) % 4 ? 2 : BLOCK_CHUNKS - first;
+    uint32_t first = (uint32_t)(world_random(w) % BLOCK_PAGES);
+    uint32_t most = world_random(w) % 4 ? 2 : BLOCK_PAGES - first;
     uint32_t n = 1 + (uint32_t)(world_random(w) % most);
-    n = n > BLOCK_CHUNKS - first ? BLOCK_CHUNKS - first : n;
-    uint32_t tail = 1 + (uint32_t)(world_random(w) % CHUNK_SIZE), len = (n - 1) * CHUNK_SIZE + tail;
+    n = n > BLOCK_PAGES - first ? BLOCK_PAGES - first : n;
+    uint32_t tail = 1 + (uint32_t)(world_random(w) % PAGE_BYTES), len = (n - 1) * PAGE_BYTES + tail;
     struct owned *owned = malloc(sizeof *owned + len);
     assert_non_null(owned);
     owned->shared = (struct shared){1, owned_release};
     for (uint32_t c = 0; c < n; c++) {
         uint64_t seed = world_random(w) | 1;
-        uint32_t clen = c + 1 == n ? tail : CHUNK_SIZE;
-        generate(seed, owned->data + c * CHUNK_SIZE, clen);
-        change->model.chunk[i][first + c].seed = seed;
-        change->model.chunk[i][first + c].len = clen;
+        uint32_t clen = c + 1 == n ? tail : PAGE_BYTES;
+        generate(seed, owned->data + c * PAGE_BYTES, clen);
+        change->model.page[i][first + c].seed = seed;
+        change->model.page[i][first + c].len = clen;
     }
-    *write = (struct write){WRITE_CHUNKS, write->key, {owned->data, len}, first, n, &owned->shared};
+    *write = (struct write){WRITE_PAGES, write->key, {owned->data, len}, first, n, &owned->shared};
     change->owners[change->count] = &owned->shared;
 }
 
@@ -209,16 +209,15 @@ static void change_block(struct world *w, struct change *change, uint32_t i)
     uint64_t kind = world_random(w) % 8;
     write->key = world_block(i);
     if (kind >= 2) {
-        put_chunks(w, change, i, write);
+        put_pages(w, change, i, write);
     } else {
         bool whole = kind == 0;
-        uint32_t first = whole ? 0 : (uint32_t)(world_random(w) % BLOCK_CHUNKS);
-        uint32_t n =
-            whole ? BLOCK_CHUNKS : 1 + (uint32_t)(world_random(w) % (BLOCK_CHUNKS - first));
+        uint32_t first = whole ? 0 : (uint32_t)(world_random(w) % BLOCK_PAGES);
+        uint32_t n = whole ? BLOCK_PAGES : 1 + (uint32_t)(world_random(w) % (BLOCK_PAGES - first));
         write->action = whole ? WRITE_DELETE : WRITE_PUNCH;
-        write->first_chunk = whole ? 0 : first;
-        write->chunks = whole ? 0 : n;
-        memset(&change->model.chunk[i][first], 0, n * sizeof change->model.chunk[i][0]);
+        write->first_page = whole ? 0 : first;
+        write->pages = whole ? 0 : n;
+        memset(&change->model.page[i][first], 0, n * sizeof change->model.page[i][0]);
     }
     change->count++;
 }
@@ -324,11 +323,11 @@ static void read_over(struct store_read *read)
 static bool same_block(struct world *w, const struct model *model, uint32_t i, enum err *err)
 {
     static uint8_t got[BLOCK_SIZE];
-    uint8_t expected[CHUNK_SIZE];
+    uint8_t expected[PAGE_BYTES];
     struct object_version version;
     *err = store_get(w->store, world_block(i), at_of(w), &version);
-    for (uint32_t c = 0; c < BLOCK_CHUNKS && !*err; c++)
-        if ((version.chunks >> c & 1) != (model->chunk[i][c].seed != 0))
+    for (uint32_t c = 0; c < BLOCK_PAGES && !*err; c++)
+        if ((version.pages >> c & 1) != (model->page[i][c].seed != 0))
             return false;
     struct store_range range = {.block = world_block(i), .length = BLOCK_SIZE, .into = got};
     struct reading reading = {
@@ -336,11 +335,11 @@ static bool same_block(struct world *w, const struct model *model, uint32_t i, e
     if (!*err && !store_read(w->store, &reading.read))
         sim_run_until(w->sim, is_set, &reading.over, WAIT_NS);
     *err = *err ? *err : reading.read.err;
-    for (uint32_t c = 0; c < BLOCK_CHUNKS && !*err; c++) {
+    for (uint32_t c = 0; c < BLOCK_PAGES && !*err; c++) {
         memset(expected, 0, sizeof expected);
-        if (model->chunk[i][c].seed)
-            generate(model->chunk[i][c].seed, expected, model->chunk[i][c].len);
-        if (memcmp(got + c * CHUNK_SIZE, expected, CHUNK_SIZE) != 0)
+        if (model->page[i][c].seed)
+            generate(model->page[i][c].seed, expected, model->page[i][c].len);
+        if (memcmp(got + c * PAGE_BYTES, expected, PAGE_BYTES) != 0)
             return false;
     }
     return *err == OK;

@@ -26,7 +26,7 @@ struct model {
     struct {
         uint64_t seed; /* 0: a hole */
         uint32_t len;
-    } chunk[BLOCKS][BLOCK_CHUNKS];
+    } page[BLOCKS][BLOCK_PAGES];
 };
 
 struct world {

@@ -14,14 +14,14 @@
 
 #include "core/txn/carried.h"
 
-static const uint8_t text[2 * CHUNK_SIZE] = "text";
+static const uint8_t text[2 * PAGE_BYTES] = "text";
 static const struct object_key inode = {OBJECT_INODE, 7, 0}, gone = {OBJECT_INODE, 8, 0},
                                block = {OBJECT_BLOCK, 7, 3};
 
 static void work(struct workspace *ws)
 {
     struct object_version version = {.stamp = {50, 1}, .present = true, .value = {text, 9}};
-    struct object_version hole = {.stamp = {60, 2}, .present = true, .chunks = 6};
+    struct object_version hole = {.stamp = {60, 2}, .present = true, .pages = 6};
     struct object_version deleted = {.stamp = {70, 2}};
     struct ws_need range = {
         .type = WS_NEED_SCAN, .key = {OBJECT_DIRENT, 1, 0}, .from = 5, .to = 900, .limit = 2};
@@ -39,7 +39,7 @@ static void work(struct workspace *ws)
     assert_int_equal(ws_scan(ws, &asked, &scan), OK);
     ws_put(ws, inode, (struct bytes){text, 20});
     ws_punch(ws, block, 1, 1);
-    ws_write_chunks(ws, block, 30, (struct bytes){text, CHUNK_SIZE + 1}, NULL);
+    ws_write_pages(ws, block, 30, (struct bytes){text, PAGE_BYTES + 1}, NULL);
     ws_delete(ws, (struct object_key){OBJECT_DIRENT, 1, 6});
 }
 
@@ -78,8 +78,8 @@ static void compare_writes(struct workspace *a, struct workspace *b)
     for (size_t i = 0; i < x.count; i++) {
         assert_true(object_key_equal(&x.items[i].key, &y.items[i].key));
         assert_int_equal(x.items[i].action, y.items[i].action);
-        assert_int_equal(x.items[i].first_chunk, y.items[i].first_chunk);
-        assert_int_equal(x.items[i].chunks, y.items[i].chunks);
+        assert_int_equal(x.items[i].first_page, y.items[i].first_page);
+        assert_int_equal(x.items[i].pages, y.items[i].pages);
         assert_int_equal(x.items[i].value.len, y.items[i].value.len);
         if (x.items[i].value.len)
             assert_memory_equal(x.items[i].value.data, y.items[i].value.data, y.items[i].value.len);

@@ -12,17 +12,17 @@
 
 #include "core/txn/staged.h"
 
-static const uint8_t text[3 * CHUNK_SIZE] = "changed";
+static const uint8_t text[3 * PAGE_BYTES] = "changed";
 
 static struct write writes[] = {
     {.action = WRITE_PUT, .key = {OBJECT_INODE, 7, 0}, .value = {text, 100}},
     {.action = WRITE_DELETE, .key = {OBJECT_DIRENT, 7, 99}},
-    {.action = WRITE_CHUNKS,
+    {.action = WRITE_PAGES,
      .key = {OBJECT_BLOCK, 7, 3},
-     .value = {text, 2 * CHUNK_SIZE + 1},
-     .first_chunk = 29,
-     .chunks = 3},
-    {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 4}, .first_chunk = 0, .chunks = 32},
+     .value = {text, 2 * PAGE_BYTES + 1},
+     .first_page = 29,
+     .pages = 3},
+    {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 4}, .first_page = 0, .pages = 32},
     {.action = WRITE_DELETE, .key = {OBJECT_BLOCK, 7, 5}},
 };
 #define WRITES (sizeof writes / sizeof *writes)
@@ -34,8 +34,8 @@ static void compare(void *ctx, const struct write *found)
     assert_true(*at < WRITES);
     assert_int_equal(found->action, w->action);
     assert_true(object_key_equal(&found->key, &w->key));
-    assert_int_equal(found->first_chunk, w->first_chunk);
-    assert_int_equal(found->chunks, w->chunks);
+    assert_int_equal(found->first_page, w->first_page);
+    assert_int_equal(found->pages, w->pages);
     assert_int_equal(found->value.len, w->value.len);
     if (w->value.len)
         assert_memory_equal(found->value.data, w->value.data, w->value.len);
@@ -85,8 +85,8 @@ static void what_is_cut_or_illegal_is_refused(void **state)
         {.action = WRITE_PUT, .key = {OBJECT_NOTE, 0, 0}, .value = {text, 1}},
         {.action = WRITE_PUT, .key = {OBJECT_BLOCK, 7, 0}, .value = {text, 1}},
         {.action = WRITE_PUT, .key = {OBJECT_INODE, 7, 0}, .value = {text, OBJECT_VALUE_MAX + 1}},
-        {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 0}, .first_chunk = 31, .chunks = 2},
-        {.action = WRITE_CHUNKS, .key = {OBJECT_BLOCK, 7, 0}, .value = {text, 1}, .chunks = 2},
+        {.action = WRITE_PUNCH, .key = {OBJECT_BLOCK, 7, 0}, .first_page = 31, .pages = 2},
+        {.action = WRITE_PAGES, .key = {OBJECT_BLOCK, 7, 0}, .value = {text, 1}, .pages = 2},
     };
     for (size_t i = 0; i < sizeof illegal / sizeof *illegal; i++) {
         struct write_set one = {&illegal[i], 1};

@@ -38,9 +38,9 @@ static struct object_version small(const char *s, uint64_t time)
         .stamp = {time, 1}, .present = s != NULL, .value = s ? text(s) : (struct bytes){0}};
 }
 
-static struct object_version chunks(uint32_t mask, uint64_t time)
+static struct object_version pages(uint32_t mask, uint64_t time)
 {
-    return (struct object_version){.stamp = {time, 1}, .present = true, .chunks = mask};
+    return (struct object_version){.stamp = {time, 1}, .present = true, .pages = mask};
 }
 
 static int setup(void **state)
@@ -154,38 +154,38 @@ static void what_never_existed_is_not_deleted(void **state)
     assert_int_equal(ws->bytes, 2);
 }
 
-static void chunks_replace_and_punch(void **state)
+static void pages_replace_and_punch(void **state)
 {
     struct workspace *ws = *state;
-    struct object_version base = chunks(0x0f, 5), v;
-    static uint8_t data[4 * CHUNK_SIZE];
+    struct object_version base = pages(0x0f, 5), v;
+    static uint8_t data[4 * PAGE_BYTES];
     struct bytes own;
     const uint8_t *got;
     memset(data, 'x', sizeof data);
     ws_supply(ws, block(0), &base);
-    assert_int_equal(ws_get_chunk(ws, block(0), 9, &got), OK); /* a hole: no need */
+    assert_int_equal(ws_get_page(ws, block(0), 9, &got), OK); /* a hole: no need */
     assert_int_equal(got[0], 0);
-    assert_int_equal(ws_get_chunk(ws, block(0), 1, &got), ERR_NEED);
-    assert_int_equal(ws_get_chunk(ws, block(0), 2, &got), ERR_NEED);
+    assert_int_equal(ws_get_page(ws, block(0), 1, &got), ERR_NEED);
+    assert_int_equal(ws_get_page(ws, block(0), 2, &got), ERR_NEED);
     assert_int_equal(ws->need_count, 1);
     assert_int_equal(ws->needs[0].count, 2);
-    ws_supply_chunks(ws, block(0), 1, 2, data);
+    ws_supply_pages(ws, block(0), 1, 2, data);
     ws_clear_needs(ws);
-    assert_int_equal(ws_get_chunk(ws, block(0), 2, &got), OK);
+    assert_int_equal(ws_get_page(ws, block(0), 2, &got), OK);
     assert_int_equal(got[5], 'x');
-    ws_write_chunks(ws, block(0), 2, (struct bytes){data, 2 * CHUNK_SIZE + 10}, NULL);
+    ws_write_pages(ws, block(0), 2, (struct bytes){data, 2 * PAGE_BYTES + 10}, NULL);
     ws_punch(ws, block(0), 0, 3);
     assert_int_equal(ws_get(ws, block(0), &v), OK);
-    assert_int_equal(v.chunks, 0x18);
-    assert_true(ws_own_chunk(ws, block(0), 4, &own));
+    assert_int_equal(v.pages, 0x18);
+    assert_true(ws_own_page(ws, block(0), 4, &own));
     assert_int_equal(own.len, 10);
-    assert_int_equal(ws_get_chunk(ws, block(0), 4, &got), OK);
+    assert_int_equal(ws_get_page(ws, block(0), 4, &got), OK);
     assert_true(got[9] == 'x' && got[10] == 0 && got[4095] == 0);
     struct write_set set = ws_write_set(ws);
     assert_int_equal(set.count, 2);
-    assert_true(set.items[0].action == WRITE_PUNCH && set.items[0].chunks == 3);
-    assert_true(set.items[1].first_chunk == 3 && set.items[1].value.len == CHUNK_SIZE + 10);
-    ws_punch(ws, block(0), 0, BLOCK_CHUNKS);
+    assert_true(set.items[0].action == WRITE_PUNCH && set.items[0].pages == 3);
+    assert_true(set.items[1].first_page == 3 && set.items[1].value.len == PAGE_BYTES + 10);
+    ws_punch(ws, block(0), 0, BLOCK_PAGES);
     set = ws_write_set(ws);
     assert_true(set.count == 1 && set.items[0].action == WRITE_DELETE);
 }
@@ -204,10 +204,10 @@ static void owners_are_held_until_reset(void **state)
 {
     struct workspace *ws = *state;
     struct owner o = {{1, release}, 0};
-    static uint8_t data[CHUNK_SIZE];
-    ws_write_chunks(ws, block(0), 0, (struct bytes){data, sizeof data}, &o.shared);
+    static uint8_t data[PAGE_BYTES];
+    ws_write_pages(ws, block(0), 0, (struct bytes){data, sizeof data}, &o.shared);
     uint64_t mark = ws_mark(ws);
-    ws_write_chunks(ws, block(0), 0, (struct bytes){data, 5}, &o.shared);
+    ws_write_pages(ws, block(0), 0, (struct bytes){data, 5}, &o.shared);
     assert_int_equal(o.shared.refs, 3);
     ws_rollback(ws, mark);
     assert_int_equal(o.shared.refs, 2);
@@ -338,17 +338,17 @@ static void agrees_with_a_naive_twin(void **state)
     }
 }
 
-/* The same for the chunks of one block. */
+/* The same for the pages of one block. */
 static void one_block_life(struct workspace *ws)
 {
     static uint8_t data[BLOCK_SIZE];
     uint8_t own[32], marked[32], after[32];
-    struct object_version base = chunks(draw(2) ? draw(UINT32_MAX) : 0, 3), v;
+    struct object_version base = pages(draw(2) ? draw(UINT32_MAX) : 0, 3), v;
     uint64_t mark = 0;
-    base.present = base.chunks != 0;
+    base.present = base.pages != 0;
     ws_supply(ws, block(0), &base);
     for (int c = 0; c < 32; c++)
-        own[c] = base.chunks >> c & 1;
+        own[c] = base.pages >> c & 1;
     memcpy(marked, own, sizeof own);
     memcpy(after, own, sizeof own);
     for (int i = 0; i < 40; i++) {
@@ -357,8 +357,7 @@ static void one_block_life(struct workspace *ws)
         switch (draw(5)) {
         case 0:
             memset(data, value, sizeof data);
-            ws_write_chunks(ws, block(0), first, (struct bytes){data, count * CHUNK_SIZE - 7},
-                            NULL);
+            ws_write_pages(ws, block(0), first, (struct bytes){data, count * PAGE_BYTES - 7}, NULL);
             memset(own + first, value, count);
             break;
         case 1:
@@ -382,17 +381,17 @@ static void one_block_life(struct workspace *ws)
         ws_check(ws);
         assert_int_equal(ws_get(ws, block(0), &v), OK);
         for (uint32_t c = 0; c < 32; c++)
-            assert_int_equal(v.chunks >> c & 1, own[c] != 0);
+            assert_int_equal(v.pages >> c & 1, own[c] != 0);
     }
     struct write_set set = ws_write_set(ws);
     for (size_t i = 0; i < set.count; i++) {
         const struct write *w = &set.items[i];
         if (w->action == WRITE_DELETE)
             memset(after, 0, sizeof after);
-        for (uint32_t c = 0; w->action == WRITE_PUNCH && c < w->chunks; c++)
-            after[w->first_chunk + c] = 0;
-        for (uint32_t c = 0; w->action == WRITE_CHUNKS && c < w->chunks; c++)
-            after[w->first_chunk + c] = w->value.data[c * CHUNK_SIZE];
+        for (uint32_t c = 0; w->action == WRITE_PUNCH && c < w->pages; c++)
+            after[w->first_page + c] = 0;
+        for (uint32_t c = 0; w->action == WRITE_PAGES && c < w->pages; c++)
+            after[w->first_page + c] = w->value.data[c * PAGE_BYTES];
     }
     assert_memory_equal(after, own, sizeof own);
 }
@@ -413,7 +412,7 @@ int main(void)
         T(the_first_version_stays),
         T(the_read_set_names_what_was_read),
         T(what_never_existed_is_not_deleted),
-        T(chunks_replace_and_punch),
+        T(pages_replace_and_punch),
         T(owners_are_held_until_reset),
         T(agrees_with_a_naive_twin),
         T(blocks_agree_with_a_naive_twin),

@@ -224,7 +224,7 @@ static enum cache_taken put_object(struct cached *inode, const struct ws_found *
     }
     object->stamp = version->stamp;
     object->present = version->present;
-    object->chunks = version->chunks;
+    object->pages = version->pages;
     object->length = (uint32_t)version->value.len;
     if (object->length)
         memcpy(object->value, version->value.data, object->length);
@@ -389,20 +389,20 @@ static struct ws_found found_of(uint64_t ino, const struct cached_object *object
     return (struct ws_found){.key = {object->kind, ino, object->sub},
                              .version = {.stamp = object->stamp,
                                          .present = object->present,
-                                         .chunks = object->chunks,
+                                         .pages = object->pages,
                                          .value = {object->value, object->length}}};
 }
 
-/* The size of a file without holes says which chunks there are: I3 of fs/inode.h. */
+/* The size of a file without holes says which pages there are: I3 of fs/inode.h. */
 static bool reckon_block(const struct inode *inode, uint64_t block, struct object_version *out)
 {
-    uint64_t end = (inode->size + CHUNK_SIZE - 1) / CHUNK_SIZE, first = block * BLOCK_CHUNKS;
-    if (inode->chunks != end)
+    uint64_t end = (inode->size + PAGE_BYTES - 1) / PAGE_BYTES, first = block * BLOCK_PAGES;
+    if (inode->pages != end)
         return false;
     if (end > first) {
-        uint64_t count = end - first < BLOCK_CHUNKS ? end - first : BLOCK_CHUNKS;
+        uint64_t count = end - first < BLOCK_PAGES ? end - first : BLOCK_PAGES;
         out->present = true;
-        out->chunks = UINT32_MAX >> (BLOCK_CHUNKS - count);
+        out->pages = UINT32_MAX >> (BLOCK_PAGES - count);
     }
     return true;
 }
@@ -427,13 +427,13 @@ static bool reckon(const struct cached *inode, struct workspace *ws, const struc
 }
 
 /* K6 */
-static bool give_chunks(struct workspace *ws, const struct ws_need *need)
+static bool give_pages(struct workspace *ws, const struct ws_need *need)
 {
-    static const uint8_t zeros[CHUNK_SIZE];
+    static const uint8_t zeros[PAGE_BYTES];
     if (need->key.kind != OBJECT_BLOCK)
         return false;
     for (uint32_t i = 0; i < need->count; i++)
-        ws_supply_chunks(ws, need->key, need->first + i, 1, zeros);
+        ws_supply_pages(ws, need->key, need->first + i, 1, zeros);
     return true;
 }
 
@@ -492,8 +492,8 @@ bool cache_give(struct cache *cache, struct workspace *ws)
         if (!inode || inode->doubts)
             return false;
         use(cache, inode);
-        if (wanted.type == WS_NEED_CHUNKS) {
-            if (!give_chunks(ws, &wanted))
+        if (wanted.type == WS_NEED_PAGES) {
+            if (!give_pages(ws, &wanted))
                 return false;
             continue;
         }

@@ -18,7 +18,7 @@
  *       to all changes but itself: of that, only what nothing is here of is taken (write_back.c,
  *       D3).
  *   K6  Bytes of files are not kept, and nobody is answered with any. A change that goes on in a
- *       chunk is given zeros for it: what the change comes to, but for the bytes, is the same.
+ *       page is given zeros for it: what the change comes to, but for the bytes, is the same.
  *   K7  An inode says by itself which blocks there are of a file without holes, and whether it has
  *       extended attributes at all: none of these has to be here.
  */
@@ -37,7 +37,7 @@ struct cached_object {
     uint64_t sub;
     struct stamp stamp;
     uint32_t length, room; /* of the value */
-    uint32_t chunks;       /* of a block */
+    uint32_t pages;        /* of a block */
     uint8_t kind;
     bool present;
     uint8_t value[];
@@ -115,7 +115,7 @@ bool cache_is_ahead(const struct cache *cache, uint64_t ino);
  * answered here. */
 bool cache_is_newer(const struct cache *cache, uint64_t ino, struct led asked);
 void cache_write(struct cache *cache, const struct ws_found *object);
-/* Its data are about to be changed elsewhere: which chunks the blocks `from` to `to` have is not
+/* Its data are about to be changed elsewhere: which pages the blocks `from` to `to` have is not
  * known any more. */
 void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to);
 

@@ -147,7 +147,7 @@ static bool goes_by_name(enum fs_code code)
     return code == FS_UNLINK || code == FS_RMDIR || code == FS_RENAME;
 }
 
-/* Forgets of which blocks the change may make chunks, or holes. */
+/* Forgets of which blocks the change may make pages, or holes. */
 static void forget_data(struct cache *cache, const struct fs_op *op)
 {
     uint64_t from = 0, to = UINT64_MAX;

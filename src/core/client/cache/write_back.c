@@ -338,7 +338,7 @@ bool write_back_holds(struct remote *remote, struct slot *slot)
     struct write_back *back = &remote->write_back;
     const struct asked *asked = &slot->asked;
     if (!asked->sequence || asked->durable || remote->sync_count ||
-        asked->request->op.value.len > CHUNK_SIZE * 4 || back->held_count == WRITE_BACK_HELD)
+        asked->request->op.value.len > PAGE_BYTES * 4 || back->held_count == WRITE_BACK_HELD)
         return false;
     if (back->held_count == 0) {
         back->timer.fire = held_long_enough;
@@ -406,7 +406,7 @@ static void owed_done(struct request *request)
             owed_failed(remote, owed);
     }
     request_end(request);
-    if (owed->room > CHUNK_SIZE * 16) { /* large ones are not hoarded */
+    if (owed->room > PAGE_BYTES * 16) { /* large ones are not hoarded */
         free(owed->bytes);
         owed->bytes = NULL;
         owed->room = 0;

@@ -103,11 +103,11 @@ static struct stamp stamp_of(const struct clients *c, uint64_t time)
     return stamp_less(last, at) ? last : at;
 }
 
-static bool count_chunks(void *ctx, const struct object_key *key,
-                         const struct object_version *version)
+static bool count_pages(void *ctx, const struct object_key *key,
+                        const struct object_version *version)
 {
     (void)key;
-    *(uint64_t *)ctx += ws_count_chunks(version->chunks);
+    *(uint64_t *)ctx += ws_count_pages(version->pages);
     return true;
 }
 
@@ -116,12 +116,11 @@ static bool file_is_whole(struct clients *c, struct request *request, struct sta
 {
     struct object_version version;
     struct inode inode;
-    uint64_t ino = request->op.ino2, chunks = 0;
+    uint64_t ino = request->op.ino2, pages = 0;
     return store_get(c->store, key_inode(ino), at, &version) == OK && version.present &&
            inode_decode(&request->ws.arena, ino, version.value, &inode) == OK &&
-           store_scan(c->store, OBJECT_BLOCK, ino, 0, UINT64_MAX, at, count_chunks, &chunks) ==
-               OK &&
-           chunks == inode.chunks;
+           store_scan(c->store, OBJECT_BLOCK, ino, 0, UINT64_MAX, at, count_pages, &pages) == OK &&
+           pages == inode.pages;
 }
 
 /* A6 */

@@ -44,7 +44,7 @@
 #include "core/replica/reconcile/replay.h"
 #include "core/replica/reconcile/trace.h"
 
-/* Of a record, for each change: its key, length and stamps; and a checksum for each chunk. */
+/* Of a record, for each change: its key, length and stamps; and a checksum for each page. */
 #define ENTRY_BYTES 64u
 #define SUM_BYTES   5u
 #define TURN        4u /* a part of timing.failover */
@@ -497,7 +497,7 @@ static void read_done(struct store_read *read)
         t->step = STEP_DONE;
         ws_clear_needs(&t->ws);
     } else {
-        fetch_chunks_arrived(&t->ws, read);
+        fetch_pages_arrived(&t->ws, read);
     }
     go_on(t);
 }
@@ -535,7 +535,7 @@ static uint64_t record_bytes(const struct write_set *writes)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < writes->count; i++)
-        bytes += ENTRY_BYTES + writes->items[i].value.len + SUM_BYTES * writes->items[i].chunks;
+        bytes += ENTRY_BYTES + writes->items[i].value.len + SUM_BYTES * writes->items[i].pages;
     return bytes;
 }
 

@@ -45,7 +45,7 @@ void blob_put(struct workspace *ws, struct object_key key, const struct blob *bl
     ws_put(ws, key, (struct bytes){start, room});
     for (size_t at = 0; !small && at < blob->body.len; at += BLOCK_SIZE) {
         size_t left = blob->body.len - at;
-        ws_write_chunks_arena(
+        ws_write_pages_arena(
             ws, block_of(&key, at / BLOCK_SIZE), 0,
             (struct bytes){blob->body.data + at, left < BLOCK_SIZE ? left : BLOCK_SIZE});
     }
@@ -74,20 +74,20 @@ enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key
     if (err != OK || is_small(out))
         return err;
     uint8_t *body = arena_alloc(&ws->arena, out->body.len);
-    for (size_t at = 0; at < out->body.len; at += CHUNK_SIZE) { /* all at once */
+    for (size_t at = 0; at < out->body.len; at += PAGE_BYTES) { /* all at once */
         struct object_key block = block_of(&key, at / BLOCK_SIZE);
         struct object_version version;
         const uint8_t *data = NULL;
         size_t left = out->body.len - at;
         err = look(j, ws, block, &version);
         if (err == OK)
-            err = look_chunk(j, ws, block, (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE), &data);
+            err = look_page(j, ws, block, (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES), &data);
         if (err == ERR_NEED)
             missing = err;
         else if (err != OK)
             return err;
         else
-            memcpy(body + at, data, left < CHUNK_SIZE ? left : CHUNK_SIZE);
+            memcpy(body + at, data, left < PAGE_BYTES ? left : PAGE_BYTES);
     }
     out->body.data = body;
     return missing;
@@ -100,13 +100,13 @@ enum err blob_want(struct journal *j, struct workspace *ws, struct object_key ke
     if (err != OK)
         return err;
     *bytes += blob.body.len;
-    for (size_t at = 0; !is_small(&blob) && at < blob.body.len; at += CHUNK_SIZE) {
+    for (size_t at = 0; !is_small(&blob) && at < blob.body.len; at += PAGE_BYTES) {
         struct object_key block = block_of(&key, at / BLOCK_SIZE);
         struct object_version version;
         const uint8_t *data;
         err = look(j, ws, block, &version);
         if (err == OK)
-            err = look_chunk(j, ws, block, (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE), &data);
+            err = look_page(j, ws, block, (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES), &data);
         if (err != OK && err != ERR_NEED)
             return err;
         missing = err ? err : missing;
@@ -123,10 +123,10 @@ enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key ke
     enum err err = read_small(j, ws, key, out);
     if (err != OK || is_small(out) || !most)
         return err;
-    INVARIANT(most <= CHUNK_SIZE);
+    INVARIANT(most <= PAGE_BYTES);
     err = look(j, ws, block, &version);
     if (err == OK)
-        err = look_chunk(j, ws, block, 0, &data);
+        err = look_page(j, ws, block, 0, &data);
     out->body = (struct bytes){data, out->body.len < most ? out->body.len : most};
     return err;
 }

@@ -41,12 +41,12 @@ enum err look(struct journal *j, struct workspace *ws, struct object_key key,
     return err;
 }
 
-enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key block,
-                    uint32_t chunk, const uint8_t **data)
+enum err look_page(struct journal *j, struct workspace *ws, struct object_key block, uint32_t page,
+                   const uint8_t **data)
 {
     enum err err;
-    j->attempt.read += CHUNK_SIZE;
-    while ((err = ws_get_chunk(ws, block, chunk, data)) == ERR_NEED && at_hand(j, ws))
+    j->attempt.read += PAGE_BYTES;
+    while ((err = ws_get_page(ws, block, page, data)) == ERR_NEED && at_hand(j, ws))
         continue;
     return err;
 }

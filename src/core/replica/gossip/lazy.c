@@ -157,7 +157,7 @@ static bool at_hand(void *ctx, struct workspace *ws)
     const struct lazy *l = ctx;
     struct store_read read = {.at = STAMP_MAX, .done = no_end};
     for (uint32_t i = 0; i < ws->need_count; i++)
-        if (ws->needs[i].type == WS_NEED_CHUNKS)
+        if (ws->needs[i].type == WS_NEED_PAGES)
             return false;
     return fetch_needs(ws, l->store, &read) == FETCH_DONE;
 }

@@ -108,7 +108,7 @@ struct journal {
     struct backlog backlog;
     struct {
         uint32_t reruns; /* since the last commit, for want of objects */
-        uint64_t read;   /* bytes of chunks */
+        uint64_t read;   /* bytes of pages */
         uint64_t mark;   /* of the workspace, behind the last whole step */
         bool some;       /* there was one */
     } attempt;
@@ -144,11 +144,11 @@ void plan_record(struct journal *j, struct record *record);
 struct record *plan_insert(struct journal *j, struct stamp id);
 void plan_end(struct journal *j, struct workspace *ws);
 
-/* As ws_get, ws_get_chunk, ws_scan, with what is at hand. */
+/* As ws_get, ws_get_page, ws_scan, with what is at hand. */
 enum err look(struct journal *j, struct workspace *ws, struct object_key key,
               struct object_version *version);
-enum err look_chunk(struct journal *j, struct workspace *ws, struct object_key block,
-                    uint32_t chunk, const uint8_t **data);
+enum err look_page(struct journal *j, struct workspace *ws, struct object_key block, uint32_t page,
+                   const uint8_t **data);
 enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
                     struct ws_scan *out);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * tree_digest.c: see tree_digest.h. The digest is the sum of one hash for each small object and
- * each chunk. Chunks count by their checksums in the index; only those that are stored without
+ * each page. Pages count by their checksums in the index; only those that are stored without
  * their trailing zeros are read.
  */
 #include "core/replica/gossip/tree_digest.h"
@@ -10,11 +10,11 @@
 
 #include "core/base/assert.h"
 #include "core/replica/gossip/journal.h"
-#include "core/store/chunk_sums.h"
+#include "core/store/page_sums.h"
 #include "core/store/replicate.h"
 
 #define STEP_OBJECTS 128u
-#define STEP_READS   (4 * BLOCK_CHUNKS)
+#define STEP_READS   (4 * BLOCK_PAGES)
 #define REST_NS      UINT64_C(500000) /* between two steps: clients go first */
 
 struct found {
@@ -35,7 +35,7 @@ struct tree_digest {
     uint32_t found_count;
     struct store_read read;
     struct store_range ranges[STEP_READS];
-    uint8_t chunks[STEP_READS][CHUNK_SIZE];
+    uint8_t pages[STEP_READS][PAGE_BYTES];
 };
 
 static void add(struct tree_digest *d, const struct object_key *key, uint64_t part, uint64_t hash)
@@ -61,17 +61,17 @@ static bool collect(void *ctx, const struct object_key *key, const struct object
 
 static enum err add_block(struct tree_digest *d, const struct object_key *key)
 {
-    struct chunk_sums sums;
-    enum err err = store_chunk_sums(d->store, key, d->pin.at, &sums);
-    for (uint32_t i = 0; err == OK && i < BLOCK_CHUNKS; i++) {
+    struct page_sums sums;
+    enum err err = store_page_sums(d->store, key, d->pin.at, &sums);
+    for (uint32_t i = 0; err == OK && i < BLOCK_PAGES; i++) {
         if (sums.full >> i & 1)
             add(d, key, i, sums.sums[i]);
         if (!(sums.shorter >> i & 1))
             continue;
         d->ranges[d->read.count] = (struct store_range){.block = *key,
-                                                        .offset = i * CHUNK_SIZE,
-                                                        .length = CHUNK_SIZE,
-                                                        .into = d->chunks[d->read.count]};
+                                                        .offset = i * PAGE_BYTES,
+                                                        .length = PAGE_BYTES,
+                                                        .into = d->pages[d->read.count]};
         d->read.count++;
     }
     return err;
@@ -102,7 +102,7 @@ static enum err add_objects(struct tree_digest *d)
     for (uint32_t i = 0; err == OK && i < d->found_count; i++) {
         const struct object_key *key = &d->found[i].key;
         bool skips = key->kind == OBJECT_ORPHAN || journal_is_key(key);
-        if (skips || !object_kind_is_tree(key->kind) || d->read.count + BLOCK_CHUNKS > STEP_READS) {
+        if (skips || !object_kind_is_tree(key->kind) || d->read.count + BLOCK_PAGES > STEP_READS) {
             d->more = object_kind_is_tree(key->kind);
             d->next = skips ? (struct object_key){.kind = OBJECT_XATTR_DATA} : *key;
             break;
@@ -117,8 +117,8 @@ static void end_step(struct store_read *read)
     struct tree_digest *d = OWNER(read, struct tree_digest, read);
     d->reading = false;
     for (uint32_t i = 0; read->err == OK && i < read->count; i++)
-        add(d, &d->ranges[i].block, d->ranges[i].offset / CHUNK_SIZE,
-            checksum32(d->chunks[i], CHUNK_SIZE));
+        add(d, &d->ranges[i].block, d->ranges[i].offset / PAGE_BYTES,
+            checksum32(d->pages[i], PAGE_BYTES));
     if (d->err != ERR_NEED)
         return;
     if (read->err == OK && d->more)

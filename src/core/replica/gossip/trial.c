@@ -54,17 +54,17 @@ static enum err supply_object(struct journal *j, struct workspace *ws, struct wo
 }
 
 /* `inner` NULL: its block is yet to come; they are asked for together. */
-static enum err supply_chunks(struct journal *j, struct workspace *ws, struct workspace *inner,
-                              const struct ws_need *need)
+static enum err supply_pages(struct journal *j, struct workspace *ws, struct workspace *inner,
+                             const struct ws_need *need)
 {
     enum err missing = OK;
     for (uint32_t i = need->first; i < need->first + need->count; i++) {
         const uint8_t *data = NULL;
-        enum err err = look_chunk(j, ws, need->key, i, &data);
+        enum err err = look_page(j, ws, need->key, i, &data);
         if (err != OK)
             missing = err;
         else if (inner)
-            ws_supply_chunks(inner, need->key, i, 1, data);
+            ws_supply_pages(inner, need->key, i, 1, data);
     }
     return missing;
 }
@@ -86,8 +86,8 @@ enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace 
     for (uint32_t i = 0; i < inner->need_count; i++) {
         const struct ws_need need = inner->needs[i];
         enum err err = need.type == WS_NEED_OBJECT ? supply_object(j, ws, inner, need.key)
-                       : need.type == WS_NEED_CHUNKS
-                           ? supply_chunks(j, ws, missing ? NULL : inner, &need)
+                       : need.type == WS_NEED_PAGES
+                           ? supply_pages(j, ws, missing ? NULL : inner, &need)
                            : supply_range(j, ws, inner, &need);
         if (err != OK && err != ERR_NEED)
             return err;

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: MIT
  *
  * undo.c: what was there before an update took effect, of each object that it has changed. Of a
- * block, only those chunks that it has changed.
+ * block, only those pages that it has changed.
  */
 #include "core/replica/gossip/private.h"
 
 #define ITEM_BYTES 26u /* before its value */
 
-/* An object that was written, and which of its chunks. */
+/* An object that was written, and which of its pages. */
 struct written {
     struct object_key key;
-    uint32_t chunks;
+    uint32_t pages;
 };
 
-static uint32_t chunks_of(const struct write *write)
+static uint32_t pages_of(const struct write *write)
 {
-    uint32_t low = write->chunks >= BLOCK_CHUNKS ? UINT32_MAX : (UINT32_C(1) << write->chunks) - 1;
-    return write->action == WRITE_DELETE ? UINT32_MAX : low << write->first_chunk;
+    uint32_t low = write->pages >= BLOCK_PAGES ? UINT32_MAX : (UINT32_C(1) << write->pages) - 1;
+    return write->action == WRITE_DELETE ? UINT32_MAX : low << write->first_page;
 }
 
 /* Writes of one block follow one another. */
@@ -24,14 +24,13 @@ static struct written next_written(const struct write_set *writes, size_t *at)
 {
     struct written written = {.key = writes->items[*at].key};
     while (*at < writes->count && object_key_equal(&writes->items[*at].key, &written.key))
-        written.chunks |= chunks_of(&writes->items[(*at)++]);
+        written.pages |= pages_of(&writes->items[(*at)++]);
     return written;
 }
 
-static uint32_t lost_chunks(const struct written *written, const struct object_version *version)
+static uint32_t lost_pages(const struct written *written, const struct object_version *version)
 {
-    return version->present && !MUTANT(lazy_undo_loses_data) ? written->chunks & version->chunks
-                                                             : 0;
+    return version->present && !MUTANT(lazy_undo_loses_data) ? written->pages & version->pages : 0;
 }
 
 /* How much it takes; all that is needed is asked for at once. */
@@ -51,11 +50,11 @@ static enum err measure(struct journal *j, struct workspace *ws, const struct wr
         if (err != OK)
             return err;
         bool block = object_kind_is_block(written.key.kind);
-        uint32_t lost = block ? lost_chunks(&written, &version) : 0;
+        uint32_t lost = block ? lost_pages(&written, &version) : 0;
         *room +=
-            ITEM_BYTES + (block ? (size_t)ws_count_chunks(lost) * CHUNK_SIZE : version.value.len);
-        for (uint32_t c = 0; c < BLOCK_CHUNKS; c++) {
-            err = lost >> c & 1 ? look_chunk(j, ws, written.key, c, &data) : OK;
+            ITEM_BYTES + (block ? (size_t)ws_count_pages(lost) * PAGE_BYTES : version.value.len);
+        for (uint32_t c = 0; c < BLOCK_PAGES; c++) {
+            err = lost >> c & 1 ? look_page(j, ws, written.key, c, &data) : OK;
             if (err != OK && err != ERR_NEED)
                 return err;
             missing = err ? err : missing;
@@ -70,22 +69,22 @@ static enum err put_item(struct journal *j, struct workspace *ws, const struct w
     struct object_version version;
     enum err err = look(j, ws, written->key, &version);
     bool block = object_kind_is_block(written->key.kind);
-    uint32_t lost = block ? lost_chunks(written, &version) : 0;
+    uint32_t lost = block ? lost_pages(written, &version) : 0;
     put_u8(c, written->key.kind);
     put_u64(c, written->key.ino);
     put_u64(c, written->key.sub);
-    put_u8(c, (uint8_t)(block ? WAS_CHUNKS : version.present ? WAS_VALUE : WAS_ABSENT));
-    put_u32(c, block ? written->chunks : (uint32_t)version.value.len);
+    put_u8(c, (uint8_t)(block ? WAS_PAGES : version.present ? WAS_VALUE : WAS_ABSENT));
+    put_u32(c, block ? written->pages : (uint32_t)version.value.len);
     put_u32(c, lost);
     if (!block && version.present)
         put_bytes(c, version.value.data, version.value.len);
-    for (uint32_t i = 0; err == OK && i < BLOCK_CHUNKS; i++) {
+    for (uint32_t i = 0; err == OK && i < BLOCK_PAGES; i++) {
         const uint8_t *data = NULL;
         if (!(lost >> i & 1))
             continue;
-        err = look_chunk(j, ws, written->key, i, &data);
+        err = look_page(j, ws, written->key, i, &data);
         if (err == OK)
-            put_bytes(c, data, CHUNK_SIZE);
+            put_bytes(c, data, PAGE_BYTES);
     }
     return err;
 }
@@ -116,28 +115,28 @@ static bool get_item(struct cursor *c, struct undo_item *out)
     out->key.ino = get_u64(c);
     out->key.sub = get_u64(c);
     out->was = (enum was)get_u8(c);
-    out->chunks = get_u32(c);
+    out->pages = get_u32(c);
     out->lost = get_u32(c);
     out->value.len =
-        out->was == WAS_CHUNKS ? (size_t)ws_count_chunks(out->lost) * CHUNK_SIZE : out->chunks;
+        out->was == WAS_PAGES ? (size_t)ws_count_pages(out->lost) * PAGE_BYTES : out->pages;
     out->value.data = get_bytes(c, out->value.len);
-    return !c->bad && out->was <= WAS_CHUNKS;
+    return !c->bad && out->was <= WAS_PAGES;
 }
 
-static void put_chunks(struct workspace *ws, const struct undo_item *item)
+static void put_pages(struct workspace *ws, const struct undo_item *item)
 {
     const uint8_t *data = item->value.data;
-    for (uint32_t i = 0, end; i < BLOCK_CHUNKS; i = end) {
-        uint32_t kind = (item->chunks >> i & 1) + (item->lost >> i & 1);
+    for (uint32_t i = 0, end; i < BLOCK_PAGES; i = end) {
+        uint32_t kind = (item->pages >> i & 1) + (item->lost >> i & 1);
         for (end = i + 1;
-             end < BLOCK_CHUNKS && (item->chunks >> end & 1) + (item->lost >> end & 1) == kind;)
+             end < BLOCK_PAGES && (item->pages >> end & 1) + (item->lost >> end & 1) == kind;)
             end++;
         if (kind == 1)
             ws_punch(ws, item->key, i, end - i);
         if (kind < 2)
             continue;
-        size_t len = (size_t)(end - i) * CHUNK_SIZE;
-        ws_write_chunks_arena(ws, item->key, i, (struct bytes){data, len});
+        size_t len = (size_t)(end - i) * PAGE_BYTES;
+        ws_write_pages_arena(ws, item->key, i, (struct bytes){data, len});
         data += len;
     }
 }
@@ -149,8 +148,8 @@ static bool belongs_to(const struct object_key *key, uint64_t ino)
 
 static void put_back(struct workspace *ws, const struct undo_item *item)
 {
-    if (item->was == WAS_CHUNKS)
-        put_chunks(ws, item);
+    if (item->was == WAS_PAGES)
+        put_pages(ws, item);
     else if (item->was == WAS_VALUE)
         ws_put(ws, item->key, item->value);
     else

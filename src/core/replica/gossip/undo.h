@@ -20,8 +20,8 @@ enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct 
 /* What was there of one object. */
 struct undo_item {
     struct object_key key;
-    enum was { WAS_ABSENT, WAS_VALUE, WAS_CHUNKS } was;
-    uint32_t chunks, lost; /* of a block: those that were written; of these, those with data */
+    enum was { WAS_ABSENT, WAS_VALUE, WAS_PAGES } was;
+    uint32_t pages, lost; /* of a block: those that were written; of these, those with data */
     struct bytes value;
 };
 /* The first object of this kind and inode from key.sub on; kind 0: there is none. */

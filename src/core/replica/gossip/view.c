@@ -116,13 +116,13 @@ static enum err view_inode(void *ctx, uint64_t ino, struct inode *out, struct st
     return err == OK ? inode_decode(&l->j->lab.arena, ino, value, out) : err;
 }
 
-static enum err view_block(void *ctx, struct object_key key, const uint8_t *chunks[BLOCK_CHUNKS])
+static enum err view_block(void *ctx, struct object_key key, const uint8_t *pages[BLOCK_PAGES])
 {
     struct looking *l = ctx;
     struct object_version now;
     uint32_t known = 0;
     enum err err = get_now(l, key, &now), missing = OK;
-    memset(chunks, 0, BLOCK_CHUNKS * sizeof *chunks);
+    memset(pages, 0, BLOCK_PAGES * sizeof *pages);
     const struct writers *writers = writers_of(l, key);
     for (uint32_t i = 0; err == OK && i < writers->count && known != UINT32_MAX; i++) {
         const struct record *record = l->j->records[writers->places[i]];
@@ -132,14 +132,14 @@ static enum err view_block(void *ctx, struct object_key key, const uint8_t *chun
             err = find_replaced(l, record, key, &item);
         if (err != OK || !has_item(&item, key))
             continue;
-        for (uint32_t c = 0, lost = 0; c < BLOCK_CHUNKS; lost += item.lost >> c++ & 1)
+        for (uint32_t c = 0, lost = 0; c < BLOCK_PAGES; lost += item.lost >> c++ & 1)
             if ((item.lost & ~known) >> c & 1)
-                chunks[c] = item.value.data + (size_t)lost * CHUNK_SIZE;
-        known |= item.chunks;
+                pages[c] = item.value.data + (size_t)lost * PAGE_BYTES;
+        known |= item.pages;
     }
-    for (uint32_t c = 0; err == OK && now.present && c < BLOCK_CHUNKS; c++) {
+    for (uint32_t c = 0; err == OK && now.present && c < BLOCK_PAGES; c++) {
         enum err one =
-            (now.chunks & ~known) >> c & 1 ? look_chunk(l->j, l->ws, key, c, &chunks[c]) : OK;
+            (now.pages & ~known) >> c & 1 ? look_page(l->j, l->ws, key, c, &pages[c]) : OK;
         missing = one ? one : missing;
     }
     return err ? err : missing;

@@ -92,18 +92,18 @@ static enum err go_back(struct journal *j, struct workspace *ws, const struct wh
 static enum err read_then(struct journal *j, struct workspace *ws, uint64_t ino, struct bytes *into)
 {
     enum err missing = OK;
-    for (size_t at = 0; at < into->len; at += CHUNK_SIZE) {
+    for (size_t at = 0; at < into->len; at += PAGE_BYTES) {
         struct object_key block = key_block(ino, at / BLOCK_SIZE);
-        uint32_t chunk = (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE);
+        uint32_t page = (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES);
         size_t left = into->len - at;
         struct object_version version;
         const uint8_t *data = NULL;
         enum err err = get_then(j, ws, block, &version);
-        while (err == OK && (err = ws_get_chunk(&j->then, block, chunk, &data)) == ERR_NEED)
+        while (err == OK && (err = ws_get_page(&j->then, block, page, &data)) == ERR_NEED)
             err = trial_supply(j, ws, &j->then);
         if (err == OK)
             memcpy((uint8_t *)(uintptr_t)into->data + at, data,
-                   left < CHUNK_SIZE ? left : CHUNK_SIZE);
+                   left < PAGE_BYTES ? left : PAGE_BYTES);
         else if (err == ERR_NEED)
             missing = err;
         else

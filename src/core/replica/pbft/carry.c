@@ -192,8 +192,8 @@ static void link_chain(struct byzantine *b, struct workspace *ws)
         put_u8(&out, write->key.kind);
         put_u64(&out, write->key.ino);
         put_u64(&out, write->key.sub);
-        put_u32(&out, write->first_chunk);
-        put_u32(&out, write->chunks);
+        put_u32(&out, write->first_page);
+        put_u32(&out, write->pages);
         pieces[count++] = (struct bytes){head, 32 - cursor_left(&out)};
         pieces[count++] = write->value;
     }

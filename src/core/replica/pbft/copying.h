@@ -18,7 +18,7 @@ struct byzantine;
 /* One object: key, stamp, and what it holds. Equal bytes mean equal objects. */
 struct form {
     struct store_read read; /* comes first */
-    struct store_range ranges[BLOCK_CHUNKS];
+    struct store_range ranges[BLOCK_PAGES];
     uint8_t *bytes;
     size_t len;
     enum err err; /* NOENT: it is not there */

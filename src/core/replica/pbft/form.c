@@ -3,7 +3,7 @@
  * form.c: objects as bytes that are the same wherever the object is the same, to be compared by a
  * digest and copied.
  *
- * Little endian: kind 1, inode 8, sub 8, stamp 8 + 4; then the value, or of a block which chunks it
+ * Little endian: kind 1, inode 8, sub 8, stamp 8 + 4; then the value, or of a block which pages it
  * has (4) and these, each in full.
  */
 #include "core/replica/pbft/private.h"
@@ -34,16 +34,16 @@ bool form_begin(struct form *form, struct store *store, const struct object_key 
         form->len = FORM_MOST - cursor_left(&c);
         return true;
     }
-    put_u32(&c, version.chunks);
+    put_u32(&c, version.pages);
     form->read.at = at;
     form->read.ranges = form->ranges;
     form->read.count = 0;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        if (!(version.chunks >> i & 1))
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        if (!(version.pages >> i & 1))
             continue;
         form->ranges[form->read.count++] = (struct store_range){
-            .block = *key, .offset = i * CHUNK_SIZE, .length = CHUNK_SIZE, .into = c.at, .at = at};
-        c.at += CHUNK_SIZE;
+            .block = *key, .offset = i * PAGE_BYTES, .length = PAGE_BYTES, .into = c.at, .at = at};
+        c.at += PAGE_BYTES;
     }
     form->len = FORM_MOST - cursor_left(&c);
     if (!store_read(store, &form->read))
@@ -68,24 +68,24 @@ void form_free(struct form *form)
 static uint32_t block_entries(struct cursor *c, const struct entry *as, struct entry *entries,
                               uint32_t *sums)
 {
-    uint32_t chunks = get_u32(c), count = 0;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
-        if (!(chunks >> i & 1))
+    uint32_t pages = get_u32(c), count = 0;
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
+        if (!(pages >> i & 1))
             continue;
-        const uint8_t *data = get_bytes(c, CHUNK_SIZE);
+        const uint8_t *data = get_bytes(c, PAGE_BYTES);
         if (!data)
             return 0;
-        sums[i] = checksum32(data, CHUNK_SIZE);
+        sums[i] = checksum32(data, PAGE_BYTES);
         bool joins =
-            count && entries[count - 1].first_chunk + entries[count - 1].length / CHUNK_SIZE == i;
+            count && entries[count - 1].first_page + entries[count - 1].length / PAGE_BYTES == i;
         if (joins) {
-            entries[count - 1].length += CHUNK_SIZE;
+            entries[count - 1].length += PAGE_BYTES;
             continue;
         }
         entries[count] = *as;
-        entries[count].action = WRITE_CHUNKS;
-        entries[count].first_chunk = i;
-        entries[count].length = CHUNK_SIZE;
+        entries[count].action = WRITE_PAGES;
+        entries[count].first_page = i;
+        entries[count].length = PAGE_BYTES;
         entries[count++].sums = &sums[i];
     }
     return count;
@@ -94,8 +94,8 @@ static uint32_t block_entries(struct cursor *c, const struct entry *as, struct e
 enum err form_adopt(struct store *store, struct bytes bytes)
 {
     struct cursor c = cursor_over(bytes.data, bytes.len);
-    struct entry entries[BLOCK_CHUNKS], as = {.action = WRITE_PUT};
-    uint32_t sums[BLOCK_CHUNKS] = {0}, count = 1, weights[BLOCK_CHUNKS];
+    struct entry entries[BLOCK_PAGES], as = {.action = WRITE_PUT};
+    uint32_t sums[BLOCK_PAGES] = {0}, count = 1, weights[BLOCK_PAGES];
     struct store_shipped shipped = {0};
     struct arena arena;
     void *packed;

@@ -7,10 +7,10 @@
 #include "core/base/bytes.h"
 #include "core/replica/reconcile/versions.h"
 
-#define WINDOW_CHUNKS 256u /* that are read at once, of each file */
-#define WINDOWS       2u   /* in one replay */
+#define WINDOW_PAGES 256u /* that are read at once, of each file */
+#define WINDOWS      2u   /* in one replay */
 
-/* In chunks. */
+/* In pages. */
 struct progress {
     uint64_t equal, witness;
 };
@@ -50,7 +50,7 @@ static enum err recall(struct replay *r, const uint64_t pair[2], struct progress
     if (err != OK)
         return err;
     struct cursor c = cursor_over(trace.name.data, trace.name.len);
-    uint64_t was = get_u64(&c), from = r->changed.from / CHUNK_SIZE;
+    uint64_t was = get_u64(&c), from = r->changed.from / PAGE_BYTES;
     *print = prints[0] ^ prints[1];
     *out = (struct progress){.witness = trace.dir};
     for (uint32_t i = 0; i < 2; i++)
@@ -74,22 +74,22 @@ static void remember(struct replay *r, const uint64_t pair[2], const struct prog
     trace_put(r->ws, pair[1], TRACE_COMPARED, &trace);
 }
 
-/* *differs: the first chunk in [from, to) that does; or `to`. All are asked for at once. */
-static enum err compare_chunks(struct replay *r, const uint64_t pair[2], uint64_t from, uint64_t to,
-                               uint64_t *differs)
+/* *differs: the first page in [from, to) that does; or `to`. All are asked for at once. */
+static enum err compare_pages(struct replay *r, const uint64_t pair[2], uint64_t from, uint64_t to,
+                              uint64_t *differs)
 {
     enum err missing = OK;
     for (*differs = from; from < to; from++) {
         const uint8_t *data[2] = {NULL, NULL};
         for (uint32_t i = 0; i < 2; i++) {
-            struct object_key block = key_block(pair[i], from / BLOCK_CHUNKS);
+            struct object_key block = key_block(pair[i], from / BLOCK_PAGES);
             struct object_version version;
             enum err err = ws_get(r->ws, block, &version);
             if (err == OK)
-                err = ws_get_chunk(r->ws, block, (uint32_t)(from % BLOCK_CHUNKS), &data[i]);
+                err = ws_get_page(r->ws, block, (uint32_t)(from % BLOCK_PAGES), &data[i]);
             missing = err ? err : missing;
         }
-        if (missing == OK && memcmp(data[0], data[1], CHUNK_SIZE) != 0)
+        if (missing == OK && memcmp(data[0], data[1], PAGE_BYTES) != 0)
             return OK;
         *differs = from + 1;
     }
@@ -101,13 +101,13 @@ static enum err skip_holes(struct replay *r, const uint64_t pair[2], uint64_t en
 {
     uint64_t next = end;
     for (uint32_t i = 0; i < 2; i++) {
-        struct ws_range range = {OBJECT_BLOCK, pair[i], *at / BLOCK_CHUNKS, UINT64_MAX, 1};
+        struct ws_range range = {OBJECT_BLOCK, pair[i], *at / BLOCK_PAGES, UINT64_MAX, 1};
         struct ws_scan scan;
         enum err err = ws_scan(r->ws, &range, &scan);
         if (err != OK)
             return err;
-        if (scan.count ? scan.found[0].key.sub * BLOCK_CHUNKS < next : scan.more)
-            next = scan.count ? scan.found[0].key.sub * BLOCK_CHUNKS : *at;
+        if (scan.count ? scan.found[0].key.sub * BLOCK_PAGES < next : scan.more)
+            next = scan.count ? scan.found[0].key.sub * BLOCK_PAGES : *at;
     }
     *at = next > *at ? next : *at;
     return OK;
@@ -130,7 +130,7 @@ static struct apart_compared *earlier(const struct replay *r, const uint64_t pai
 static enum err advance(struct replay *r, const uint64_t pair[2], uint64_t end, struct progress *p)
 {
     uint64_t probe = p->witness >= p->equal && p->witness < end ? p->witness : p->equal, differs;
-    enum err err = probe < end ? compare_chunks(r, pair, probe, probe + 1, &differs) : OK;
+    enum err err = probe < end ? compare_pages(r, pair, probe, probe + 1, &differs) : OK;
     if (err != OK || probe >= end || differs == probe)
         return err;
     struct apart_compared *before = earlier(r, pair);
@@ -138,9 +138,9 @@ static enum err advance(struct replay *r, const uint64_t pair[2], uint64_t end, 
         p->equal = before->equal;
     for (uint32_t i = 0; i < WINDOWS && p->equal < end; i++) {
         err = skip_holes(r, pair, end, &p->equal);
-        uint64_t to = end - p->equal < WINDOW_CHUNKS ? end : p->equal + WINDOW_CHUNKS;
+        uint64_t to = end - p->equal < WINDOW_PAGES ? end : p->equal + WINDOW_PAGES;
         if (err == OK)
-            err = compare_chunks(r, pair, p->equal, to, &differs);
+            err = compare_pages(r, pair, p->equal, to, &differs);
         if (err != OK)
             return err;
         p->equal = p->witness = differs;
@@ -156,7 +156,7 @@ static enum err advance(struct replay *r, const uint64_t pair[2], uint64_t end, 
 enum err compare_files(struct replay *r, const struct inode *a, const struct inode *b, bool *same)
 {
     const uint64_t pair[] = {a->ino < b->ino ? a->ino : b->ino, a->ino < b->ino ? b->ino : a->ino};
-    uint64_t end = (a->size + CHUNK_SIZE - 1) / CHUNK_SIZE, print = 0;
+    uint64_t end = (a->size + PAGE_BYTES - 1) / PAGE_BYTES, print = 0;
     struct progress p = {0};
     *same = false;
     if (!inode_is_file(a) || !inode_is_file(b))

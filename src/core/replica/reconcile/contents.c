@@ -73,16 +73,16 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
 
 /* --- comparing --- */
 
-static enum err same_chunk(struct replay *r, struct object_key block, uint32_t chunk,
-                           const uint8_t *wanted)
+static enum err same_page(struct replay *r, struct object_key block, uint32_t page,
+                          const uint8_t *wanted)
 {
-    static const uint8_t zeros[CHUNK_SIZE];
+    static const uint8_t zeros[PAGE_BYTES];
     struct object_version version;
     const uint8_t *there = zeros;
     enum err err = ws_get(r->ws, block, &version);
-    if (err == OK && version.present && (version.chunks >> chunk & 1))
-        err = ws_get_chunk(r->ws, block, chunk, &there);
-    return err == OK && memcmp(there, wanted, CHUNK_SIZE) != 0 ? ERR_CONFLICT : err;
+    if (err == OK && version.present && (version.pages >> page & 1))
+        err = ws_get_page(r->ws, block, page, &there);
+    return err == OK && memcmp(there, wanted, PAGE_BYTES) != 0 ? ERR_CONFLICT : err;
 }
 
 enum err same_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents,
@@ -94,17 +94,17 @@ enum err same_contents(struct replay *r, uint64_t ino, const struct apart_conten
     if (err != OK || !inode_is_file(&inode) || !contents->whole || inode.size != contents->size ||
         inode.size > SAME_MOST)
         return err;
-    uint64_t chunks = (inode.size + CHUNK_SIZE - 1) / CHUNK_SIZE;
-    uint8_t *all = arena_zalloc(&r->ws->arena, chunks * CHUNK_SIZE + 1);
+    uint64_t pages = (inode.size + PAGE_BYTES - 1) / PAGE_BYTES;
+    uint8_t *all = arena_zalloc(&r->ws->arena, pages * PAGE_BYTES + 1);
     for (uint32_t i = 0; i < contents->count; i++) {
         const struct apart_piece *piece = &contents->pieces[i];
         if (piece->offset > inode.size || piece->bytes.len > inode.size - piece->offset)
             return ERR_INVAL;
         memcpy(all + piece->offset, piece->bytes.data, piece->bytes.len);
     }
-    for (uint64_t i = 0; err == OK && i < chunks; i++)
-        err = same_chunk(r, key_block(ino, i / BLOCK_CHUNKS), (uint32_t)(i % BLOCK_CHUNKS),
-                         all + i * CHUNK_SIZE);
+    for (uint64_t i = 0; err == OK && i < pages; i++)
+        err = same_page(r, key_block(ino, i / BLOCK_PAGES), (uint32_t)(i % BLOCK_PAGES),
+                        all + i * PAGE_BYTES);
     *same = err == OK;
     return err == ERR_CONFLICT ? OK : err;
 }

@@ -52,26 +52,26 @@ static enum err begin_file(struct fork *f, uint64_t source, uint64_t ino)
     inode.size = had.size;
     inode.mtime = had.mtime;
     inode_put(&f->r.call, &inode);
-    t->file = (struct apart_copying){.source = source, .ino = ino, .chunks = had.chunks};
+    t->file = (struct apart_copying){.source = source, .ino = ino, .pages = had.pages};
     return OK;
 }
 
 static enum err copy_block(struct fork *f, struct inode *inode, uint32_t *copied)
 {
     struct apart_copying *file = &f->task->file;
-    const uint8_t *chunks[BLOCK_CHUNKS];
-    uint64_t before = inode->chunks;
-    enum err err = f->view->block(f->view->ctx, key_block(file->source, file->block), chunks);
-    for (uint32_t i = 0; err == OK && i < BLOCK_CHUNKS; i++) {
-        uint64_t at = file->block * CHUNK_SIZE * BLOCK_CHUNKS + (uint64_t)i * CHUNK_SIZE;
-        if (!chunks[i] || at >= inode->size)
+    const uint8_t *pages[BLOCK_PAGES];
+    uint64_t before = inode->pages;
+    enum err err = f->view->block(f->view->ctx, key_block(file->source, file->block), pages);
+    for (uint32_t i = 0; err == OK && i < BLOCK_PAGES; i++) {
+        uint64_t at = file->block * PAGE_BYTES * BLOCK_PAGES + (uint64_t)i * PAGE_BYTES;
+        if (!pages[i] || at >= inode->size)
             continue;
-        size_t len = inode->size - at < CHUNK_SIZE ? inode->size - at : CHUNK_SIZE;
-        ws_write_chunks(f->r.ws, key_block(inode->ino, file->block), i,
-                        (struct bytes){chunks[i], len}, NULL);
-        inode->chunks++;
+        size_t len = inode->size - at < PAGE_BYTES ? inode->size - at : PAGE_BYTES;
+        ws_write_pages(f->r.ws, key_block(inode->ino, file->block), i,
+                       (struct bytes){pages[i], len}, NULL);
+        inode->pages++;
     }
-    *copied += err != OK || inode->chunks > before;
+    *copied += err != OK || inode->pages > before;
     return err;
 }
 
@@ -94,7 +94,7 @@ static enum err copy_file(struct fork *f)
     if (err != OK)
         return err;
     uint32_t copied = 0, looked = 0;
-    for (; file->block * CHUNK_SIZE * BLOCK_CHUNKS < inode.size && inode.chunks < file->chunks;
+    for (; file->block * PAGE_BYTES * BLOCK_PAGES < inode.size && inode.pages < file->pages;
          file->block++) {
         if (copied == STEP_BLOCKS || looked++ == STEP_HOLES)
             break;

@@ -158,7 +158,7 @@ struct apart_task {
     uint64_t top, subdirectories;     /* the copy */
     uint64_t dir, dir_source, cookie; /* where it goes on in a tree */
     struct apart_copying {
-        uint64_t source, ino, block, chunks;
+        uint64_t source, ino, block, pages;
         uint32_t append;
     } file;
     struct apart_compared {
@@ -169,10 +169,10 @@ struct apart_task {
 /* The volume as the author of a change had it. Each function is as fs_apply. */
 struct inode;
 struct apart_view {
-    /* Size, chunks and mtime count. *rival: the first unseen change of the contents. */
+    /* Size, pages and mtime count. *rival: the first unseen change of the contents. */
     enum err (*inode)(void *ctx, uint64_t ino, struct inode *out, struct stamp *rival);
     /* NULL: a hole. */
-    enum err (*block)(void *ctx, struct object_key key, const uint8_t *chunks[BLOCK_CHUNKS]);
+    enum err (*block)(void *ctx, struct object_key key, const uint8_t *pages[BLOCK_PAGES]);
     /* The next append behind the rival that it had seen, from *at on; data NULL: there is none. */
     enum err (*append)(void *ctx, uint64_t ino, uint32_t *at, struct bytes *out);
     /* The next bucket of a directory, from key->sub on; it may be empty. */

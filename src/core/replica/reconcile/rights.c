@@ -10,17 +10,17 @@
 #include "core/fs/xattr.h"
 #include "core/replica/reconcile/versions.h"
 
-static enum err copy_chunks(struct replay *r, const struct ws_found *found, uint64_t to)
+static enum err copy_pages(struct replay *r, const struct ws_found *found, uint64_t to)
 {
     struct object_key key = {found->key.kind, to, found->key.sub};
     enum err missing = OK;
-    for (uint32_t i = 0; i < BLOCK_CHUNKS; i++) {
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++) {
         const uint8_t *data = NULL;
-        if (!(found->version.chunks >> i & 1))
+        if (!(found->version.pages >> i & 1))
             continue;
-        enum err err = ws_get_chunk(r->ws, found->key, i, &data);
+        enum err err = ws_get_page(r->ws, found->key, i, &data);
         if (err == OK)
-            ws_write_chunks(r->ws, key, i, (struct bytes){data, CHUNK_SIZE}, NULL);
+            ws_write_pages(r->ws, key, i, (struct bytes){data, PAGE_BYTES}, NULL);
         missing = err ? err : missing;
     }
     return missing;
@@ -38,7 +38,7 @@ enum err copy_xattrs(struct replay *r, uint64_t from, uint64_t to)
     if (err == OK)
         err = ws_scan(r->ws, &range, &scan);
     for (uint32_t i = 0; err == OK && i < scan.count; i++)
-        err = copy_chunks(r, &scan.found[i], to);
+        err = copy_pages(r, &scan.found[i], to);
     return err;
 }
 

@@ -92,15 +92,15 @@ static enum err find(struct ruled *u, struct bytes name, uint64_t *ino, uint64_t
     return attr->size > RULE_FILE_MAX ? ERR_FBIG : OK;
 }
 
-static enum err get_chunk(struct ruled *u, struct object_key block, uint32_t chunk,
-                          const uint8_t **data)
+static enum err get_page(struct ruled *u, struct object_key block, uint32_t page,
+                         const uint8_t **data)
 {
     struct workspace *lab = &u->j->lab;
     for (;;) {
         struct object_version version;
         enum err err = ws_get(lab, block, &version);
         if (err == OK)
-            err = ws_get_chunk(lab, block, chunk, data);
+            err = ws_get_page(lab, block, page, data);
         if (err == ERR_NEED)
             err = trial_supply(u->j, u->ws, lab);
         else
@@ -120,13 +120,13 @@ static enum err read_file(struct rule_files *files, struct bytes name, struct by
     struct fs_op open = {.code = FS_OPEN, .ino = ino, .mask = 4};
     err = act(u, &open);
     uint8_t *all = arena_alloc(&u->j->lab.arena, size + 1);
-    for (uint64_t at = 0; err == OK && at < size; at += CHUNK_SIZE) {
+    for (uint64_t at = 0; err == OK && at < size; at += PAGE_BYTES) {
         const uint8_t *data = NULL;
         uint64_t left = size - at;
-        err = get_chunk(u, key_block(ino, at / BLOCK_SIZE),
-                        (uint32_t)(at % BLOCK_SIZE / CHUNK_SIZE), &data);
+        err = get_page(u, key_block(ino, at / BLOCK_SIZE), (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES),
+                       &data);
         if (err == OK)
-            memcpy(all + at, data, left < CHUNK_SIZE ? left : CHUNK_SIZE);
+            memcpy(all + at, data, left < PAGE_BYTES ? left : PAGE_BYTES);
     }
     *out = (struct bytes){all, size};
     return err;

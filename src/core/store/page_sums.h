@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * page_sums.h: the checksums of a block's pages, from the index. A page may be stored without
+ * the zeros at its end, so two stores can have different checksums for the same bytes.
+ */
+#ifndef PACTFS_STORE_PAGE_SUMS_H
+#define PACTFS_STORE_PAGE_SUMS_H
+
+#include "core/store/store.h"
+
+struct page_sums {
+    uint32_t full;              /* bit i: page i holds data, and is stored with PAGE_BYTES bytes */
+    uint32_t shorter;           /* bit i: it holds data, and is stored with fewer */
+    uint32_t sums[BLOCK_PAGES]; /* checksum32 of each full one */
+};
+
+/* Of the block at `at`, which is pinned. Errors as store_get. */
+enum err store_page_sums(struct store *store, const struct object_key *block, struct stamp at,
+                         struct page_sums *out);
+
+#endif
