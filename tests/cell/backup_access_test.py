@@ -122,6 +122,9 @@ class Access(Mounting):
         for contents, kind in ((b'first', 'everything'), (b'second', 'what has changed')):
             write(f'{here}/file', contents)
             self.assertIn(kind, self.pactfs('backup', 'v', self.target, '--home', self.home))
+        # While the first replica runs, it answers for one that is still opening.
+        self.wait_for('the others have the file', lambda: 'safe to unplug: ' in self.pactfs('volume', 'show', 'v', '--home', self.home))
+        self.nodes[0].end(signal.SIGKILL)
         self.assertIn('everything', self.pactfs('backup', 'v', self.target, '--home', self.nodes[1].home))
         self.pactfs('backup', '--restore', self.target, f'{self.top}/restored')
         self.assertEqual(read(f'{self.top}/restored/file'), b'second')
