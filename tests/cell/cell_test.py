@@ -4,6 +4,7 @@
 import json
 import os
 import signal
+import socket
 import ssl
 import subprocess
 import urllib.request
@@ -289,6 +290,24 @@ class Three(cell.Case):
 
     def registry_nodes(self, node):
         return sorted(self.good(node, 'status')['registry']['members'])
+
+    def test_volume_that_a_node_has_not_heard_of(self):
+        """The node's own etcd is stopped while another node creates the volume."""
+        a, _, c = self.cell_of(3)
+        self.wait_for('three members of the registry', lambda: self.registry_nodes(a) == [1, 2, 3])
+        self.bad(c, 'resolve', volume='v', code='NO_VOLUME')
+        etcd = int(subprocess.check_output(['pgrep', '-P', str(c.process.pid), 'etcd']))
+        os.kill(etcd, signal.SIGSTOP)
+        with socket.socket(socket.AF_UNIX) as peer:
+            try:
+                self.good(a, 'volume-create', name='v', contract='preset = strong\nreplicas = 2\n', replicas=[1, 2])
+                peer.connect(os.path.join(c.home, 'control'))
+                peer.sendall(b'{"request": "resolve", "volume": "v"}\n')
+                self.good(c, 'status')  # so the node has read the other question
+            finally:
+                os.kill(etcd, signal.SIGCONT)
+            answer = json.loads(peer.makefile().readline())
+        self.assertTrue(answer['ok'], answer)
 
     def test_life(self):
         a, b, c = self.cell_of(3)

@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "core/registry/registry.h"
 #include "node/cell/gate.h"
 
 struct cell;
@@ -28,6 +29,11 @@ struct ask {
     uint64_t serial;
     struct env_timer timer; /* while the node does not know enough to answer yet */
     uint64_t began_ns;
+    struct { /* of a volume that the question names and this node does not know */
+        enum { NAME_UNCHECKED, NAME_ABSENT, NAME_EXISTS } state;
+        struct registry_read read;
+        char key[REGISTRY_KEY_MAX + 1];
+    } name;
     struct ask *next, **link;
 };
 

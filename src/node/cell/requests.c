@@ -62,11 +62,13 @@
 #include <string.h>
 
 #include "core/contract/nearest.h"
+#include "io/json.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/migration/migration.h"
+#include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
@@ -238,6 +240,43 @@ static void run_again(struct env_timer *timer)
     request_run(OWNER(timer, struct ask, timer));
 }
 
+/* The volume that a question names, if the watch has not told of one by that name; or NULL. */
+static const char *unknown_volume(const struct ask *ask)
+{
+    const char *name = json_get_string(ask->json, "volume");
+    const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
+    return name && record_name_sound(name) && (!volume || volume->record.deleted) ? name : NULL;
+}
+
+static void name_checked(struct registry_read *read)
+{
+    struct ask *ask = read->ctx;
+    INVARIANT(ask->name.state == NAME_UNCHECKED);
+    ask->name.state = read->err == OK && read->count ? NAME_EXISTS : NAME_ABSENT;
+    ask->began_ns = cell_now(ask->cell);
+    request_run(ask);
+}
+
+/* The watch lags behind a `volume create` on another node, but a read is linearisable. So the
+ * registry is read before a node says that there is no such volume. False: no read is needed. */
+static bool check_name(struct ask *ask)
+{
+    struct cell *cell = ask->cell;
+    const char *name = unknown_volume(ask);
+    if (!name || ask->name.state != NAME_UNCHECKED || !knows(cell) || registry_trouble(cell)[0])
+        return false;
+    ask->name.read = (struct registry_read){
+        .key = record_key_text(ask->name.key, "name", name), .done = name_checked, .ctx = ask};
+    cell->registry->ops->read(cell->registry, &ask->name.read);
+    return true;
+}
+
+static bool awaits_watch(const struct ask *ask)
+{
+    bool lags = !knows(ask->cell) || (ask->name.state == NAME_EXISTS && unknown_volume(ask));
+    return lags && cell_now(ask->cell) - ask->began_ns < PATIENCE_NS;
+}
+
 void request_run(struct ask *ask)
 {
     struct cell *cell = ask->cell;
@@ -258,10 +297,10 @@ void request_run(struct ask *ask)
                                              : "It is among nodes only.");
     } else if (cell->stopping && row->run != request_stop) {
         ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
-    } else if (row->waits && !knows(cell) && cell_now(cell) - ask->began_ns < PATIENCE_NS) {
+    } else if (row->waits && awaits_watch(ask)) {
         ask->timer.fire = run_again;
         cell->env->ops->timer_start(cell->env, &ask->timer, AGAIN_NS);
-    } else {
+    } else if (!row->waits || !check_name(ask)) {
         row->run(ask);
     }
 }
