@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Files that a laptop and others changed without knowing of each other are merged: by lines, and by commands."""
+import json
 import os
 import subprocess
 import sys
@@ -88,7 +89,8 @@ class Merge(unittest.TestCase):
         self.keep('x', 'work', 'saved.md')
         self.assertEqual((read(f'{self.there}/log'), read(f'{self.there}/saved.md')), (BEFORE.replace('one', 'ONE'), BEFORE.replace('five', 'laptop')))
         os.unlink(f'{self.there}/same.md')  # what lies beside is all that is left of it
-        self.assertEqual([one['why'] for one in self.keep('named', 'work', 'same.md')['left']], ['it is the only version that is left'])
+        skipped = json.loads(self.node.run('conflicts', '--keep', 'named', 'work', 'same.md', '--json', '--home', self.node.home, code=1))
+        self.assertEqual([one['why'] for one in skipped['left']], ['it is the only version that is left'])
         self.assertEqual((self.left(), len(os.listdir(self.there))), (['/in place', '/same'], 5))
 
     def test_before(self):

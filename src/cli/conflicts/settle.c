@@ -169,9 +169,10 @@ static void say(const struct settling *s)
 {
     const char *is = s->count == 1 ? "is" : "are", *plural = s->count == 1 ? "" : "s";
     if (s->json)
-        print_json(json_pack("{s:b, s:I, s:b, s:O, s:O, s:O}", "ok", 1, "forgotten",
-                             (json_int_t)s->count, "dry_run", s->dry, "paths", s->paths, "lost",
-                             s->lost, "left", s->left_paths));
+        print_json(json_pack("{s:b, s:I, s:b, s:O, s:O, s:O}", "ok",
+                             !json_array_size(s->left_paths), "forgotten", (json_int_t)s->count,
+                             "dry_run", s->dry, "paths", s->paths, "lost", s->lost, "left",
+                             s->left_paths));
     else if (s->who)
         printf("of %u file%s one version %s\n", s->count, plural, s->dry ? "would stay" : "stays");
     else
@@ -194,9 +195,9 @@ enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments
             err = (s.who ? choose : forget)(c, &c->all[i], &s);
     if (err == OK)
         say(&s);
+    *code = json_array_size(s.left_paths) ? EXIT_FAILED : EXIT_DONE;
     json_decref(s.paths);
     json_decref(s.lost);
     json_decref(s.left_paths);
-    *code = EXIT_DONE;
     return err;
 }
