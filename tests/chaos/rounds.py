@@ -119,9 +119,16 @@ class Round:
         return activity.steps == activity.steps_max or (activity.failed and not activity.survives_errors)
 
     def start_work(self):
-        self.threads = [threading.Thread(target=self.guarded, args=(activity,), daemon=True) for activity in self.activities]
+        self.threads = [threading.Thread(target=self.guarded, args=(activity,), name=activity.name, daemon=True)
+                        for activity in self.activities]
         for thread in self.threads:
             thread.start()
+
+    def await_work(self):
+        try:
+            self.deployment.expect('all commands have ended', lambda: not any(thread.is_alive() for thread in self.threads))
+        except Unsettled as error:
+            raise Unsettled(f'{error}; still running: {", ".join(one.name for one in self.threads if one.is_alive())}') from None
 
     def guarded(self, activity):
         try:
@@ -175,7 +182,7 @@ class Round:
             fault.heal()
         self.over.wait(LEAD_S)
         self.over.set()
-        deployment.expect('all commands have ended', lambda: not any(thread.is_alive() for thread in self.threads))
+        self.await_work()
         deployment.wait_healthy()
         if view and deployment.view() != view:
             self.report('expelled', f'the view went from {view} to {deployment.view()} although nothing failed')
