@@ -25,7 +25,7 @@ SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
 NEARBY, NEARBY_S = 1000, 15  # seeds of the scenario that caught it last; after so long no more batches of them
 # These need more seeds than a test can afford: tried under PACTFS_SOAK=1 only. Name: seeds, as measured.
-SOAK_ONLY = {'move_ignores_view': None, 'move_ignores_cancel': None}  # None: no seed is known yet
+SOAK_ONLY = {}
 # Of the store of a replica: power cuts under it alone.
 REPLICA = (
     'note_not_logged',
@@ -41,8 +41,6 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
-    'move_ignores_view',
-    'move_ignores_cancel',
     'move_thaws_in_doubt',
     'move_serves_on_vote',
     'move_without_votes',
@@ -117,6 +115,8 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'move_ignores_view',
+    'move_ignores_cancel',
     'memo_of_changed',
     'queued_change_overtaken',
     'oral_late_counts',
@@ -522,7 +522,7 @@ def main(arguments):
         return 2
     try:
         names = choose(catchers, options.mutants, soak)
-        good = clean_run(catchers, SOAK_LIMIT if soak else options.clean)
+        good = clean_run(catchers, options.clean)
     except Trouble as trouble:
         print(f'mutants.py: {trouble}')
         return 1

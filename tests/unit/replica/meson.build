@@ -13,4 +13,7 @@ manager_sources = files('manager.c', 'manager_locks.c', 'manager_test.c', 'trans
 test('replica_manager', executable('replica_manager_test', manager_sources, dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 manager_instrumented = executable('replica_manager_instrumented', manager_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+test('departure', executable('departure_test', 'departure_test.c', 'manager.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+departure_instrumented = executable('departure_instrumented', 'departure_test.c', 'manager.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])
 test('replica_slow_link', executable('replica_slow_link_test', 'slow_link_test.c', 'manager.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])

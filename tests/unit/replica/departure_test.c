@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * departure_test.c: the decision of a move between cells (core/migration/departure.c) fails if the
+ * registry has changed since the freeze. Random schedules do not hit that short window.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "../mutants.h"
+#include "core/migration/departure.h"
+#include "core/migration/packet.h"
+#include "manager.h"
+
+#define TARGET          60u /* the peer number of the only target replica */
+#define RECORD_REVISION 1000u
+
+/* A registry that has the move's record and the volume's view at these revisions. */
+struct move {
+    struct manager manager;
+    struct registry registry;
+    uint64_t record_revision, view_revision;
+    bool asked, decided;
+};
+
+static void compare_and_swap(struct registry *registry, struct registry_change *change)
+{
+    struct move *move = OWNER(registry, struct move, registry);
+    move->asked = move->decided = true;
+    for (size_t i = 0; i < change->condition_count; i++) {
+        bool of_view = strcmp(change->conditions[i].key, move->manager.key) == 0;
+        uint64_t revision = of_view ? move->view_revision : move->record_revision;
+        move->decided = move->decided && change->conditions[i].revision == revision;
+    }
+}
+
+static void forget(struct registry *registry, const void *ctx)
+{
+    (void)registry;
+    (void)ctx;
+}
+
+static struct replica_manager *manager_of(void *ctx, struct timing *timing)
+{
+    struct manager *manager = ctx;
+    *timing = timing_of(FAILOVER);
+    return manager->manager;
+}
+
+static void say(void *ctx, const char *line)
+{
+    (void)ctx;
+    fail_msg("the freeze was given up: %s", line);
+}
+
+/* The target replica has everything, and votes for the attempt in `order`; gets the next order. */
+static void report(struct manager *manager, struct departure *departure,
+                   struct migration_packet *order)
+{
+    uint8_t buffer[MIGRATION_PACKET_MAX] = {0};
+    const struct migration_packet packet = {.word = MIGRATION_REPORT,
+                                            .ticket = 1,
+                                            .node = 1,
+                                            .copied = true,
+                                            .attempt = order->attempt,
+                                            .stamp = order->stamp};
+    departure_deliver(departure, TARGET,
+                      &(struct message){.payload = migration_packet_encode(&packet, buffer)});
+    const struct message *answer =
+        manager_got(manager, TARGET, (enum message_kind)MESSAGE_MIGRATION);
+    assert_non_null(answer);
+    assert_int_equal(migration_packet_decode(answer->payload, order), OK);
+}
+
+/* The primary has heard of neither change. */
+static bool is_decided(bool cancelled, bool view_changed)
+{
+    static const struct registry_ops ops = {.change = compare_and_swap, .forget = forget};
+    static struct move move;
+    struct manager *manager = &move.manager;
+    struct migration record = {
+        .state = MIGRATION_COPYING, .ticket = 1, .count = 1, .replicas = {1}};
+    struct migration_packet order = {.attempt = 0};
+    manager_new(manager);
+    move.registry.ops = &ops;
+    move.asked = false;
+    move.record_revision = RECORD_REVISION + cancelled;
+    move.view_revision = manager->revision + view_changed;
+    assert_true(record_uuid(strchr(manager->key, '/') + 1, record.other.subject));
+    const struct departure_options options = {manager->env, &manager->net, &move.registry,
+                                              manager_of,   say,           manager};
+    struct departure *departure = departure_new(&options, &record, RECORD_REVISION);
+    for (unsigned i = 0; i < 200 && !move.asked; i++) {
+        manager_pass(manager, FAILOVER / 20);
+        report(manager, departure, &order);
+    }
+    assert_true(move.asked);
+    departure_free(departure);
+    manager_free(manager);
+    return move.decided;
+}
+
+static void undisturbed_move_is_decided(void **state)
+{
+    (void)state;
+    assert_true(is_decided(false, false));
+}
+
+static void cancelled_move_is_not_decided(void **state)
+{
+    (void)state;
+    assert_false(is_decided(true, false)); /* MG3 */
+}
+
+static void deposed_primary_does_not_decide(void **state)
+{
+    (void)state;
+    assert_false(is_decided(false, true)); /* MG1 */
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(undisturbed_move_is_decided),
+        cmocka_unit_test(cancelled_move_is_not_decided),
+        cmocka_unit_test(deposed_primary_does_not_decide),
+    };
+    return mutant_options(argc, argv) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
+}
