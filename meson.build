@@ -40,9 +40,14 @@ libmicrohttpd = dependency('libmicrohttpd', version: '>=0.9.75')
 lua = dependency('lua', 'lua5.4', 'lua-5.4', version: ['>=5.4.4', '<5.5'])
 sqlite = dependency('sqlite3', version: '>=3.31')
 cmocka = dependency('cmocka', required: false)
-if cmocka.found() and get_option('buildtype') == 'debugoptimized'
-  # Unit tests spend their time in the product. Their own code compiles twice as fast this way.
-  cmocka = declare_dependency(dependencies: cmocka, compile_args: ['-O1', cc.get_supported_arguments('-Wno-format-truncation')])
+cmocka_plain = cmocka
+# For the code in which tests spend their time, where the sanitized build does not optimise the rest.
+hot_args = get_option('b_sanitize') != 'none' and get_option('optimization') == '0' ? ['-O1'] : []
+if cmocka.found() and (get_option('buildtype') == 'debugoptimized' or hot_args.length() > 0)
+  # Unit tests spend their time in the product, and some in a model. Their own code compiles much faster this way.
+  cmocka = declare_dependency(dependencies: cmocka, compile_args: cc.get_supported_arguments('-Wno-format-truncation'))
+  cmocka_plain = declare_dependency(dependencies: cmocka, compile_args: '-O0')
+  cmocka = declare_dependency(dependencies: cmocka, compile_args: '-O1')
 endif
 
 subdir('proto')

@@ -18,5 +18,5 @@ check_sources += files('locks/coherence.c', 'locks/sync_order.c', 'locks/synchro
 check_sources += files(
   'draw/draw.c', 'draw/draw_circle.c', 'draw/draw_edge.c', 'draw/draw_text.c',
   'draw/draw_timeline.c')
-check_lib = static_library('pactfs_check', check_sources, include_directories: root_inc, dependencies: core_dep)
+check_lib = static_library('pactfs_check', check_sources, c_args: hot_args, include_directories: root_inc, dependencies: core_dep)
 check_dep = declare_dependency(link_with: check_lib, include_directories: root_inc, dependencies: core_dep)

@@ -4,7 +4,7 @@ foreach room : ['base', 'membership', 'multicast', 'agreement', 'contract', 'loc
   subdir(room)
 endforeach
 core_lib = static_library('pactfs_core', core_sources,
-  include_directories: root_inc,
+  c_args: hot_args, include_directories: root_inc,
   link_whole: sandbox_lib, dependencies: [proto_dep, xxhash.partial_dependency(compile_args: true, includes: true)])
 core_dep = declare_dependency(link_with: core_lib, include_directories: root_inc,
   dependencies: [proto_dep, protobuf_c, xxhash, sandbox_needs])

@@ -30,6 +30,6 @@ sim_sources += files('multicast/caster.c', 'multicast/judge.c', 'multicast/syste
 # reference systems: the simulator and the checkers are tried on them
 sim_sources += files('reference/abd.c', 'reference/abd_replica.c', 'reference/caches.c', 'reference/memory.c')
 sim_lib = static_library('pactfs_sim', sim_sources,
-  include_directories: root_inc,
+  c_args: hot_args, include_directories: root_inc,
   dependencies: workload_dep)
 sim_dep = declare_dependency(link_with: sim_lib, include_directories: root_inc, dependencies: workload_dep)

@@ -1,35 +1,9 @@
-subdir('contract')
-subdir('registry')
-subdir('multicast')
-subdir('pbft')
-subdir('lock')
-subdir('merge')
-subdir('fs')
-subdir('reconcile')
-subdir('rule')
-subdir('import')
-subdir('gossip')
-subdir('replica')
-subdir('clients')
-subdir('client')
-subdir('cache')
-subdir('store')
-subdir('backup')
-subdir('base')
-subdir('env')
-subdir('txn')
-subdir('workload')
-subdir('instrument')
-subdir('sim')
-subdir('history')
-subdir('http')
-subdir('check')
-subdir('cell')
-subdir('wire')
-subdir('tls')
-subdir('cli')
-subdir('discovery')
-subdir('labels')
-subdir('jobs')
-subdir('ring')
-subdir('metrics')
+cmocka_hot = cmocka
+with_models = ['fs', 'reconcile', 'gossip', 'store', 'check']
+foreach folder : ['contract', 'registry', 'multicast', 'pbft', 'lock', 'merge', 'fs', 'reconcile', 'rule', 'import', 'gossip',
+    'replica', 'clients', 'client', 'cache', 'store', 'backup', 'base', 'env', 'txn', 'workload', 'instrument', 'sim', 'history',
+    'http', 'check', 'cell', 'wire', 'tls', 'cli', 'discovery', 'labels', 'jobs', 'ring', 'metrics']
+  cmocka = folder in with_models ? cmocka_hot : cmocka_plain
+  subdir(folder)
+endforeach
+cmocka = cmocka_hot
