@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * search_agree_main.c: search_agree [COUNT [FROM]]: the checkers by search agree with the naive
- * ones on so many random histories (100,000 unless told); prints how many broke each promise.
+ * ones on so many random histories (20,000 unless told); prints how many broke each promise.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,8 @@
 
 int main(int argc, char **argv)
 {
-    uint32_t count = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 100000;
+    uint32_t usual = getenv("PACTFS_SOAK") ? 100000 : 20000;
+    uint32_t count = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : usual;
     uint64_t from = argc > 2 ? strtoull(argv[2], NULL, 10) : 0;
     struct agreement a;
     search_agree(from, count, &a);

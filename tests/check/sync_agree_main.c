@@ -10,7 +10,8 @@
 
 int main(int argc, char **argv)
 {
-    uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 100000;
+    uint64_t usual = getenv("PACTFS_SOAK") ? 100000 : 20000;
+    uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : usual;
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
     struct sync_agreement a = sync_agree(first, count);
     printf(

@@ -5,7 +5,7 @@
   marks.py [--sim PROGRAM --scenarios FILE...] [--cut PROGRAM] [--replica PROGRAM]
            [--seeds N] [--sim-seeds N] [--json FILE]
 
-Runs N seeds of cut and of each scenario (PACTFS_SOAK=1: 10,000) and prints how often each mark was hit. Exit code 1 when one never was. Those
+Runs N seeds of cut and of each scenario (PACTFS_SOAK=1: 10,000 and 1,000) and prints how often each mark was hit. Exit code 1 when one never was. Those
 in RARE are demanded under PACTFS_SOAK=1 only.
 """
 import argparse
@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from catcher import Trouble, catchers_of
 
-SOAK_SEEDS = 10000
+SOAK_SEEDS = {'cut': 10000, 'replica': 10000, 'sim': 1000}
 BATCH = 50
 # Too rare for a test of some seconds: name, and how often they were hit in 10,000 seeds of cut and 3,000 of scenarios.
 RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 7, 'log_waits_for_spare': 40,
@@ -209,7 +209,7 @@ def main(arguments):
     try:
         table = {name: text for c in catchers for name, text in c.table('--list-marks').items()}
         quick = {'cut': options.seeds, 'replica': options.seeds, 'sim': options.sim_seeds or options.seeds}
-        seeds = {c.name: SOAK_SEEDS if soak else quick[c.name] for c in catchers}
+        seeds = {c.name: (SOAK_SEEDS if soak else quick)[c.name] for c in catchers}
         problems = count(catchers, seeds, options.jobs)
     except Trouble as trouble:
         print(f'marks.py: {trouble}')

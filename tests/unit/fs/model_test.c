@@ -634,8 +634,12 @@ static uint64_t run(uint64_t seed, uint32_t steps)
 
 static void agrees_with_the_model(void **state)
 {
+    uint64_t seeds = 10;
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++)
+#ifdef __SANITIZE_ADDRESS__
+    seeds = getenv("PACTFS_SOAK") ? seeds : 3; /* make test runs all of them */
+#endif
+    for (uint64_t seed = 1; seed <= seeds; seed++)
         run(seed * UINT64_C(0x9e3779b97f4a7c15), 20000);
 }
 

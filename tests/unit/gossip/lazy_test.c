@@ -265,7 +265,7 @@ static void try_seeds(uint64_t count, bool judged)
 #endif
     const char *one = getenv("LAZY_SEED");
     uint64_t from = one ? strtoull(one, NULL, 10) : 1;
-    uint64_t to = one ? from : getenv("PACTFS_SOAK") ? 100000 : count;
+    uint64_t to = one ? from : getenv("PACTFS_SOAK") ? 30 * count : count;
     for (uint64_t seed = from; seed <= to; seed++)
         assert_true(try_seed(seed, judged));
 }

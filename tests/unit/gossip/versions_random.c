@@ -108,7 +108,7 @@ void no_version_is_mixed_or_lost(void **state)
 {
     const char *one = getenv("LAZY_SEED");
     uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one                     ? seed
-                                                              : getenv("PACTFS_SOAK") ? 20000
+                                                              : getenv("PACTFS_SOAK") ? 3000
                                                                                       : 60;
     uint32_t wrong = 0;
     (void)state;

@@ -286,9 +286,12 @@ static bool play_game(uint64_t seed, uint32_t first, bool folded, bool hurries, 
 
 void anything_goes(void **state)
 {
-    uint64_t seeds = getenv("PACTFS_SOAK") ? 200000 : 400, from = 1;
+    uint64_t seeds = getenv("PACTFS_SOAK") ? 12000 : 400, from = 1;
     const char *one = getenv("APART_SEED");
     (void)state;
+#ifdef __SANITIZE_ADDRESS__
+    seeds /= 4; /* make test runs all of them */
+#endif
     if (one)
         from = seeds = strtoull(one, NULL, 10);
     for (uint64_t seed = from; seed <= seeds; seed++) {

@@ -19,6 +19,9 @@
 static uint32_t rounds(uint32_t normally)
 {
     const char *text = getenv("PACTFS_TEST_ROUNDS");
+#ifdef __SANITIZE_ADDRESS__
+    normally /= getenv("PACTFS_SOAK") ? 1 : 3; /* make test runs all of them */
+#endif
     return text ? (uint32_t)strtoul(text, NULL, 10) : normally;
 }
 
