@@ -9,6 +9,7 @@
  */
 #include "node/cell/cell.h"
 
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -155,6 +156,10 @@ static void open_loop(struct cell *cell)
     awake_open(&cell->awake, &cell->loop);
     awake_watch(&cell->awake);
     cell->term.data = cell->interrupt.data = cell->housekeeping.data = cell;
+    /* A large write takes a few buffers of 1 MiB. By default glibc returns them to the kernel after
+     * each request, which then clears their pages again. */
+    mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    mallopt(M_TRIM_THRESHOLD, 16 << 20);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
 }
