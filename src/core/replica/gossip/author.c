@@ -256,7 +256,7 @@ static enum err add_update(struct journal *j, struct workspace *ws, struct updat
         return err ? err : ERR_LIMIT;
     j->plan.time = update->id.time;
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
-    j->made = blob.body;
+    j->made = record->plan.body = blob.body;
     return OK;
 }
 

@@ -17,6 +17,8 @@
  *   LG6  A replica that has heard no majority for twice `failover` numbers its updates after those
  *        of the majority. So they are replayed last, as an offline client's are, and as Bayou
  *        commits them.
+ *   LG7  Updates that were all known are acknowledged only in the next round, and their sender
+ *        waits for that. So a stream of updates does not come from every replica that has it.
  *
  * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
  * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log
@@ -412,6 +414,11 @@ void gossip_tick(struct lazy *l)
     if (!l->serves && !l->group.whole && !l->found.active) {
         ask_for_copy(l, now);
         return;
+    }
+    for (uint32_t i = 0; i < l->neighbour_count; i++) {
+        if (l->neighbours[i].redundant)
+            gossip_tell(l, l->neighbours[i].node, false);
+        l->neighbours[i].redundant = false;
     }
     if (l->serves && l->neighbour_count)
         call_one(l);

@@ -53,6 +53,7 @@ struct neighbour {
     bool whole, known; /* known: what follows was said by it */
     bool lua;
     bool owed;            /* it has told something, and is to hear when that is on the disk */
+    bool redundant;       /* it has told nothing new, and hears so in the next round: LG7 */
     bool confirms;        /* RB2 of rebuild.h */
     bool full;            /* it has no space for updates */
     uint64_t incarnation; /* a random number for each of its starts; 0: it runs release 0.2 */

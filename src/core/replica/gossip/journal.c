@@ -66,6 +66,7 @@ struct journal *journal_new(const struct journal_options *options)
 {
     struct journal *j = zalloc(sizeof *j);
     j->options = *options;
+    j->lent.refs = 1;
     j->state.past.last = j->state.room;
     j->plan.past.last = j->plan.room;
     ws_init(&j->lab);
@@ -489,6 +490,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
     broken_locks_check(j, &update, &change);
     struct record *record = plan_insert(j, update.id);
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    record->plan.body = bytes;
     j->plan.stepping.seq = 0; /* it may come before that one */
     j->status.taken++;
     journal_saw(j, change.when.time);

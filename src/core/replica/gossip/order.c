@@ -186,8 +186,12 @@ static enum err take_effect(struct journal *j, struct workspace *ws, struct reco
     enum err err = undo_note(j, ws, &trial->writes, &blob.body);
     if (err != OK)
         return err;
-    for (size_t i = 0; i < trial->writes.count; i++)
-        ws_write(ws, &trial->writes.items[i], false);
+    for (size_t i = 0; i < trial->writes.count; i++) {
+        struct write write = trial->writes.items[i];
+        bool lasts = write.owner == &j->lent;
+        write.owner = lasts ? NULL : write.owner;
+        ws_write(ws, &write, lasts);
+    }
     if (record->plan.steps.count)
         touches_add(&trial->touches, &record->plan.touches);
     plan_record(j, record);

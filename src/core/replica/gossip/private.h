@@ -60,6 +60,7 @@ struct record {
         struct steps steps;
         bool applied, fresh, gone; /* fresh: it is not committed; gone: it is forgotten */
         bool differs;
+        struct bytes body; /* while it is fresh: the update, as the workspace has it */
     } plan;
 };
 
@@ -92,6 +93,7 @@ struct journal {
     struct workspace lab;  /* an update on trial */
     struct workspace then; /* whole.c */
     struct workspace names;
+    struct shared lent; /* "owns" the data in `lab` that lasts as long as the outer workspace */
     bool loaded;
     bool parted;          /* an update came whose author had not seen all that is here */
     uint64_t least, most; /* journal_stop_before, journal_take_before */

@@ -222,8 +222,9 @@ static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t a
 static enum err read_change(struct journal *j, struct workspace *ws, const struct record *record,
                             struct update *update, struct apart_change *out)
 {
-    struct blob blob;
-    enum err err = blob_get(j, ws, blob_key(BLOB_UPDATE, record->seq), &blob);
+    struct blob blob = {.body = record->plan.body};
+    bool spares_copy = record->plan.fresh && blob.body.len > BLOCK_SIZE;
+    enum err err = spares_copy ? OK : blob_get(j, ws, blob_key(BLOB_UPDATE, record->seq), &blob);
     if (err != OK)
         return err;
     if (update_unpack(blob.body, &ws->arena, update) != OK ||
@@ -231,6 +232,8 @@ static enum err read_change(struct journal *j, struct workspace *ws, const struc
          ruled_decode(update->change, &ws->arena, out) != OK))
         return ERR_CORRUPT;
     out->past = &update->past;
+    if (out->versions && out->op.code == FS_WRITE)
+        out->op.owner = &j->lent;
     return OK;
 }
 

@@ -183,7 +183,9 @@ static void taken(struct work *work)
                  err_text(l->refused));
         return;
     }
-    if (from)
+    if (from && !l->orderer && stamp_equal(work->request.stamp, STAMP_ZERO))
+        from->redundant = true; /* LG7 of gossip.c */
+    else if (from)
         from->owed = true;
     lazy_sync(l);
 }

@@ -62,6 +62,7 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
                            .ino = ino,
                            .offset = piece->offset,
                            .value = piece->bytes,
+                           .owner = contents == r->change->contents ? r->change->op.owner : NULL,
                            .flags = contents->appends ? FS_WRITE_APPEND : 0};
         err = act_quietly(r, &op);
     }
