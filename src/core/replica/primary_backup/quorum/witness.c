@@ -14,7 +14,8 @@
  *   VW4  It is told of nothing that no copy has on its disk: its vote would be for something that
  *        is nowhere.
  *
- * It is told only the latest place, one at a time: what is before that is the primary's, too.
+ * It is told only the latest place, one at a time: what is before that is the primary's, too. While
+ * the replicas with data have enough votes and keep up, it is told once in a heartbeat's time.
  *
  * Source: Pâris, "Voting with witnesses: a consistency scheme for replicated files" (1986).
  */
@@ -86,12 +87,31 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
 
 /* --- the primary --- */
 
+/* Everything, if it has data, and no record has waited for its disk for longer than a tick. */
+static struct stamp will_hold(const struct primary *p, const struct seat *seat)
+{
+    const struct peer *peer = seat_peer(p, seat);
+    if (seat->witness || stamp_equal(votes_holds(p, seat), STAMP_ZERO) ||
+        (peer && peer->stream->mode != STREAM_WINDOW))
+        return STAMP_ZERO;
+    const struct record *oldest = peer ? peer->stream->unacked : p->own_unacked;
+    return !oldest || now_ns(p) - oldest->at < p->timing.heartbeat / 4 ? STAMP_MAX : STAMP_ZERO;
+}
+
+/* Its sync would come after one of theirs, and decide nothing. */
+static bool can_wait(const struct primary *p, const struct peer *peer)
+{
+    INVARIANT(peer->witness);
+    return !peer->joining && now_ns(p) - peer->told < p->timing.heartbeat &&
+           stamp_less(STAMP_ZERO, poll_reach(p, will_hold, seats_write));
+}
+
 void witness_tell(struct primary *p, struct peer *peer)
 {
     struct stamp last = poll_copies(p, votes_holds, 1); /* VW4 */
     uint64_t now = now_ns(p);
     bool under_way = stamp_less(peer->durable, peer->last) && now - peer->told < p->timing.retry;
-    if (under_way || !stamp_less(peer->durable, last))
+    if (under_way || !stamp_less(peer->durable, last) || can_wait(p, peer))
         return;
     struct message m = message_new(&p->group, MESSAGE_VOTING);
     uint8_t bytes[POLL_BYTES] = {0};
