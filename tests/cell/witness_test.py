@@ -16,9 +16,9 @@ class Witness(mount_test.Mounting):
         return done.stderr if done.returncode else None
 
     def roles(self):
-        """For each voter, whether it is a witness; None while there are no writes."""
+        """For each voter, whether it is a witness; false while there are no writes, or a former voter still counts."""
         shown = self.good(self.nodes[0], 'volume-show', volume='v')
-        return shown.get('writes') and {row['name']: row['witness'] for row in shown['replicas'] if row['node'] in shown['view']['members']}
+        return shown.get('writes') and len(shown['view']['members']) == 3 and {row['name']: row['witness'] for row in shown['replicas'] if row['node'] in shown['view']['members']}
 
     def test_replace(self):
         a, b, c = self.cell_of(3)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * mutants_client.h: the part of mutants.h about a client's routing and queue, and about whom
- * replicas gossip with.
+ * mutants_client.h: the part of mutants.h about a client's routing and queue, its leases where
+ * replicas vote, and whom replicas gossip with.
  */
 #ifndef PACTFS_BASE_MUTANTS_CLIENT_H
 #define PACTFS_BASE_MUTANTS_CLIENT_H
@@ -13,6 +13,14 @@
     X(any_never_retries, "a request that all replicas were sent is never sent again")           \
     X(queued_change_overtaken, "a queued change is made before those that were answered since") \
     X(queued_change_unseen, "the cache ignores the result of a change that was queued")         \
+    X(lease_without_quorum, "an elected primary grants leases though nobody answers it")        \
+    X(elected_inherits_nothing, "an elected primary commits while earlier leases last")         \
+    X(vote_without_horizon, "a candidate ignores the leases that its voters know of")           \
+    X(start_forgets_leases, "a replica that starts takes all leases for expired")               \
+    X(answers_after_vote, "a replica backs the old primary after it has voted for another")     \
+    X(old_resignation_counts, "a resignation counts though its primary has gone on since")      \
+    X(joint_ends_within_leases, "the old voters are dropped while leases rest on their word")   \
+    X(deposed_primary_informs, "a primary that may be deposed says that a transaction is gone") \
     X(gossip_tells_unasked, "a replica sends updates unasked, whatever `propagate` says")       \
     X(gossip_tells_only_asked, "a replica sends updates only when it is asked")                 \
     X(gossip_never_asks, "a replica never asks for updates")                                    \

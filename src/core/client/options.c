@@ -5,6 +5,7 @@
 #include "core/client/options.h"
 
 #include "core/client/routing/jury.h"
+#include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/fs/closed.h"
 
@@ -25,7 +26,7 @@ static uint64_t timeout_ns(const struct contract *contract)
 
 static void set_routing(struct remote_options *client, const struct contract *contract)
 {
-    client->timing = contract_timing(contract);
+    client->timing = contract_session_timing(contract);
     client->patience_ns = timeout_ns(contract);
     client->forgets_ns = PARTITION_FAILOVERS * contract->failover_ns;
     client->lazy = contract_is_lazy(contract);

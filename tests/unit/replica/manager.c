@@ -394,6 +394,11 @@ void manager_new_voting(struct manager *m)
          0, 0);
 }
 
+void manager_new_voting_leasing(struct manager *m)
+{
+    make(m, (struct contract){.replicate = REPLICATE_QUORUM}, 0, 0);
+}
+
 void manager_new_reading(struct manager *m)
 {
     make(m,

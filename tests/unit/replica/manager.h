@@ -82,6 +82,8 @@ void manager_new_stateless(struct manager *m, uint32_t answers);
 void manager_new_leasing(struct manager *m, uint32_t leases);
 /* The same, with `replicate = quorum`: it is the only one that votes. */
 void manager_new_voting(struct manager *m);
+/* The same, with `server = stateful` and leases. */
+void manager_new_voting_leasing(struct manager *m);
 /* The same, with `replicate = available`. */
 void manager_new_reading(struct manager *m);
 /* The same, with `replicate = active`. */

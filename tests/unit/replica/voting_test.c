@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "core/replica/primary_backup/quorum/voting.h"
+#include "core/txn/three_phase_commit.h"
 #include "manager.h"
 
 #define LIFE(node) (100u + (node))
@@ -36,11 +37,11 @@ static void join(struct manager *m, uint32_t node)
 }
 
 /* Nodes 1, 2 and 3 vote, and node 1 is the primary. */
-static int set_up(void **state)
+static int set_up_with(void **state, void (*make_manager)(struct manager *m))
 {
     static struct manager m;
     struct rm_status status;
-    manager_new_voting(&m);
+    make_manager(&m);
     for (uint32_t node = 2; node <= 3; node++) {
         m.life[node] = LIFE(node);
         join(&m, node);
@@ -49,6 +50,16 @@ static int set_up(void **state)
     assert_true(status.leads && status.view.count == 3);
     *state = &m;
     return 0;
+}
+
+static int set_up(void **state)
+{
+    return set_up_with(state, manager_new_voting);
+}
+
+static int set_up_leasing(void **state)
+{
+    return set_up_with(state, manager_new_voting_leasing);
 }
 
 static int tear_down(void **state)
@@ -292,9 +303,203 @@ static void no_stamp_is_given_twice(void **state)
     manager_free(&m);
 }
 
+/* --- the leases of clients: inherit.c --- */
+
+#define TERM    (FAILOVER * 2 / 5)
+#define HORIZON (TERM + TERM / 4)
+
+static uint64_t lease_granted(struct manager *m)
+{
+    struct message renew = {.kind = MESSAGE_RENEW, .session = m->session, .caches = true};
+    manager_give(m, AGENT, &renew);
+    assert_non_null(manager_got(m, AGENT, MESSAGE_RENEWED));
+    return manager_got(m, AGENT, MESSAGE_RENEWED)->lease.left_ns;
+}
+
+/* VI1 */
+static void lease_counts_from_an_answered_heartbeat(void **state)
+{
+    struct manager *m = *state;
+    m->alive[2] = false;
+    manager_pass(m, FAILOVER);
+    assert_true(lease_granted(m) > TERM * 3 / 4); /* one other vote is enough */
+    m->alive[3] = false;
+    manager_pass(m, FAILOVER / 8);
+    assert_in_range(lease_granted(m), 1, TERM - FAILOVER / 8);
+}
+
+static void beat(struct manager *m, uint32_t primary, uint64_t number, uint64_t serial)
+{
+    struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
+                                .number = number,
+                                .serial = serial,
+                                .view = {.number = number, .primary = primary}};
+    for (uint32_t node = 1; node <= 3; node++)
+        view_add(&heartbeat.view, node);
+    memset(m->alive, 0, sizeof m->alive);
+    manager_give(m, primary, &heartbeat);
+}
+
+/* The horizon in its vote for node 3 in view 6, which is asked for after `wait`. */
+static uint64_t horizon_told(struct manager *m, uint64_t wait)
+{
+    manager_pass(m, wait);
+    manager_forget(m);
+    ask_for_vote(m, 3, 6);
+    manager_pass(m, 10 * MS);
+    assert_non_null(manager_got(m, 3, MESSAGE_FLUSHED));
+    assert_int_equal(manager_got(m, 3, MESSAGE_FLUSHED)->err, OK);
+    return manager_got(m, 3, MESSAGE_FLUSHED)->lease.left_ns;
+}
+
+/* VI2 */
+static void vote_tells_of_leases(void **state)
+{
+    beat(*state, 2, 5, 9);
+    assert_in_range(horizon_told(*state, FAILOVER / 8), HORIZON - FAILOVER / 8 - 10 * MS,
+                    HORIZON - FAILOVER / 8);
+}
+
+static void start_assumes_leases(void **state)
+{
+    struct manager *m = *state;
+    memset(m->alive, 0, sizeof m->alive);
+    manager_restart(m);
+    assert_true(horizon_told(m, FAILOVER / 8) >= HORIZON - FAILOVER / 8 - 10 * MS);
+}
+
+static void resignation_ends_the_horizon(void **state)
+{
+    struct message resign = {.kind = MESSAGE_RESIGN, .serial = 10, .count = 3};
+    beat(*state, 2, 5, 9);
+    manager_give(*state, 2, &resign);
+    assert_int_equal(horizon_told(*state, 0), 0);
+}
+
+static void overtaken_resignation_does_not(void **state)
+{
+    struct message resign = {.kind = MESSAGE_RESIGN, .serial = 8, .count = 3};
+    beat(*state, 2, 5, 9);
+    manager_give(*state, 2, &resign);
+    assert_true(horizon_told(*state, 0) >= HORIZON - 10 * MS);
+}
+
+/* Node 3 answers the replica's next request for a vote, or for the word that it would. */
+static void vote_for_it(struct manager *m, bool only_would, uint64_t left_ns)
+{
+    const struct message *asked = NULL;
+    manager_forget(m);
+    for (int i = 0; i < 1000 && !(asked && asked->end == only_would); i++) {
+        manager_pass(m, 5 * MS);
+        asked = manager_got(m, 3, MESSAGE_FLUSH);
+    }
+    assert_true(asked && asked->end == only_would);
+    struct message vote = {.kind = MESSAGE_FLUSHED,
+                           .number = asked->number,
+                           .end = only_would,
+                           .life = LIFE(3),
+                           .lease.left_ns = left_ns};
+    manager_give(m, 3, &vote);
+}
+
+/* VI3: its vote for node 3 knows nothing of a lease that node 2 would rest on this answer. */
+static void candidate_that_voted_backs_no_old_primary(void **state)
+{
+    struct manager *m = *state;
+    beat(m, 2, 5, 9);
+    horizon_told(m, FAILOVER / 8);
+    vote_for_it(m, true, 0);
+    manager_pass(m, 20 * MS); /* its own vote is on the disk */
+    manager_forget(m);
+    beat(m, 2, 5, 10);
+    assert_null(manager_got(m, 2, MESSAGE_HEARD));
+}
+
+/* VI4: node 3 has heard the old primary for longer. */
+static void elected_primary_waits_for_the_leases_of_its_voters(void **state)
+{
+    struct manager *m = *state;
+    struct asked read = {.slot = 0, .serial = 1, .op = look};
+    struct asked change = {.slot = 1, .serial = 1, .op = make};
+    struct message reply;
+    beat(m, 2, 5, 9);
+    manager_pass(m, FAILOVER);
+    vote_for_it(m, true, 0);
+    vote_for_it(m, false, HORIZON);
+    m->alive[3] = true;
+    manager_pass(m, HORIZON / 4);
+    assert_int_equal(manager_do(m, &read, NULL), OK);
+    manager_ask(m, &change);
+    manager_pass(m, HORIZON / 2);
+    assert_false(manager_reply(m, &change, &reply));
+    manager_pass(m, HORIZON / 2);
+    assert_true(manager_reply(m, &change, &reply));
+}
+
+/* VI5 */
+static void old_voters_stay_while_leases_last(void **state)
+{
+    struct manager *m = *state;
+    struct message ask = {.kind = MESSAGE_JOIN,
+                          .last = last_of(m),
+                          .stamp = last_of(m),
+                          .whole = true,
+                          .life = LIFE(4)};
+    uint64_t left = lease_granted(m);
+    m->alive[4] = m->takes[4] = true;
+    m->life[4] = LIFE(4);
+    m->has[4] = last_of(m);
+    manager_give(m, 4, &ask);
+    manager_pass(m, left);
+    assert_int_equal(poll_of(m).before.count, 3);
+    manager_pass(m, HORIZON);
+    assert_int_equal(poll_of(m).before.count, 0);
+    assert_int_equal(poll_of(m).seats.count, 4);
+}
+
+/* clients/prepared.c, Q7: a later primary may have prepared the transaction. */
+static void unconfirmed_primary_informs_nobody(void **state)
+{
+    struct manager *m = *state;
+    static const uint8_t other_volume[16] = {9};
+    struct message inquire = {.kind = MESSAGE_INQUIRE, .serial = 77, .text = {other_volume, 16}};
+    m->alive[2] = m->alive[3] = false;
+    manager_pass(m, FAILOVER / 10);
+    manager_give(m, 5, &inquire);
+    manager_pass(m, 10 * MS);
+    assert_null(manager_got(m, 5, MESSAGE_INFORM));
+    m->alive[3] = true;
+    manager_pass(m, FAILOVER / 10);
+    assert_non_null(manager_got(m, 5, MESSAGE_INFORM));
+    assert_int_equal(manager_got(m, 5, MESSAGE_INFORM)->count, PARTICIPANT_GONE);
+}
+
+/* The session was opened in a view that this primary has not heard of. */
+static void deposed_primary_ends_no_session(void **state)
+{
+    struct manager *m = *state;
+    struct message renew = {.kind = MESSAGE_RENEW, .session = 4242, .number = 99};
+    manager_forget(m);
+    manager_give(m, OTHER, &renew);
+    assert_null(manager_got(m, OTHER, MESSAGE_RENEWED));
+    assert_non_null(manager_got(m, OTHER, MESSAGE_MOVED));
+}
+
+/* A client that answers from its cache sends no requests; its leases need heartbeats. */
+static void renewals_keep_the_primary_awake(void **state)
+{
+    struct manager *m = *state;
+    for (uint64_t passed = 0; passed < 22 * FAILOVER; passed += TERM / 2) {
+        manager_forget(m);
+        assert_true(lease_granted(m) > TERM * 3 / 4);
+        manager_pass(m, TERM / 2);
+    }
+}
+
 int voting_run(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define LEASING(name) cmocka_unit_test_setup_teardown(name, set_up_leasing, tear_down)
+#define TEST(name)    cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(one_disk_of_three_is_not_enough),
         TEST(new_disk_is_not_the_old_one),
@@ -307,6 +512,17 @@ int voting_run(void)
         TEST(other_log_does_not_count),
         TEST(no_vote_while_the_primary_has_a_lease),
         cmocka_unit_test(no_stamp_is_given_twice),
+        LEASING(lease_counts_from_an_answered_heartbeat),
+        LEASING(vote_tells_of_leases),
+        LEASING(start_assumes_leases),
+        LEASING(resignation_ends_the_horizon),
+        LEASING(overtaken_resignation_does_not),
+        LEASING(candidate_that_voted_backs_no_old_primary),
+        LEASING(elected_primary_waits_for_the_leases_of_its_voters),
+        LEASING(old_voters_stay_while_leases_last),
+        LEASING(unconfirmed_primary_informs_nobody),
+        LEASING(deposed_primary_ends_no_session),
+        LEASING(renewals_keep_the_primary_awake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

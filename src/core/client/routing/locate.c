@@ -67,6 +67,12 @@ void locate_serves(struct remote *remote)
 void locate_learn(struct remote *remote, const struct view *view)
 {
     struct route *route = &remote->route;
+    /* Voters come and go within a view, and the relays are chosen from them. */
+    if (route->ops == &route_relay && view->number == route->view.number &&
+        view->primary == route->view.primary && view_sound(view)) {
+        route->view.count = view->count;
+        memcpy(route->view.members, view->members, sizeof view->members);
+    }
     if (view->number <= route->view.number || !view_sound(view))
         return;
     bool same = route->view.number != 0 && route->view.primary == view->primary;

@@ -7,12 +7,20 @@
 #include "core/base/mark.h"
 #include "core/client/routing/locate.h"
 
+/* A session ends when its client is silent, so a renewal without an answer counts, too. */
+static bool renews_in_vain(const struct remote *remote)
+{
+    const struct route *route = &remote->route;
+    return !remote->options.stateless && route->asked_ns > route->heard_ns &&
+           remote_now(remote) - route->asked_ns > 2 * remote->timing.retry;
+}
+
 /* The primary has said nothing since something was asked, whatever it could have said. */
 static bool is_unheard(const struct remote *remote)
 {
     uint64_t heard = remote->route.heard_ns;
     uint64_t since = heard > remote->asked_ns ? heard : remote->asked_ns;
-    return !remote->route.serves ||
+    return !remote->route.serves || renews_in_vain(remote) ||
            (remote->busy && remote_now(remote) - since > 2 * remote->timing.retry);
 }
 
@@ -33,6 +41,8 @@ static uint32_t detour(struct remote *remote)
 static void ask(struct remote *remote, const struct message *question)
 {
     uint32_t other = detour(remote);
+    if (remote->route.asked_ns <= remote->route.heard_ns)
+        remote->route.asked_ns = remote_now(remote);
     remote_say(remote, remote->route.view.primary, question);
     if (other)
         remote_say(remote, other, question);

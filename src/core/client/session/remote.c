@@ -174,13 +174,23 @@ static const struct executor_ops remote_ops = {
     .lock_lost = agent_locks_lost,
 };
 
+/* A session's changes are ordered, so it keeps to one way to the primary. */
+static const struct route_ops *route_of(const struct remote_options *options)
+{
+    if (options->lazy)
+        return &route_near;
+    if (options->any && options->stateless)
+        return &route_any;
+    return options->any || options->stateless ? &route_relay : &route_primary;
+}
+
 enum err remote_new(const struct remote_options *options, struct remote **out)
 {
     uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
     INVARIANT(slot_count <= REMOTE_SLOTS_MAX && options->node_count > 0);
     INVARIANT(!options->caches || !options->stateless);
     INVARIANT(!options->tokens || (options->behind && options->read_one));
-    INVARIANT((!options->any && !options->lazy) || options->stateless);
+    INVARIANT(!options->lazy || options->stateless);
     struct remote *remote = calloc(1, sizeof *remote);
     struct slot *slots = calloc(slot_count, sizeof *slots);
     if (!remote || !slots) {
@@ -194,10 +204,7 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
     remote->env = options->env;
     remote->net = options->net;
     remote->timing = options->timing;
-    remote->route.ops = options->lazy        ? &route_near
-                        : options->any       ? &route_any
-                        : options->stateless ? &route_relay
-                                             : &route_primary;
+    remote->route.ops = route_of(options);
     if (options->lazy) {
         remote->sight = zalloc(sizeof *remote->sight);
         seen_init(remote->sight);

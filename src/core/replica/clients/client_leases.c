@@ -17,7 +17,8 @@
  *       writes and a promise that lasts. Until then it is parked. To the commit of a transaction
  *       its own session is as any other.
  *   H2  A promise ends before the lease of the primary that gave it, whatever the clocks
- *       (primary_backup/primary.c, L3).
+ *       (primary_backup/primary.c, L3). Where replicas vote, it ends before the time that the next
+ *       primary inherits (primary_backup/quorum/inherit.c).
  *   H3  No change is committed before all that is inherited has ended.
  *   H4  A session that was asked for a lease, and has not given it back within F/20, or was not
  *       waited for, is promised nothing until it has.
@@ -53,6 +54,7 @@ static void send_recall(struct clients *c, struct session *session, uint64_t num
     m.serial = c->leases.recalls;
     m.lease.epoch = session->epoch;
     m.inos = inos;
+    m.visit.asker = session->asker;
     if (session->from && m.ino_count)
         send_message(c->group, session->from, &m);
 }
@@ -344,7 +346,7 @@ static bool is_late(const struct clients *c, const struct session *session)
 /* Who gets a promise counts it from when it asked, on a clock that may be slower by a quarter. */
 void client_leases_promise(struct clients *c, struct session *session, struct message_lease *lease)
 {
-    uint64_t now = now_ns(c), left = 0, most = c->timing.lease - c->timing.failover / LATE;
+    uint64_t now = now_ns(c), left = 0, most = c->timing.lease - c->timing.lease / 8;
     lease->epoch = session->epoch;
     if (serves(c) && !c->group->stopping &&
         (!c->group->yields || MUTANT(hand_over_within_promises)))
@@ -355,6 +357,7 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
     if (is_late(c, session) && !MUTANT(promise_while_recalled))
         left = 0;
     lease->left_ns = left;
+    c->leases.extended += now < session->promised_until;
     if (left && now + left + left / 4 > session->promised_until)
         session->promised_until = now + left + left / 4;
     if (session->promised_until > c->leases.until)
@@ -373,6 +376,17 @@ void clients_inherit_leases_for(struct clients *c, uint64_t left_ns)
     uint64_t until = now_ns(c) + left_ns + left_ns / 4;
     if (until < c->leases.inherited_until)
         c->leases.inherited_until = until;
+}
+
+void clients_inherit_leases_until(struct clients *c, uint64_t until_ns)
+{
+    INVARIANT(!leads(c));
+    c->leases.inherited_until = until_ns;
+}
+
+uint64_t clients_leases_extended(const struct clients *c)
+{
+    return c->leases.extended;
 }
 
 /* --- time --- */

@@ -32,6 +32,7 @@ struct client_leases {
     struct session *due;      /* to be sent a recall */
     bool crowded;             /* the table was full */
     uint64_t recalled, made;  /* since start: inodes asked back; leases given */
+    uint64_t extended;        /* since start: promises that were renewed while they lasted */
     struct {
         uint64_t ino, until;
     } resting[RESTING];

@@ -160,7 +160,7 @@ void clients_let_go(struct clients *c)
 static bool says_who(enum message_kind kind)
 {
     return kind == MESSAGE_CLOSE || kind == MESSAGE_RENEW || kind == MESSAGE_REQUEST ||
-           kind == MESSAGE_HELD || kind == MESSAGE_CLAIMED;
+           kind == MESSAGE_HELD || kind == MESSAGE_CLAIMED || kind == MESSAGE_RECALLED;
 }
 
 static void opens(struct clients *c, uint32_t from, const struct message *m)

@@ -22,8 +22,8 @@ struct cache_hint_ops;
 struct clients_options {
     struct group *group; /* all of these outlive it */
     struct store *store;
-    struct replica *replica; /* the executor */
-    const struct timing *timing;
+    struct replica *replica;          /* the executor */
+    const struct timing *timing;      /* copied */
     const struct rm_options *manager; /* env, registry, contract and limits are copied */
     /* What the scheme adds (extension.h); each may be NULL. */
     const struct hosting_ops *host;
@@ -76,6 +76,10 @@ uint64_t clients_leased_until(const struct clients *c);
 void clients_inherit_leases(struct clients *c);
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns);
 void clients_inherit_no_leases(struct clients *c);
+/* Those of all earlier primaries end exactly then, on the monotonic clock. */
+void clients_inherit_leases_until(struct clients *c, uint64_t until_ns);
+/* How often leases were extended before they had expired, since start: clients are at work. */
+uint64_t clients_leases_extended(const struct clients *c);
 
 /* Whose bytes are being committed: a write, as its client has it under way. */
 struct author {

@@ -22,6 +22,7 @@
  *       come is asked for: of the other participants, by the rule of the protocol.
  *   Q6  Who is asked, and has not prepared, has promised nothing; when the client is not heard of
  *       any more, the transaction ends here, and then the answer is that it is gone: for ever.
+ *   Q7  That answer is a read: it leaves when no later primary can have prepared the transaction.
  */
 #include "core/replica/clients/prepared.h"
 
@@ -382,15 +383,30 @@ static enum participant_state state_here(struct clients *c, uint64_t txn)
     return one || transaction_lives(c, txn) ? PARTICIPANT_WORKING : PARTICIPANT_GONE; /* Q6 */
 }
 
+/* The call's operation has the volume that asked, and the state that was read for it. */
+static void inform(struct call *call)
+{
+    struct clients *c = call->clients;
+    const struct fs_op *op = &call->request.op;
+    struct message answer = {.kind = MESSAGE_INFORM, .serial = call->serial, .count = op->flags};
+    INVARIANT(serves(c) && op->value.len == sizeof answer.volume); /* Q7 */
+    memcpy(answer.volume, op->value.data, sizeof answer.volume);
+    answer.text = (struct bytes){c->group->identity.uuid, sizeof c->group->identity.uuid};
+    send_message(c->group, call->from, &answer);
+}
+
 void prepared_asked(struct clients *c, uint32_t from, const struct message *m)
 {
-    struct message answer = {.kind = MESSAGE_INFORM, .serial = m->serial};
-    if (!serves(c) || m->text.len != sizeof answer.volume)
+    if (!serves(c) || m->text.len != sizeof m->volume || c->call_count >= CALLS_MAX)
         return;
-    memcpy(answer.volume, m->text.data, sizeof answer.volume);
-    answer.text = (struct bytes){c->group->identity.uuid, sizeof c->group->identity.uuid};
-    answer.count = (uint32_t)state_here(c, m->serial);
-    send_message(c->group, from, &answer);
+    struct call *call = call_take(c);
+    struct fs_op *op = &call->request.op;
+    op->value = (struct bytes){arena_copy(&call->reply, m->text.data, m->text.len), m->text.len};
+    op->flags = (uint32_t)state_here(c, m->serial);
+    call->from = from;
+    call->serial = m->serial;
+    call->finished = inform;
+    call_wait(call, MUTANT(deposed_primary_informs) ? STAMP_ZERO : c->group->committed);
 }
 
 static void go_by_protocol(struct prepared *one)

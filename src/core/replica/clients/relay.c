@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * relay.c: what a client says to any replica reaches the primary, where replicas remember nothing
- * of clients. So it is enough that a machine reaches one of them.
+ * of clients, or vote. So it is enough that a machine reaches one of them.
  *
  * Law
  *   Z9  A backup passes on what a client says, with the client's number (`asker`), to a primary
@@ -33,7 +33,8 @@ bool relay_passes(struct clients *c, uint32_t from, const struct message *m)
 static bool is_answer(enum message_kind kind)
 {
     return kind == MESSAGE_REPLY || kind == MESSAGE_RENEWED || kind == MESSAGE_MOVED ||
-           kind == MESSAGE_HOLDS || kind == MESSAGE_CLAIM || kind == MESSAGE_GRANTED;
+           kind == MESSAGE_HOLDS || kind == MESSAGE_CLAIM || kind == MESSAGE_GRANTED ||
+           kind == MESSAGE_OPENED || kind == MESSAGE_RECALL;
 }
 
 bool clients_pass_answer(struct clients *c, const struct message *m)

@@ -3,6 +3,7 @@
  * stateful.c: replicas that remember their clients, `server = stateful`. Each client has a session,
  * and that is part of the volume. The law is in session.c, that of its locks in locks.c.
  */
+#include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
 
 static enum err found(struct clients *c)
@@ -16,6 +17,18 @@ static uint64_t silence(const struct timing *timing)
     return timing->silence;
 }
 
+/* Where replicas vote, a client needs to reach only one of them: relay.c. */
+static bool is_relayed(struct clients *c, uint32_t from, const struct message *m)
+{
+    return contract_traits(&c->contract)->quorum && relay_passes(c, from, m);
+}
+
+static void astray(struct clients *c, uint32_t from, const struct message *m)
+{
+    if (!is_relayed(c, from, m))
+        clients_moved(c, from, m);
+}
+
 /* --- a session begins and ends: records of their own --- */
 
 static void answer_open(struct call *call)
@@ -23,6 +36,7 @@ static void answer_open(struct call *call)
     struct clients *c = call->clients;
     struct message answer = session_answer(c, MESSAGE_OPENED, call->session, call->serial);
     const struct session *session = session_find(c, call->session);
+    answer.visit.asker = call->asker;
     if (session) {
         answer.behind.from = session->write_back.ino_from;
         answer.behind.to = session->write_back.ino_to;
@@ -38,6 +52,7 @@ static void answer_when_committed(struct clients *c, uint32_t from, uint64_t id,
     call->session = id;
     call->serial = m->serial;
     call->from = from;
+    call->asker = m->visit.asker;
     call->change = call->durable = true;
     call->finished = answer_open;
     call_wait(call, store_last_stamp(c->store));
@@ -46,7 +61,7 @@ static void answer_when_committed(struct clients *c, uint32_t from, uint64_t id,
 static void open(struct clients *c, uint32_t from, const struct message *m)
 {
     if (!serves(c) || !has_least(c) || is_draining(c) || c->group->stopping) {
-        clients_moved(c, from, m);
+        astray(c, from, m);
         return;
     }
     /* Who asks again, maybe another primary, is given the same. */
@@ -57,6 +72,7 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
     }
     struct message refused = message_new(c->group, MESSAGE_OPENED);
     refused.serial = m->serial;
+    refused.visit.asker = m->visit.asker;
     refused.err = c->session_count >= SESSIONS_MAX ? ERR_LIMIT : ERR_AGAIN; /* it asks again */
     if (c->session_count >= SESSIONS_MAX || !store_has_room(c->store)) {
         send_message(c->group, from, &refused);
@@ -126,7 +142,8 @@ static void tick(struct clients *c)
 /* Who renews or asks for something is told that its session is gone. */
 static bool hears(struct clients *c, uint32_t from, const struct message *m)
 {
-    (void)from;
+    if (m->kind != MESSAGE_REQUEST && is_relayed(c, from, m))
+        return false;
     return m->kind == MESSAGE_RENEW || m->kind == MESSAGE_REQUEST || session_find(c, m->session);
 }
 
@@ -135,12 +152,14 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
     struct session *session = session_find(c, m->session);
     if (session && leads(c)) /* it is there, whatever we can do for it */
         session_heard(c, session, from, m);
-    if (!serves(c)) {
+    /* A primary that does not know yet that it was deposed lacks the sessions of later views. */
+    if (!serves(c) || (!session && m->number > c->group->view.number)) {
         clients_moved(c, from, m);
         return;
     }
     struct message answer = session_answer(c, MESSAGE_RENEWED, m->session, m->serial);
     answer.err = session ? OK : ERR_SESSION;
+    answer.visit.asker = m->visit.asker;
     if (session) {
         if (m->caches)
             client_leases_promise(c, session, &answer.lease);
@@ -270,7 +289,7 @@ static void ask_holders(struct clients *c)
     {
         session->held = MUTANT(orphan_holders_not_asked);
         if (session->from)
-            orphans_ask(c, session->from, session->id, 0);
+            orphans_ask(c, session->from, session->id, session->asker);
     }
 }
 
@@ -290,7 +309,7 @@ const struct server_ops server_stateful = {
     .silence = silence,
     .open = open,
     .hears = hears,
-    .astray = clients_moved,
+    .astray = astray,
     .request = request,
     .renew = renew,
     .end = end,

@@ -174,6 +174,8 @@ bool write_back_may_make(struct clients *c, const struct session *session, uint6
 static void note_link(struct clients *c, struct session *session)
 {
     struct write_back *w = &session->write_back;
+    if (session->asker)
+        return; /* the connection is a replica's, on which data always moves */
     struct net_flow flow = net_flow_of(c->group->net, session->from);
     if (w->owes && w->moved != flow.arrived + flow.received)
         w->progressed = now_ns(c);

@@ -50,6 +50,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/replica/primary_backup/active/aftermath.h"
 #include "core/replica/primary_backup/active/hosted.h"
@@ -384,11 +385,12 @@ static void lost(struct replica_manager *rm, uint32_t node)
 
 static struct clients *make_clients(struct primary *p, const struct rm_options *options)
 {
+    struct timing timing = contract_session_timing(&p->contract);
     return clients_new(&(struct clients_options){
         .group = &p->group,
         .store = p->store,
         .replica = p->replica,
-        .timing = &p->timing,
+        .timing = &timing,
         .manager = options,
         .host = contract_certifies(&p->contract) ? &hosted_ops : NULL,
         .cache_hints = contract_reads_alone(&p->contract) ? &aftermath_ops : NULL});

@@ -88,6 +88,7 @@ static void elected(struct primary *p)
         return;
     }
     tell(&p->group, "%s, by votes", view_print(&p->group.view, text, sizeof text));
+    inherit_reign(p);
     become_primary(p);
     poll_mark_witnesses(p);
 }
@@ -165,6 +166,7 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
         !MUTANT(elected_with_less))
         return; /* VE2: it is asked again when its records have come */
     peer->flushed = true;
+    inherit_vote_came(p, m);
     go_on(p);
 }
 
@@ -207,6 +209,7 @@ static void answer(struct primary *p, uint32_t to, const struct message *asked)
     m.serial = here.view;
     m.last = here.last;
     m.life = p->votes->life;
+    inherit_tell(p, &m);
     /* Whoever has more than can be given stands itself. */
     if (tip_compare(here, (struct tip){asked->serial, asked->last}) > 0 && may_stand(p) &&
         !send_behind(p, to, asked->last, asked->number)) {
@@ -261,6 +264,7 @@ void election_asked(struct primary *p, uint32_t from, const struct message *m)
         refuse(p, from, m);
         return;
     }
+    v->inherit.voted_in = m->number;
     if (p->part == PART_PRIMARY)
         become_follower(p, true);
     p->part = poll_has_us(p) && may_stand(p) ? PART_BACKUP : PART_JOINING;

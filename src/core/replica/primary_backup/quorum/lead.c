@@ -18,12 +18,6 @@ bool lead_serves(const struct primary *p)
     return p->part == PART_PRIMARY && p->settled && !p->group.yielded && !p->broken;
 }
 
-uint64_t lead_serves_for(const struct primary *p)
-{
-    (void)p; /* another may be elected at any time */
-    return 0;
-}
-
 static struct stamp last_agreed(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
@@ -47,11 +41,17 @@ static bool has_lease(const struct primary *p)
            MUTANT(reads_unconfirmed);
 }
 
+/* Another may be elected meanwhile, and waits that long before it changes anything. */
+uint64_t lead_serves_for(const struct primary *p)
+{
+    return inherit_may_grant(p, poll_reach(p, last_agreed, seats_hold).time);
+}
+
 /* Nobody has asked for anything for a while: nobody would notice at once that it is gone. */
 static bool is_quiet(struct primary *p, uint64_t now)
 {
     struct votes *v = p->votes;
-    uint64_t requests = clients_requests(p->clients);
+    uint64_t requests = clients_requests(p->clients) + clients_leases_extended(p->clients);
     if (requests != v->requests || !v->busy_at)
         v->busy_at = now;
     v->requests = requests;
@@ -77,6 +77,7 @@ void lead_pass(struct primary *p, uint32_t to)
     struct message m = message_new(&p->group, MESSAGE_RESIGN);
     p->votes->passed_at = now_ns(p);
     m.count = to;
+    inherit_tell(p, &m);
     for (uint32_t i = 0; i < p->peer_count; i++)
         send_message(&p->group, p->peers[i].node, &m);
 }

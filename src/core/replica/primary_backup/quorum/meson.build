@@ -1,5 +1,6 @@
 core_sources += files(
   'election.c',
+  'inherit.c',
   'lead.c',
   'poll.c',
   'rescue.c',

@@ -332,6 +332,10 @@ void poll_tick(struct primary *p)
     bool changes = !v->poll.before.count && next_seats(p, &next);
     if (!v->poll.before.count && !changes)
         return;
+    if (changes)
+        inherit_joint_begins(p);
+    else if (inherit_joint_lasts(p))
+        return;
     if (!changes && !seats_find(&v->poll.seats, p->self)) {
         leave(p);
         return;

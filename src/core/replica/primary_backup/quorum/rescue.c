@@ -49,5 +49,6 @@ void rescue_tick(struct primary *p)
     INVARIANT(poll_has_us(p) && v->promise.view == v->poll.view); /* VR1 */
     tell(&p->group,
          "this replica goes on alone, as was asked for: changes that only others had are lost");
+    inherit_reign(p);
     become_primary(p);
 }

@@ -6,7 +6,8 @@
  * `replicate = primary`. But nobody has to agree that a replica has failed. What replicas with W
  * votes have on their disks is committed, whoever else is away, slow or cut off; and the primary is
  * whoever the others have chosen last, without a registry. Nobody is chosen before the others have
- * missed the primary for longer than its lease lasts, so nobody waits for that.
+ * missed the primary for longer than its lease lasts, so nobody waits for that. The leases of
+ * clients last longer: inherit.c.
  *
  * Definitions
  *   view    {number, primary, all who vote}; elections number them
@@ -91,6 +92,7 @@ static void begin(struct primary *p)
     witness_load(p);
     promise_follow(&v->promise, v->poll.view);
     v->held_until = now_ns(p) + p->timing.lease;
+    inherit_begin(p);
     if (!p->group.whole || !poll_has_us(p))
         return; /* the registry says whom to ask */
     p->group.view = poll_view(p, v->poll.view, v->poll.primary);
@@ -117,7 +119,9 @@ static void found(struct primary *p, const struct view *view)
     p->group.view = *view;
     promise_follow(&p->votes->promise, view->number);
     if (poll_found(p) != OK)
-        return; /* the next start tries again */
+        return;                    /* the next start tries again */
+    p->votes->inherit.horizon = 0; /* there was no primary before */
+    inherit_reign(p);
     become_primary(p);
 }
 
@@ -152,7 +156,7 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
     struct votes *v = p->votes;
     poll_load(p); /* the voters may be others by now */
     if (m->view.number < v->promise.view && m->view.number >= p->group.view.number &&
-        !(p->part == PART_CANDIDATE && v->promised)) {
+        !(p->part == PART_CANDIDATE && v->promised && inherit_may_answer(p, m))) {
         /* It has promised more than that to somebody who was not elected: the primary needs a later
          * view. */
         struct message refusal = message_new(&p->group, MESSAGE_FLUSHED);
@@ -184,6 +188,7 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
         p->part = PART_BACKUP;
     }
     v->held_until = now_ns(p) + p->timing.lease;
+    inherit_answers(p, m);
     follow_answer(p, from, m);
 }
 
@@ -335,8 +340,10 @@ static void wanted(struct primary *p)
 static void hears(struct primary *p, uint32_t from, const struct message *m)
 {
     if (m->kind == MESSAGE_RESIGN && from == p->group.view.primary &&
-        m->number == p->group.view.number)
+        m->number == p->group.view.number) {
         p->votes->held_until = 0;
+        inherit_resigned(p, m);
+    }
     bool answers = m->kind == MESSAGE_REPLY || m->kind == MESSAGE_RENEWED;
     if (answers && p->part == PART_BACKUP && from == p->group.view.primary &&
         m->number == p->group.view.number)
@@ -380,12 +387,21 @@ static void tick(struct primary *p)
         view_tick(p); /* what the registry said could not be noted */
 }
 
+/* What its sender says of leases may be of a view before the last: only votes tell (VI4). */
+static void taken_over(struct primary *p, uint32_t from, const struct message *m)
+{
+    (void)from;
+    if (view_sound(&m->view))
+        learn(p, &m->view, 0);
+}
+
 static void (*const handlers[])(struct primary *p, uint32_t from, const struct message *m) = {
     [MESSAGE_HEARTBEAT] = heartbeat_came,
     [MESSAGE_HEARD] = lead_heard,
     [MESSAGE_FLUSH] = election_asked,
     [MESSAGE_FLUSHED] = answered,
     [MESSAGE_JOIN] = joins,
+    [MESSAGE_TAKE_OVER] = taken_over,
 };
 
 static bool deliver(struct primary *p, uint32_t from, const struct message *m)

@@ -23,12 +23,22 @@ struct poll {
     struct stamp at;     /* the record that says so */
 };
 
+/* The leases of clients that may be in force: see inherit.c. */
+struct inherit {
+    uint64_t horizon;
+    uint64_t view, serial; /* of the newest heartbeat that was answered */
+    uint64_t voted_in;     /* the latest view in which it may have voted for another */
+    uint64_t joint_until;  /* as primary: VI5 */
+};
+
 struct votes {
     struct primary *primary;
     struct promise promise; /* on the disk here, in the note */
     uint64_t life;          /* of this store, likewise */
     struct poll poll;       /* as the log here has it */
     struct stamp begun;     /* the first record of `poll.view`, as far as it is known */
+
+    struct inherit inherit;
 
     /* see rescue.c */
     uint64_t lapse;      /* the latest that was heard of; 0: none */
@@ -116,6 +126,23 @@ struct view poll_view(const struct primary *p, uint64_t number, uint32_t primary
 /* What those with enough votes have reached; in both sets, while there are two. */
 struct stamp poll_reach(const struct primary *p, poll_held *held, poll_need *need);
 void poll_tick(struct primary *p); /* as primary: replicas come and go */
+
+/* --- inherit.c: the leases of clients --- */
+
+void inherit_begin(struct primary *p); /* at the start, when the promise has been read */
+bool inherit_may_answer(const struct primary *p, const struct message *heartbeat);
+void inherit_answers(struct primary *p, const struct message *heartbeat);
+/* Puts the horizon into a vote or a resignation / takes it from there. */
+void inherit_tell(const struct primary *p, struct message *m);
+void inherit_vote_came(struct primary *p, const struct message *vote);
+void inherit_resigned(struct primary *p, const struct message *resign);
+void inherit_reign(struct primary *p); /* it is about to be the primary */
+/* As primary: how long a lease may last from now, if a hold set has answered the heartbeat that was
+ * sent at `held`. */
+uint64_t inherit_may_grant(const struct primary *p, uint64_t held);
+/* As primary: two sets of voters decide from now on / still have to. */
+void inherit_joint_begins(struct primary *p);
+bool inherit_joint_lasts(const struct primary *p);
 
 /* --- rescue.c --- */
 
