@@ -43,7 +43,7 @@ All presets but *local* and *strong* are experimental.
 	primary-backup; linearisable, with client caches. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
 
 *mirror*
-	quorum consensus of two replicas and a witness. Its values: replicate=quorum, replicas=3, witness=1, least=1, read=quorum(2), write=quorum(2), share=unix, access=remote, failover=500ms, replace=10m, versions=none, server=stateless, mount=explicit, durable=answered
+	quorum consensus of two replicas and a witness. Its values: replicate=quorum, replicas=3, witness=1, least=1, read=quorum(2), write=quorum(2), share=unix, access=cache, cache=write-through+invalidate, failover=500ms, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
 
 *fast-read*
 	read-one/write-all: every replica answers reads. Its values: replicate=write-all, replicas=3, least=3, read=one, write=all, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
@@ -372,8 +372,8 @@ For *gossip* and *bayou* only. It changes the messages that replicas send, but n
 
 The sections above describe *primary*. The other schemes are experimental, and differ as follows.
 
-- *quorum*: clients cache nothing (*access = remote*, *server = stateless*, *share = unix*), so reads are slower, and there
-  are no transactions. Nobody waits for a dead or slow replica while the others have enough votes, unless it was the primary.
+- *quorum*: caches and transactions are as with *primary*, but *cache* is *write-through+invalidate* unless you choose
+  another. Nobody waits for a dead or slow replica while the others have enough votes, unless it was the primary.
 - *write-all*, *available*, *virtual-partition*: *read* is *one*, and a machine with a replica reads large files from its own
   disk, or everything with *access = remote*. A write needs all replicas with *write-all*, all reachable ones and a majority
   with *virtual-partition*, and all reachable ones with *available*. *least* follows from that, and can be raised with the

@@ -40,7 +40,7 @@ FUSE. A crash leaves a prefix of the operations that reached PactFS.
 On a *strong* volume, *fsync*(2) returns when all earlier changes of that mount are on the disks of all members of the view. With
 _cache = write-through+invalidate_ every change waits for those disks.
 
-On a *mirror* volume, every change returns when a write quorum has it on disk.
+On a *mirror* volume, every change returns when a write quorum has it on disk. With _cache = write-back_ that holds for *fsync*.
 
 *pactfs explain* prints the guarantees of any volume.
 

@@ -165,7 +165,7 @@ class Cell(volume.Case):
             file.write('preset = strong\n\nread = quorum\n')
         create('work', '--contract', path, says=['line 3', "'read = primary'"])
         create('work', 'replicate=quorum', 'write=quorum(1)', says=["'write = quorum(2)'"])
-        create('work', '--contract', 'mirror', 'access=cache', says=["'access = remote'"])
+        create('work', '--contract', 'mirror', 'server=stateless', 'access=cache', says=["'access = remote'"])
         create('work', '--contract', 'miror', says=["did you mean 'mirror'"])
         with open(path, 'w', encoding='utf-8') as file:
             file.write('preset = strong\nreplicas = 5\n')

@@ -33,8 +33,6 @@ static const struct contract presets[PRESETS] = {
     [PRESET_MIRROR] = {.preset = PRESET_MIRROR,
                        .replicate = REPLICATE_QUORUM,
                        .read = READ_QUORUM,
-                       .access = ACCESS_REMOTE,
-                       .server = SERVER_STATELESS,
                        .replicas = 3,
                        .witnesses = 1,
                        .least = 1,
@@ -125,6 +123,9 @@ uint32_t contract_since(const struct contract *contract)
     if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
     if (contract->page_cache)
+        return 3;
+    if (contract->replicate == REPLICATE_QUORUM &&
+        (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
         return 3;
     return new ? 2 : 1;
 }

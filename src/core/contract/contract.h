@@ -126,7 +126,7 @@ struct contract {
     enum contract_durable durable; /* of several copies */
     enum contract_mount mount;     /* likewise */
     enum contract_guests guests;   /* likewise */
-    bool page_cache;               /* REPLICATE_PRIMARY, with leases and SHARE_UNIX */
+    bool page_cache;               /* REPLICATE_PRIMARY or _QUORUM, with leases and SHARE_UNIX */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
     uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */

@@ -11,21 +11,23 @@
 
 #include "core/base/assert.h"
 #include "core/contract/duration.h"
+#include "core/contract/sessions.h"
 #include "core/membership/view.h"
 
 struct times {
     char failover[DURATION_TEXT_MAX], lease[DURATION_TEXT_MAX], suspect[DURATION_TEXT_MAX];
-    char silence[DURATION_TEXT_MAX];
+    char silence[DURATION_TEXT_MAX], recall[DURATION_TEXT_MAX];
 };
 
 static struct times times_of(const struct contract *c)
 {
     struct times t;
-    struct timing timing = timing_of(c->failover_ns);
+    struct timing timing = contract_session_timing(c);
     rounded(timing.failover, t.failover);
     rounded(timing.lease, t.lease);
     rounded(timing.suspect, t.suspect);
     rounded(timing.silence, t.silence);
+    rounded(timing.lease + timing.lease / 4, t.recall);
     return t;
 }
 
@@ -37,7 +39,7 @@ static bool is_seen_at_once(const struct contract *c)
 /* What is read, wherever that is. */
 static bool is_newest(const struct contract *c)
 {
-    return c->read == READ_PRIMARY || contract_reads_here(c);
+    return c->read == READ_PRIMARY || c->read == READ_QUORUM || contract_reads_here(c);
 }
 
 /* Of replicas that each apply all changes. */
@@ -79,6 +81,8 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
                "linearisable. Any replica answers it from its own copy (read = one). A machine "
                "that has one reads large files there, and with access = remote everything.");
         say(s, "A replica does so only under a lease from the primary, which lasts %s.", t->lease);
+    } else if (c->read == READ_QUORUM) {
+        explain_quorum_reads(s, c);
     } else if (c->read == READ_PRIMARY) {
         say(s, "A read returns the latest write, whichever machine made it: operations are "
                "linearisable (read = primary).");
@@ -143,7 +147,7 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
             "Each client caches names, attributes and small files under leases. A change by "
             "another machine waits until these are called back (access = %s). A machine that "
             "does not answer is waited for until its lease has ended, for %s at most.",
-            c->access == ACCESS_CACHE ? "cache" : "whole-file", t->suspect);
+            c->access == ACCESS_CACHE ? "cache" : "whole-file", t->recall);
     if (c->page_cache)
         say(s, "From Linux 6.6 on, the kernel caches the contents of files that are opened "
                "read-only and have not changed for 2s (page-cache = on). No read that begins after "
@@ -169,7 +173,13 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
     say_joint(s, c);
 }
 
-static void say_written_back(struct speaker *s, const struct contract *c, const struct times *t)
+void explain_clients(struct speaker *s, const struct contract *c)
+{
+    struct times t = times_of(c);
+    say_see(s, c, &t);
+}
+
+static void say_written_back(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_DURABLE;
     say(s,
@@ -178,6 +188,12 @@ static void say_written_back(struct speaker *s, const struct contract *c, const 
         "(least = %u). Other calls may return before (cache = write-back): what they changed "
         "follows at once, in their order, 16 MiB at most.",
         c->replicas, c->least, c->least);
+    explain_write_back_loss(s, c);
+}
+
+void explain_write_back_loss(struct speaker *s, const struct contract *c)
+{
+    struct times t = times_of(c);
     if (contract_has_tokens(c))
         say(s, "A machine that wants to change what another has changed waits until that one has "
                "written it back; a reader does not wait.");
@@ -188,7 +204,7 @@ static void say_written_back(struct speaker *s, const struct contract *c, const 
         "If the machine that mounts the volume crashes, or is partitioned for longer than %s while "
         "others want what it has changed%s, the last of its changes without fsync are lost; the "
         "next fsync there says so.",
-        t->suspect, c->apart ? " and it has not hoarded the volume" : "");
+        t.suspect, c->apart ? " and it has not hoarded the volume" : "");
 }
 
 static void say_synced(struct speaker *s, const struct contract *c)
@@ -215,11 +231,11 @@ static void say_answered(struct speaker *s, const struct contract *c)
            "before, they may be in the memory of that machine alone.");
 }
 
-static void say_durable(struct speaker *s, const struct contract *c, const struct times *t)
+static void say_durable(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_DURABLE;
     if (c->cache == CACHE_WRITE_BACK) {
-        say_written_back(s, c, t);
+        say_written_back(s, c);
         return;
     }
     if (!is_seen_at_once(c))
@@ -367,7 +383,7 @@ void explain_primary(struct speaker *s, const struct contract *contract,
     /* These sentences are true of this contract only. */
     INVARIANT(contract->replicas >= 2);
     say_see(s, contract, &t);
-    say_durable(s, contract, &t);
+    say_durable(s, contract);
     explain_crash(s, contract);
     say_loss(s, contract, &t);
     say_partition(s, contract, &t, state);
@@ -376,11 +392,8 @@ void explain_primary(struct speaker *s, const struct contract *contract,
     say_now(s, contract, state);
 }
 
-void explain_primary_brief(struct speaker *s, const struct contract *contract,
-                           const struct explain_state *state)
+void explain_clients_brief(struct speaker *s, const struct contract *contract)
 {
-    (void)state;
-    struct times t = times_of(contract);
     char expire[DURATION_TEXT_MAX];
     s->topic = EXPLAIN_SEE;
     if (!is_seen_at_once(contract))
@@ -395,6 +408,14 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
         say(s, "A read returns the latest write, whichever machine made it.");
     else
         say(s, "All machines see writes in one order, each its own at once (read = one).");
+}
+
+void explain_primary_brief(struct speaker *s, const struct contract *contract,
+                           const struct explain_state *state)
+{
+    (void)state;
+    struct times t = times_of(contract);
+    explain_clients_brief(s, contract);
     s->topic = EXPLAIN_DURABLE;
     if (contract->cache == CACHE_WRITE_BACK || contract->durable == DURABLE_SYNCED)
         say(s, "What was synced is on the disks of all members of the view, at least %u of %u.",

@@ -28,6 +28,13 @@ void explain_primary(struct speaker *s, const struct contract *contract,
 void explain_primary_brief(struct speaker *s, const struct contract *contract,
                            const struct explain_state *state);
 
+/* What clients get from a primary, however it was chosen: reads, caches, locks and transactions;
+ * the same in one sentence; what write-back risks. */
+void explain_clients(struct speaker *s, const struct contract *c);
+void explain_clients_brief(struct speaker *s, const struct contract *contract);
+void explain_write_back_loss(struct speaker *s, const struct contract *c);
+void explain_quorum_reads(struct speaker *s, const struct contract *c);
+
 void explain_quorum(struct speaker *s, const struct contract *contract,
                     const struct explain_state *state);
 void explain_quorum_brief(struct speaker *s, const struct contract *contract,

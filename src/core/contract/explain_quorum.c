@@ -6,6 +6,7 @@
 #include "core/contract/explain_private.h"
 
 #include "core/base/assert.h"
+#include "core/contract/sessions.h"
 #include "core/contract/votes.h"
 
 struct quorum_counts quorum_counts_of(const struct contract *c)
@@ -20,32 +21,43 @@ struct quorum_counts quorum_counts_of(const struct contract *c)
     return n;
 }
 
-static void say_see(struct speaker *s, const struct contract *c, const struct quorum_counts *n)
+void explain_quorum_reads(struct speaker *s, const struct contract *c)
 {
-    s->topic = EXPLAIN_SEE;
     say(s, "A read returns the latest write, whichever machine made it: operations are "
            "linearisable.");
     say(s,
         "A write needs %u of %u votes (write = quorum(%u)), and each read asks for %u (read = "
         "quorum(%u)): so the quorums overlap, and a read always sees the latest write.",
-        c->write_votes, n->votes, c->write_votes, c->read_votes, c->read_votes);
-    say(s, "That adds a round trip to the latency of each read, and clients cache nothing (access "
-           "= remote). Where reads have to be fast, and a pause when a machine fails does no harm, "
-           "preset strong is better.");
-    explain_operations(s, c);
-    explain_stateless(s, c);
+        c->write_votes, contract_votes(c), c->write_votes, c->read_votes, c->read_votes);
+    if (c->access == ACCESS_REMOTE)
+        say(s, "Clients cache nothing (access = remote), so each read takes a round trip.");
 }
 
 static void say_durable(struct speaker *s, const struct contract *c, const struct quorum_counts *n)
 {
+    bool at_fsync = c->cache == CACHE_WRITE_BACK;
+    bool at_close = c->share == SHARE_SESSION || c->share == SHARE_TRANSACTION;
     s->topic = EXPLAIN_DURABLE;
     say(s,
-        "When a call that changes something returns (write, create, rename, remove and all "
-        "others, not only fsync), replicas with %u of %u votes have it on their disks, and the "
-        "data is on %u %s at least (least = %u). The others follow.",
-        c->write_votes, n->votes, n->disks, plural(n->disks, "disk", "disks"), c->least);
-    say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync on; "
-           "before, they may be in the memory of that machine alone.");
+        "When %s, replicas with %u of %u votes have %s on their disks, and the data is on %u %s at "
+        "least (least = %u). The others follow.",
+        at_fsync   ? "fsync returns"
+        : at_close ? "close or fsync returns"
+                   : "a call that changes something returns (write, create, rename, remove and all "
+                     "others, not only fsync)",
+        c->write_votes, n->votes,
+        at_fsync   ? "all earlier changes of that mount"
+        : at_close ? "the file"
+                   : "it",
+        n->disks, plural(n->disks, "disk", "disks"), c->least);
+    if (at_fsync) {
+        say(s, "Other calls may return before (cache = write-back): their changes follow at once, "
+               "in order, 16 MiB at most.");
+        explain_write_back_loss(s, c);
+    } else if (!at_close) {
+        say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync "
+               "on; before, they may be in the memory of that machine alone.");
+    }
 }
 
 static void say_witness(struct speaker *s, const struct contract *c)
@@ -96,6 +108,11 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct q
             "There are replicas without which calls wait until they are back: the others have too "
             "few votes, or too few replicas with data (least = %u).",
             c->least);
+    if (c->cache == CACHE_WRITE_BACK)
+        say(s,
+            "If a client with write-back fails together with the primary, the others wait for it "
+            "for another %s.",
+            rounded(contract_session_timing(c).failover / 4, failover));
     say_disks(s, n);
     explain_care(s, c);
 }
@@ -111,6 +128,9 @@ static void say_partition(struct speaker *s, const struct contract *c,
     explain_patience(s, state);
     say(s, "That needs no registry: while it is unreachable, only the placement of replicas cannot "
            "change.");
+    if (c->server == SERVER_STATEFUL)
+        say(s, "A transaction over several volumes whose client fails during the commit blocks its "
+               "files until the registry is reachable.");
     say(s, "A replica that comes back, after however long, is brought up to date by the others "
            "while calls continue, without an administrator.");
 }
@@ -145,9 +165,8 @@ void explain_quorum(struct speaker *s, const struct contract *contract,
                     const struct explain_state *state)
 {
     struct quorum_counts n = quorum_counts_of(contract);
-    /* These sentences are true of this contract only. */
-    INVARIANT(contract->share == SHARE_UNIX && contract->access == ACCESS_REMOTE);
-    say_see(s, contract, &n);
+    INVARIANT(contract->read == READ_QUORUM);
+    explain_clients(s, contract);
     say_durable(s, contract, &n);
     explain_crash(s, contract);
     say_loss(s, contract, &n);
@@ -162,11 +181,11 @@ void explain_quorum_brief(struct speaker *s, const struct contract *contract,
 {
     struct quorum_counts n = quorum_counts_of(contract);
     (void)state;
-    s->topic = EXPLAIN_SEE;
-    say(s, "A read returns the latest write, whichever machine made it.");
+    explain_clients_brief(s, contract);
     s->topic = EXPLAIN_DURABLE;
-    say(s, "What was answered has %u of %u votes, and its data is on %u %s at least.",
-        contract->write_votes, n.votes, n.disks, plural(n.disks, "disk", "disks"));
+    say(s, "What was %s has %u of %u votes, and its data is on %u %s at least.",
+        contract->cache == CACHE_WRITE_BACK ? "synced" : "answered", contract->write_votes, n.votes,
+        n.disks, plural(n.disks, "disk", "disks"));
     s->topic = EXPLAIN_LOSS;
     if (n.spared)
         say(s,

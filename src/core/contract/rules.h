@@ -77,7 +77,7 @@ struct scheme {
 #define SYNCED_ALWAYS                                       \
     "others see a change without a lock; with replicate = " \
     "active they may see it at the next lock"
-#define PAGES_NEED_LEASES "the page cache needs the leases of replicate = primary"
+#define PAGES_NEED_LEASES "the page cache needs the leases of replicate = primary or quorum"
 #define GUESTS_READ_ONLY  "guests read a volume, or do not see that it is there"
 
 extern const struct scheme scheme_one, scheme_primary, scheme_quorum, scheme_copies, scheme_active,
@@ -85,6 +85,9 @@ extern const struct scheme scheme_one, scheme_primary, scheme_quorum, scheme_cop
 /* `least`, where the scheme leaves it free: the usual number unless it is named; refused when it is
  * more than there are replicas. */
 enum err scheme_check_least(struct reading *r);
+/* Where a primary serves all clients: what `server`, `access`, `cache`, `share` and the keys that
+ * rest on them must be together. */
+enum err scheme_check_clients(struct reading *r);
 /* What leaves no choice where each replica goes on when it is alone. */
 void scheme_each_goes_on(struct contract *c);
 /* The scheme of a contract. */

@@ -222,8 +222,7 @@ static enum err check_page_cache(struct reading *r)
         obstacle);
 }
 
-/* What several keys must be together. */
-static enum err check_together(struct reading *r)
+enum err scheme_check_clients(struct reading *r)
 {
     enum err err = check_whole_file(r);
     if (err == OK)
@@ -236,8 +235,13 @@ static enum err check_together(struct reading *r)
         err = check_durable(r);
     if (err == OK)
         err = check_apart(r);
-    if (err == OK)
-        err = check_page_cache(r);
+    return err == OK ? check_page_cache(r) : err;
+}
+
+/* What several keys must be together. */
+static enum err check_together(struct reading *r)
+{
+    enum err err = scheme_check_clients(r);
     return err == OK ? scheme_check_least(r) : err;
 }
 

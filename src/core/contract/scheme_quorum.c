@@ -137,12 +137,16 @@ static enum err check_together(struct reading *r)
     struct contract *c = &r->contract;
     /* What leaves no choice; the preset may be one of another scheme. */
     c->read = READ_QUORUM;
-    c->access = ACCESS_REMOTE;
-    c->cache = CACHE_INVALIDATE;
-    c->server = SERVER_STATELESS;
+    c->durable = DURABLE_ANSWERED;
+    c->apart = false;
+    c->away_ns = 0;
+    if (!reading_named(r, KEY_CACHE)) /* write-back gives up durability: it has to be asked for */
+        c->cache = CACHE_INVALIDATE;
     if (!reading_named(r, KEY_FAILOVER))
         c->failover_ns = contract_of(PRESET_MIRROR).failover_ns;
-    enum err err = check_replicas(r);
+    enum err err = scheme_check_clients(r);
+    if (err == OK)
+        err = check_replicas(r);
     if (err == OK)
         err = check_quorums(r);
     if (err == OK)
@@ -164,30 +168,28 @@ const struct scheme scheme_quorum = {
             [KEY_READ] = {LEGAL(READ_QUORUM),
                           "replicas with so many votes are asked for each read"},
             [KEY_WRITE] = {LEGAL(WRITE_QUORUM), "replicas with so many votes take each write"},
-            [KEY_SHARE] = {LEGAL(SHARE_UNIX),
-                           "with quorum voting no replica keeps the version that a client opened"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE),
-                            "quorum voting grants no leases, so clients have no cache"},
-            [KEY_CACHE] = {0, "with quorum voting clients have no cache (access = remote)"},
+            [KEY_SHARE] = {LEGAL_ALL, "others see a change at once, or when the file has been "
+                                      "closed; or a file never changes again"},
+            [KEY_ACCESS] = {LEGAL_ALL, "a client caches names and attributes under leases, or asks "
+                                       "the replicas each time"},
+            [KEY_CACHE] = {LEGAL_ALL, "a change is written through or written back"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
-            [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
-                            "where replicas vote, any of them takes any request, and none "
-                            "remembers the machines that use the volume"},
+            [KEY_SERVER] = {LEGAL_ALL, "the replicas keep their clients' sessions, or do not"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
+            [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
-            [KEY_ISOLATE] = {0, "where replicas vote, there are no transactions over several "
-                                "operations yet"},
-            [KEY_COMMIT] = {0, "where replicas vote, there are no transactions over several "
-                               "operations yet"},
+            [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
+                                        "its commit, or locked until it ends"},
+            [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
+                                       "or more than half of them"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
                              "a replica votes for a change when it has it on its disk"},
-            [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
-                                 "here a write is seen at once"},
+            [KEY_CONFLICT] = {LEGAL_ALL, "of two clients that changed a file at once, the later "
+                                         "close fails, wins, or makes a conflict copy"},
             [KEY_APART] = {0, "each change needs votes"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, "votes decide the order"},

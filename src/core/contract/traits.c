@@ -153,3 +153,16 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
     contract->server = SERVER_STATEFUL;
     contract->durable = DURABLE_ANSWERED;
 }
+
+bool contract_for_old_mount(struct contract *contract)
+{
+    if (!contract_traits(contract)->quorum || contract_since(contract) <= 2)
+        return false;
+    contract->preset = PRESET_STRONG;
+    contract->replicate = REPLICATE_PRIMARY;
+    contract->read = READ_PRIMARY;
+    contract->write = WRITE_PRIMARY;
+    contract->read_votes = contract->write_votes = 0;
+    contract->page_cache = false;
+    return true;
+}

@@ -54,4 +54,8 @@ enum err contract_offers(const struct contract *contract, enum feature feature, 
  * for `expire_ns`, so it needs no lease and no session. */
 void contract_for_guest(struct contract *contract, uint64_t expire_ns);
 
+/* Release 0.2 cannot read the contract of stateful replicas that vote, but its mounts can use them
+ * like any other primary. True: the contract was one, and is now what such a mount is told. */
+bool contract_for_old_mount(struct contract *contract);
+
 #endif

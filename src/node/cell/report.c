@@ -321,6 +321,10 @@ static void simplify(json_t *line, const struct cell_volume *volume)
         memset(plain.snapshots, 0, sizeof plain.snapshots);
     plain.apart = false; /* "apart" says so */
     contract_print(&plain, text, sizeof text);
+    if (contract_for_old_mount(&plain)) {
+        json_object_set_new(line, "exact_contract", json_string(text));
+        contract_print(&plain, text, sizeof text);
+    }
     json_object_set_new(line, "contract", json_string(text));
 }
 

@@ -161,7 +161,9 @@ void location_explain(struct connection *connection)
 
 static bool take_contract(struct connection *connection, const json_t *answer)
 {
-    const char *text = json_get_string(answer, "contract");
+    /* "contract" may be a stand-in for mounts of release 0.2. */
+    const char *exact = json_get_string(answer, "exact_contract");
+    const char *text = exact ? exact : json_get_string(answer, "contract");
     struct contract_fault fault;
     struct contract contract;
     if (!text || contract_parse(bytes_from(text), &contract, &fault) != OK)

@@ -43,9 +43,9 @@ static void it_implies_session_semantics(void **state)
 static void it_needs_the_leases_of_a_primary(void **state)
 {
     static const char *const words[] = {"share=unix",       "read=one",       "server=stateless",
-                                        "cache=expire(5s)", "preset=offline", "preset=mirror",
-                                        "preset=fast-read", "preset=config",  "preset=edge",
-                                        "preset=bft",       "preset=local"};
+                                        "cache=expire(5s)", "preset=offline", "preset=fast-read",
+                                        "preset=config",    "preset=edge",    "preset=bft",
+                                        "preset=local"};
     (void)state;
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         struct contract c;

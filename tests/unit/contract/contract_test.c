@@ -337,7 +337,7 @@ static void guests(void **state)
         assert_null(strstr(text, "guests"));
         c.guests = GUESTS_READ;
         comes_back(&c);
-        assert_int_equal(contract_since(&c), 2);
+        assert_int_equal(contract_since(&c), cells[i] == PRESET_MIRROR ? 3 : 2);
     }
     assert_int_equal(parse("preset = strong\nguests = write", &fault), ERR_CONTRACT);
     assert_int_equal(parse("preset = local\nguests = read", &fault), ERR_CONTRACT);

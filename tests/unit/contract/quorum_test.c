@@ -14,6 +14,7 @@
 
 #include "core/contract/contract.h"
 #include "core/contract/explain.h"
+#include "core/contract/traits.h"
 
 static enum err parse(const char *text, struct contract *c, struct contract_fault *fault)
 {
@@ -60,12 +61,52 @@ static void votes_give_the_rest(void **state)
         assert_int_equal(c.write_votes, cases[i].write);
         assert_int_equal(c.read_votes, cases[i].read);
         assert_int_equal(c.least, cases[i].least);
-        assert_int_equal(c.access, ACCESS_REMOTE);
-        assert_int_equal(c.server, SERVER_STATELESS);
+        assert_int_equal(c.access, ACCESS_CACHE);
+        assert_int_equal(c.server, SERVER_STATEFUL);
         assert_int_equal(c.cache, CACHE_INVALIDATE);
     }
     struct contract mirror = contract_of(PRESET_MIRROR), read = legal("preset = mirror");
     assert_memory_equal(&mirror, &read, sizeof mirror);
+}
+
+/* The text that release 0.2 stored for the preset. */
+static void released_mirror_stays_as_it_is(void **state)
+{
+    (void)state;
+    static const char stored[] =
+        "preset = mirror\nreplicate = quorum\nreplicas = 3\nwitness = 1\nleast = 1\n"
+        "read = quorum(2)\nwrite = quorum(2)\nshare = unix\naccess = remote\nfailover = 500ms\n"
+        "replace = 10m\nversions = none\nserver = stateless\nmount = explicit\ndurable = "
+        "answered\n";
+    struct contract old = legal(stored), new = contract_of(PRESET_MIRROR);
+    char text[CONTRACT_PRINT_MAX];
+    contract_print(&old, text, sizeof text);
+    assert_string_equal(text, stored);
+    assert_int_equal(contract_since(&old), 2);
+    assert_int_equal(contract_since(&new), 3);
+}
+
+static void old_mounts_get_what_they_can_read(void **state)
+{
+    (void)state;
+    struct contract old = legal("preset = mirror\nserver = stateless");
+    struct contract c = legal("preset = mirror\nwitness = gamma\nvotes = a:2\ncache = write-back");
+    char text[CONTRACT_PRINT_MAX];
+    assert_false(contract_for_old_mount(&old));
+    assert_true(contract_for_old_mount(&c));
+    contract_print(&c, text, sizeof text);
+    c = legal(text);
+    assert_int_equal(contract_since(&c), 1);
+    assert_int_equal(c.cache, CACHE_WRITE_BACK);
+    assert_int_equal(c.failover_ns, old.failover_ns);
+}
+
+static void write_back_is_asked_for(void **state)
+{
+    (void)state;
+    assert_int_equal(legal("preset = strong\nreplicate = quorum").cache, CACHE_INVALIDATE);
+    assert_int_equal(legal("preset = vm\nreplicate = quorum").durable, DURABLE_ANSWERED);
+    assert_int_equal(legal("preset = mirror\ncache = write-back").cache, CACHE_WRITE_BACK);
 }
 
 static void names_votes(void **state)
@@ -98,12 +139,10 @@ static void refuses(void **state)
         {MIRROR "read = primary", 2, "'read = quorum(2)'"},
         {MIRROR "write = all", 2, "'write = quorum(3)'"},
         {MIRROR "replicate = primary", 2, "'replicate = quorum'"},
-        {MIRROR "access = cache", 2, "'access = remote'"},
-        {MIRROR "cache = write-back", 2, "leave it out"},
-        {MIRROR "server = stateful", 2, "'server = stateless'"},
-        {MIRROR "share = session", 2, "'share = unix'"},
-        {MIRROR "share = immutable", 2, "'share = unix'"},
-        {MIRROR "isolate = 2pl", 2, "no transactions"},
+        {MIRROR "server = stateless\naccess = cache", 3, "'access = remote'"},
+        {MIRROR "server = stateless\ncache = write-back", 3, "leave it out"},
+        {MIRROR "server = stateless\nshare = session", 3, "'share = unix'"},
+        {MIRROR "server = stateless\nisolate = 2pl", 3, "no transactions"},
         {MIRROR "durable = synced", 2, "'durable = answered'"},
         {MIRROR "least = 3", 2, "'least = 2'"},
         {MIRROR "replicas = 2", 2, "'replicas = 3'"},
@@ -192,7 +231,7 @@ static void words_move_the_votes(void **state)
 }
 
 struct heard {
-    char all[8192];
+    char all[16384];
     uint32_t topics;
 };
 
@@ -213,6 +252,11 @@ static void explains(void **state)
          {"latest write", "2 of 3 votes", "Any 1 of the 3 replicas", "on 1 disk only",
           "1 of the replicas is a witness"},
          "any 1 may be lost"},
+        {"preset = mirror", {"pactfs txn", "for 250ms at most", "not only fsync"}, "write-back"},
+        {"preset = mirror\ncache = write-back",
+         {"When fsync returns", "longer than 1s", "for another 500ms"},
+         "not only fsync"},
+        {"preset = mirror\nserver = stateless", {"cache nothing"}, "under leases"},
         {"preset = mirror\nleast = 2",
          {"on 2 disks at least", "replicas without which calls wait", "any 1 may be lost"},
          "disk only"},
@@ -259,6 +303,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(votes_give_the_rest),
+        cmocka_unit_test(released_mirror_stays_as_it_is),
+        cmocka_unit_test(old_mounts_get_what_they_can_read),
+        cmocka_unit_test(write_back_is_asked_for),
         cmocka_unit_test(names_votes),
         cmocka_unit_test(refuses),
         cmocka_unit_test(comes_back),

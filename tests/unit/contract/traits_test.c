@@ -122,7 +122,8 @@ static void preset_vm(void **state)
 
 static void page_cache_needs_leases_and_one_version(void **state)
 {
-    static const char *const obstacles[] = {"preset = offline", "preset = mirror", "read = one",
+    static const char *const obstacles[] = {"preset = offline",
+                                            "preset = mirror\nserver = stateless", "read = one",
                                             "share = session", "cache = expire(5s)"};
     struct contract c;
     (void)state;
