@@ -195,6 +195,8 @@ static void answer(struct manager *m, uint32_t index)
     if (got.kind == MESSAGE_RECORD && m->takes[node] &&
         stamp_compare(got.before, m->has[node]) == 0) {
         m->has[node] = got.stamp;
+    } else if (got.kind == MESSAGE_VOTING && m->takes[node]) {
+        m->has[node] = got.stamp; /* a witness */
     } else if (got.kind == MESSAGE_HEARTBEAT) {
         back.kind = MESSAGE_HEARD;
         back.serial = got.serial;

@@ -62,6 +62,19 @@ static int set_up_leasing(void **state)
     return set_up_with(state, manager_new_voting_leasing);
 }
 
+static void new_with_witness(struct manager *m)
+{
+    static const struct rm_place places[] = {
+        {.node = 1, .votes = 1}, {.node = 2, .votes = 1}, {.node = 3, .votes = 1, .witness = true}};
+    manager_new_voting_leasing(m);
+    rm_assigned(m->manager, places, 3);
+}
+
+static int set_up_witness(void **state)
+{
+    return set_up_with(state, new_with_witness);
+}
+
 static int tear_down(void **state)
 {
     manager_free(*state);
@@ -496,6 +509,39 @@ static void renewals_keep_the_primary_awake(void **state)
     }
 }
 
+/* --- the witness --- */
+
+/* Makes files one after another. Returns the longest wait; *told: how often the witness was. */
+static uint64_t make_files(struct manager *m, uint32_t from, uint32_t to, uint32_t *told)
+{
+    uint64_t longest = 0;
+    *told = 0;
+    for (uint32_t i = from; i < to; i++) {
+        const uint8_t name[] = {(uint8_t)('a' + i / 26), (uint8_t)('a' + i % 26)};
+        struct asked change = {.serial = i + 1, .op = make};
+        uint64_t began = sim_now(m->sim);
+        change.op.name = (struct bytes){name, sizeof name};
+        assert_int_equal(manager_do(m, &change, NULL), OK);
+        if (sim_now(m->sim) - began > longest)
+            longest = sim_now(m->sim) - began;
+        *told += manager_got(m, 3, MESSAGE_VOTING) != NULL;
+    }
+    return longest;
+}
+
+static void witness_is_spared_until_the_backup_is_silent(void **state)
+{
+    struct manager *m = *state;
+    const uint64_t tick = FAILOVER / 80;
+    uint32_t told;
+    make_files(m, 0, 40, &told);
+    assert_in_range(told, 1, 10);
+    m->alive[2] = false;
+    assert_in_range(make_files(m, 40, 42, &told), 0, 2 * tick + 10 * MS);
+    assert_in_range(make_files(m, 42, 60, &told), 0, tick - 1);
+    assert_int_equal(told, 18);
+}
+
 int voting_run(void)
 {
 #define LEASING(name) cmocka_unit_test_setup_teardown(name, set_up_leasing, tear_down)
@@ -523,6 +569,8 @@ int voting_run(void)
         LEASING(unconfirmed_primary_informs_nobody),
         LEASING(deposed_primary_ends_no_session),
         LEASING(renewals_keep_the_primary_awake),
+        cmocka_unit_test_setup_teardown(witness_is_spared_until_the_backup_is_silent,
+                                        set_up_witness, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
