@@ -5,9 +5,7 @@
 Runs with PACTFS_SOAK=1 only. The release is built from git, unless PACTFS_RELEASED names its program. Arguments: presets (default: all).
 """
 import argparse
-import glob
 import os
-import pathlib
 import sys
 import tempfile
 
@@ -30,6 +28,11 @@ class Upgrade(faults.Fault):
     """As the manual says: restart one node, wait until the volume is healthy, go to the next."""
     harmless = False  # an administrator's command may meet a node that is down
 
+    @property
+    def breaks_locks(self):
+        """The manual says to stop programs that lock files on a multi-site volume's mounts of release 0.2."""
+        return self.deployment.promise.multi_writer
+
     def strike(self):
         mm.BINARY = NEW
         for node in self.deployment.nodes:
@@ -41,13 +44,6 @@ class Upgrade(faults.Fault):
             self.deployment.barrier()
 
 
-def is_lost_lock(deployment, kind, sentence):
-    """On a multi-site volume, a mount of release 0.2 loses its locks when its node restarts. The manual says so."""
-    logs = glob.glob(f'{deployment.machines.top}/*/home/mounts/*log')
-    return (deployment.promise.multi_writer and kind == 'error' and sentence.startswith('sqlite on ') and 'disk I/O error' in sentence
-            and any('locks are lost' in pathlib.Path(log).read_text() for log in logs))
-
-
 def upgrade(old, preset):
     """Yields (kind, sentence)."""
     mm.BINARY = old
@@ -56,11 +52,8 @@ def upgrade(old, preset):
         during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
         # The scrub of release 0.2 takes a node that stops for damage, so it runs at the end.
         during.run([name for name in chores if name not in ('move', 'scrub')], known)
-        findings = [finding for finding in during.findings if not is_lost_lock(deployment, *finding)]
-        if findings != during.findings:
-            print(f'{preset}: SQLite lost its lock on a mount of release 0.2', flush=True)
-        yield from findings
-        if findings:
+        yield from during.findings
+        if during.findings:
             return
         for user in deployment.users:
             user.machine.umount(user.mount)
