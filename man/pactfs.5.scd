@@ -118,6 +118,9 @@ All presets but *local* and *strong* are experimental.
 *size* = an amount, as 100G, unlimited
 	The most that the volume takes of each disk.
 
+*data* = log, chunks
+	Whether large files stay in the replicas' logs, or go to chunks on all nodes.
+
 *server* = stateful, stateless
 	Whether replicas keep state about their clients. It is fixed when the volume is created.
 
@@ -283,6 +286,12 @@ the oldest scheduled snapshots, and never one that a user took.
 *unlimited*, or 64M to 1048576T, old versions included. *df* shows this size. In a full volume, calls that need space fail
 with ENOSPC; files can still be overwritten in place, truncated and deleted.
 With *byzantine* they cannot be overwritten, and a change of the size restarts the replicas.
+
+## data
+
+- *log*: every replica holds all data.
+- *chunks*: the data of files above 128 KiB migrates to chunks with *replicas* copies on any nodes.
+  It is experimental, needs *replicate = primary*, and cannot be taken back. Lost copies are not replaced.
 
 ## server
 

@@ -2,7 +2,7 @@
 protoc_c = find_program('protoc-c')
 proto_code = []
 proto_headers = []
-foreach name : ['pactfs', 'registry', 'wire', 'backup']
+foreach name : ['pactfs', 'registry', 'wire', 'backup', 'chunk']
   made = custom_target(name + '_proto',
     input: name + '.proto',
     output: [name + '.pb-c.c', name + '.pb-c.h'],

@@ -29,3 +29,5 @@ if get_option('b_sanitize') != 'none'
 endif
 test('cell_page_cache', python, suite: 'cell', args: files('page_cache_test.py'), depends: [cell_tool, pactfs, race_exe], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'RACE': race_exe.full_path()})
+test('cell_chunks', python, suite: 'cell', args: files('chunks_test.py'), depends: [cell_tool, pactfs], timeout: 600,
+  env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})

@@ -13,6 +13,7 @@ fuzz_targets = {
   'merge': [core_dep, '100000'], 'rule': [rule_files_dep, '50000'],
   'import': [core_dep, '20000'],
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
+  'chunk': [core_dep, '100000'],
   'etcd': [etcd_dep, '200000'],
   'quota': [core_dep, '200000'], 'mountinfo': [os_dep, '200000'],
   'transport': [tls_dep, '100000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],

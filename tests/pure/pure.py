@@ -17,6 +17,7 @@ import sys
 HEADERS = {
     'assert.h', 'endian.h', 'errno.h', 'inttypes.h', 'limits.h', 'stdarg.h', 'stdbool.h', 'stddef.h', 'stdint.h', 'stdio.h',
     'stdlib.h', 'string.h', 'xxhash.h', 'protobuf-c/protobuf-c.h', 'pactfs.pb-c.h', 'wire.pb-c.h', 'registry.pb-c.h', 'backup.pb-c.h',
+    'chunk.pb-c.h',
     'bsd/sys/tree.h',  # macros only
     'bsd/sys/queue.h',
     'lua.h', 'lauxlib.h', 'lualib.h', 'math.h',  # allow.txt says which functions

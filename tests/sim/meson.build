@@ -32,6 +32,9 @@ endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented] : []
+if is_variable('chunk_instrumented')
+  by_hand += ['--manager', chunk_instrumented]
+endif
 if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]
 endif

@@ -115,6 +115,20 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'chunk_keeps_log_pages',
+    'chunk_cut_forgotten',
+    'chunk_not_synced',
+    'chunk_name_not_synced',
+    'chunk_one_copy_suffices',
+    'chunk_same_node',
+    'chunk_split_counts_twice',
+    'chunk_ids_restart',
+    'chunk_deleted_early',
+    'chunk_judges_new_ids',
+    'chunk_ignores_snapshots',
+    'chunk_overwrites_newer',
+    'chunk_missing_is_zeros',
+    'chunk_sum_unseeded',
     'move_ignores_view',
     'move_ignores_cancel',
     'memo_of_changed',

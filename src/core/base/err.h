@@ -83,6 +83,7 @@
     X(REGISTRY, EIO, "the registry is not in reach")                              \
     X(CERTIFICATE, EACCES, "the certificate is not accepted")                     \
     X(NO_VOLUME, ENOENT, "there is no such volume in the cell")                   \
+    X(CHUNK, EIO, "no copy of a chunk can be read")                               \
     /* taken along in part. Not EIO, which databases take for damage */           \
     X(ELSEWHERE, ENETUNREACH, "the contents are in the cell, out of reach")
 

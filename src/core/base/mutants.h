@@ -7,6 +7,7 @@
 
 #include "core/base/mutants_apart.h"
 #include "core/base/mutants_cast.h"
+#include "core/base/mutants_chunk.h"
 #include "core/base/mutants_client.h"
 #include "core/base/mutants_migration.h"
 
@@ -243,6 +244,7 @@
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
     MUTANT_TABLE_CLIENT(X)                                                                         \
     MUTANT_TABLE_MIGRATION(X)                                                                      \
+    MUTANT_TABLE_CHUNK(X)                                                                          \
     MUTANT_TABLE_APART(X)
 
 #endif

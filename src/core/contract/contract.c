@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/chunks.h"
 #include "core/contract/duration.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
@@ -122,7 +123,7 @@ uint32_t contract_since(const struct contract *contract)
                contract->conflict == CONFLICT_SERIAL;
     if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
-    if (contract->page_cache)
+    if (contract->page_cache || contract->data == DATA_CHUNKS)
         return 3;
     if (contract->replicate == REPLICATE_QUORUM &&
         (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
@@ -264,6 +265,8 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return c->cache == CACHE_EXPIRE ? print_expire(c->expire_ns, buf) : values[c->cache];
     case KEY_PAGES:
         return values[c->page_cache];
+    case KEY_DATA:
+        return values[c->data];
     case KEY_SHARE:
         return values[c->share];
     case KEY_SERVER:
@@ -317,6 +320,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->guests != GUESTS_NONE;
     if (key == KEY_PAGES) /* likewise */
         return c->page_cache;
+    if (key == KEY_DATA) /* likewise */
+        return c->data != DATA_LOG;
     if (key == KEY_APART) /* likewise */
         return c->apart || c->preset == PRESET_OFFLINE;
     if (key == KEY_SYNC)
@@ -409,6 +414,8 @@ enum err contract_change_legal(const struct contract *before, const struct contr
             "of the machines that use it now would be lost; make a volume with server = %s "
             "and copy the files",
             after->server == SERVER_STATELESS ? "stateless" : "stateful");
+    if (chunks_change_obstacle(before, after))
+        return refuse(fault, "%s", chunks_change_obstacle(before, after));
     if (before->apart && !after->apart)
         return refuse(fault, "'apart = yes' cannot be taken back while the volume lives: a machine "
                              "may be away, and come back with changes");

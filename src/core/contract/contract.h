@@ -92,6 +92,7 @@ enum contract_durable { DURABLE_ANSWERED, DURABLE_SYNCED };
 enum contract_mount { MOUNT_EXPLICIT, MOUNT_AUTO, MOUNT_BOOT };
 /* May machines read it that nobody knows: those that joined with a code for guests? */
 enum contract_guests { GUESTS_NONE, GUESTS_READ };
+enum contract_data { DATA_LOG, DATA_CHUNKS }; /* where large files are: core/chunk */
 enum contract_isolate { ISOLATE_OPTIMISTIC, ISOLATE_2PL, ISOLATE_TIMESTAMP };
 /* Of transactions over several volumes: the first volume decides, or more than half of them. */
 enum contract_commit { COMMIT_2PC, COMMIT_3PC };
@@ -126,6 +127,7 @@ struct contract {
     enum contract_durable durable; /* of several copies */
     enum contract_mount mount;     /* likewise */
     enum contract_guests guests;   /* likewise */
+    enum contract_data data;       /* CHUNKS with REPLICATE_PRIMARY only */
     bool page_cache;               /* REPLICATE_PRIMARY or _QUORUM, with leases and SHARE_UNIX */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
@@ -141,9 +143,7 @@ struct contract {
     enum contract_order order;         /* of REPLICATE_ACTIVE */
     enum contract_sync sync;           /* likewise; ALWAYS unless order is TOTAL */
     enum contract_propagate propagate; /* of REPLICATE_GOSSIP and _BAYOU */
-    uint32_t
-        rumour; /* PROPAGATE_RUMOUR: a replica that tells what another knows loses interest with
-                        a chance of 1 in so many; else 0 */
+    uint32_t rumour; /* PROPAGATE_RUMOUR: telling old news ends it once in so many times; else 0 */
     /* Of REPLICATE_QUORUM; else 0. Each node that is named here has a replica. */
     uint32_t read_votes, write_votes; /* that a read asks, and a write needs: scheme_quorum.c */
     uint32_t witnesses;               /* of the replicas, so many vote and have no data */

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/chunks.h"
 #include "core/contract/duration.h"
 #include "core/contract/sessions.h"
 #include "core/membership/view.h"
@@ -281,6 +282,7 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct t
     else
         say(s, "Changes wait while any replica is away (least = replicas), until it is back or "
                "another has taken its place.");
+    chunks_explain(s, c);
     explain_care(s, c);
 }
 
@@ -435,4 +437,6 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
             "change; when a machine fails, changes wait until it is back or replaced (least = "
             "replicas).",
             contract->replicas, contract->replicas - 1);
+    if (contract->data == DATA_CHUNKS)
+        say(s, "Large files are in chunks (experimental), whose lost copies are not replaced.");
 }

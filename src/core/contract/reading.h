@@ -27,6 +27,7 @@ enum rule_key {
     KEY_VERSIONS,
     KEY_SNAPSHOTS,
     KEY_SIZE,
+    KEY_DATA,
     KEY_SERVER,
     KEY_MOUNT,
     KEY_ISOLATE,

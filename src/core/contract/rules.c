@@ -89,6 +89,11 @@ const struct rule rules[RULES] = {
                        {NULL}},
     [KEY_SIZE] =
         {"size", "the most that the volume takes of each disk", RULE_SIZE, {"100G"}, {NULL}},
+    [KEY_DATA] = {"data",
+                  "whether large files stay in the replicas' logs, or go to chunks on all nodes",
+                  RULE_WORD,
+                  {"log", "chunks"},
+                  {NULL}},
     [KEY_SERVER] = {"server",
                     "whether replicas keep state about their clients",
                     RULE_WORD,

@@ -96,6 +96,7 @@ const struct scheme scheme_active = {
                               "so long after another took its place; versions are not numbered by "
                               "each close yet"},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
+            [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "any replica takes any request, and none remembers the machines that "

@@ -58,6 +58,7 @@ const struct scheme scheme_byzantine = {
                                 "NAME --on NODE,NODE..."},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},
             [KEY_SNAPSHOTS] = {0, "PBFT replicas cannot read earlier states yet"},
+            [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "the replicas remember nothing of the machines that use the volume"},

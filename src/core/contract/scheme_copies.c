@@ -114,6 +114,7 @@ const struct scheme scheme_copies = {
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
+            [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATEFUL),
                             "the replicas keep the sessions of the machines that use the volume"},

@@ -29,6 +29,7 @@ const struct scheme scheme_one = {
             [KEY_REPLACE] = {0, ONE "there is none to replace"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "only the newest version of a file is kept"},
             [KEY_SNAPSHOTS] = {0, ONE "snapshots are taken by hand: mkdir .snapshots/NAME"},
+            [KEY_DATA] = {0, "a local volume has one disk"},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATEFUL), "the node knows what its one mount has open"},
             [KEY_MOUNT] = {LEGAL(MOUNT_EXPLICIT),

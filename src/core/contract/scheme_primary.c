@@ -3,6 +3,7 @@
  * scheme_primary.c: what is legal with primary copy: several copies, one of which orders all
  * changes; and what several keys must be together.
  */
+#include "core/contract/chunks.h"
 #include "core/contract/duration.h"
 #include "core/contract/explain_private.h"
 #include "core/contract/rules.h"
@@ -242,6 +243,8 @@ enum err scheme_check_clients(struct reading *r)
 static enum err check_together(struct reading *r)
 {
     enum err err = scheme_check_clients(r);
+    if (err == OK)
+        err = chunks_check(r);
     return err == OK ? scheme_check_least(r) : err;
 }
 
@@ -272,6 +275,9 @@ const struct scheme scheme_primary = {
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
+            [KEY_DATA] =
+                {LEGAL_ALL,
+                 "each replica has all data in its log, or large files are spread over the nodes"},
             [KEY_SERVER] = {LEGAL_ALL, "the replicas keep the sessions of the machines that use "
                                        "the volume, or remember nothing of them"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},

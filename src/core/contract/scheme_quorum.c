@@ -177,6 +177,7 @@ const struct scheme scheme_quorum = {
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
+            [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL_ALL, "the replicas keep their clients' sessions, or do not"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},

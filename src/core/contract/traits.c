@@ -103,6 +103,8 @@ static const struct {
     [FEATURE_MOVE] = {"has no primary that could be moved",
                       "pactfs volume show lists its replicas"},
     [FEATURE_AGREE] = {"cannot be compared by digests", "pactfs scrub verifies each replica"},
+    [FEATURE_RESCUE] = {"cannot be rescued",
+                        "Start a member of its view again, or restore a backup into a new volume"},
 };
 
 const struct traits *contract_traits(const struct contract *contract)
@@ -121,6 +123,10 @@ static const char *ruled_out(const struct contract *c, enum feature feature, con
         !contract_certifies(c)) {
         *setting = "server = stateless";
         return "its replicas keep no state about their clients";
+    }
+    if (c->data == DATA_CHUNKS && feature == FEATURE_RESCUE) {
+        *setting = "data = chunks";
+        return "an outdated replica would name deleted chunks, and delete the newer ones";
     }
     if (feature == FEATURE_CONFLICTS && !c->apart && !contract_is_lazy(c))
         return ORDERED;

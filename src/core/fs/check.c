@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "core/fs/dir.h"
+#include "core/fs/extent.h"
 #include "core/fs/xattr.h"
 #include "core/txn/staged.h"
 
@@ -198,6 +199,8 @@ static void on_record(struct fs_check *check, const struct object_key *key, stru
 {
     struct staged staged;
     uint64_t txn;
+    if (object_is_of_chunk(key))
+        check_chunk(check, key, value);
     if (quota_is(key))
         check_quota_record(check, key, value);
     if (!staged_is(key, &txn) || key->sub != STAGED_HEAD)
@@ -240,6 +243,8 @@ void fs_check_object(struct fs_check *check, const struct object_key *key,
     case OBJECT_ORPHAN:
         if (key->ino == 0)
             on_orphan(check, key->sub);
+        else if (object_is_extent(key))
+            check_extent(check, key, version->value);
         break;
     case OBJECT_XATTR_DATA:
         on_long_value(check, key, version->pages);
@@ -338,6 +343,7 @@ void fs_check_end(struct fs_check *check)
         check_tree(check);
         check_quota_end(check);
     }
+    check_chunks_end(check);
     free(check->accounts);
     free(check->nodes);
     check->accounts = NULL;

@@ -28,6 +28,7 @@
 
 struct fs_check_node; /* private */
 struct fs_check_account;
+struct fs_check_claim;
 
 struct fs_check {
     const struct fs_volume *volume;
@@ -41,8 +42,10 @@ struct fs_check {
     struct fs_check_account *accounts; /* with limits or uses, in order */
     size_t account_count, account_room;
     struct quota_head head;
-    bool counts; /* there is a head */
-    struct object_key last;
+    bool counts;                   /* there is a head */
+    struct fs_check_claim *claims; /* on chunks */
+    uint32_t claim_count, claim_room;
+    struct object_key last, last_extent;
     struct arena arena;
 };
 

@@ -44,4 +44,9 @@ void check_quota_name(node *dir, const node *child);
 void check_quota_record(struct fs_check *check, const struct object_key *key, struct bytes value);
 void check_quota_end(struct fs_check *check);
 
+/* check_chunks.c: fs/extent.h, X1 to X3. */
+void check_extent(struct fs_check *check, const struct object_key *key, struct bytes value);
+void check_chunk(struct fs_check *check, const struct object_key *key, struct bytes value);
+void check_chunks_end(struct fs_check *check);
+
 #endif

@@ -15,6 +15,11 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static uint32_t trim_max(const struct fs_call *call)
+{
+    return call->volume->trim_max ? call->volume->trim_max : FS_TRIM_MAX;
+}
+
 /* Bits [from, to) of a block's mask. */
 static uint32_t mask_between(uint32_t from, uint32_t to)
 {
@@ -306,7 +311,8 @@ enum err data_zero(struct fs_call *call, struct inode *inode, uint64_t from, uin
     if (to >= inode->size)
         to = (inode->size + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
     struct zeroing z = {inode, from, to};
-    struct data_range range = {inode->ino, from / BLOCK_SIZE, (to - 1) / BLOCK_SIZE, FS_TRIM_MAX};
+    struct data_range range = {inode->ino, from / BLOCK_SIZE, (to - 1) / BLOCK_SIZE,
+                               trim_max(call)};
     struct ws_scan blocks;
     enum err err = data_blocks(call, &range, &blocks);
     if (err == OK || err == ERR_NEED) {
@@ -385,7 +391,7 @@ enum err data_cut(struct fs_call *call, struct inode *inode, uint64_t size)
     INVARIANT(size <= inode->size);
     if (inode->pages && size < inode->size) {
         struct data_range all = {inode->ino, size / BLOCK_SIZE, (inode->size - 1) / BLOCK_SIZE,
-                                 FS_TRIM_MAX};
+                                 trim_max(call)};
         struct ws_scan blocks;
         uint64_t from;
         enum err err = blocks_to_cut(call, &all, &from, &blocks);

@@ -37,9 +37,9 @@
 #define FS_TICK_NS     4000000             /* as coarse as Linux's clock of files may be */
 #define FS_TRIM_MAX    65536u              /* blocks freed by one operation; see fs_result.again */
 
-/* What holds for the whole volume; never changes after it was made. */
 struct fs_volume {
-    uint64_t salt; /* of the hashes of names, so that nobody can make them collide on purpose */
+    uint64_t salt; /* of the hashes of names, so that nobody can make them collide; never changes */
+    uint32_t trim_max; /* in the place of FS_TRIM_MAX, 16 or more; or 0 */
 };
 
 struct fs_cred {

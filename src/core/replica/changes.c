@@ -13,7 +13,9 @@
  */
 #include "core/replica/changes.h"
 
+#include "core/chunk/blocks.h"
 #include "core/fs/inode.h"
+#include "core/store/chunked.h"
 #include "core/store/replicate.h"
 
 struct looking {
@@ -107,6 +109,54 @@ static enum err look(struct looking *l, struct store *store, struct stamp at)
     return OK;
 }
 
+/* --- where pages may be in extents: the blocks of one inode after another --- */
+
+static bool next_inode(void *ctx, const struct object_key *key,
+                       const struct object_version *version)
+{
+    struct looking *l = ctx;
+    l->ended = key->kind != OBJECT_INODE;
+    l->found = !l->ended && version->stamp.time <= l->since ? key->ino : 0;
+    l->looked++;
+    return !l->ended && !l->found;
+}
+
+static bool look_through_block(void *ctx, const struct object_key *key,
+                               const struct object_version *version)
+{
+    struct looking *l = ctx;
+    bool changed = version->stamp.time > l->since;
+    if (changed)
+        l->inos[l->count++] = key->ino;
+    else if (++l->looked >= CHANGES_LOOK)
+        l->request->result.length = key->sub + 1;
+    return !changed && l->looked < CHANGES_LOOK;
+}
+
+static enum err look_through(struct looking *l, struct store *store, struct stamp at)
+{
+    const struct fs_op *op = &l->request->op;
+    struct fs_result *result = &l->request->result;
+    struct store_walk walk = {.from = key_inode(op->ino), .at = at, .more = true};
+    result->length = 0;
+    while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
+        walk.most = CHANGES_LOOK - l->looked;
+        l->found = 0;
+        enum err err = store_walk(store, &walk, next_inode, l);
+        struct blocks_range blocks = {key_block(l->found, l->found == op->ino ? op->offset2 : 0),
+                                      UINT64_MAX, at};
+        if (err == OK && l->found)
+            err = blocks_scan(store, &blocks, look_through_block, l);
+        result->offset = l->found;
+        if (err != OK || result->length)
+            return err;
+        walk.from = l->found ? key_inode(l->found + 1) : walk.next;
+        l->looked++; /* a step costs something, too */
+    }
+    result->offset = l->ended || !walk.more || walk.from.kind != OBJECT_INODE ? 0 : walk.from.ino;
+    return OK;
+}
+
 enum err changes_list(struct store *store, struct stamp at, struct request *request)
 {
     struct arena *arena = &request->ws.arena;
@@ -116,7 +166,8 @@ enum err changes_list(struct store *store, struct stamp at, struct request *requ
     struct looking l = {.request = request, .arena = arena, .since = op->offset};
     l.inos = arena_alloc(arena, sizeof *l.inos * CHANGES_LOOK);
     l.entries = arena_alloc(arena, sizeof *l.entries * CHANGES_LOOK);
-    enum err err = look(&l, store, at);
+    bool extents = op->mask == OBJECT_BLOCK && store_has_chunks(store);
+    enum err err = extents ? look_through(&l, store, at) : look(&l, store, at);
     if (err == OK && op->mask == OBJECT_BLOCK)
         err = add_quiet(&l, store, at);
     request->result.entries = l.entries;

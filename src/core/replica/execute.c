@@ -22,18 +22,23 @@
  *   R5  done runs exactly once for each request for which replica_execute or replica_sync answered
  *       false, else never.
  *   R6  A request that is alone meets no new rival, so it finishes. While it waits for space it is
- *       not: a deletion may have to go first.
+ *       not: a deletion may have to go first. Nor while it waits for a chunk server, which may be
+ *       silent; its next attempt finds the pages in the reader's cache.
  */
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/chunk/account.h"
+#include "core/chunk/reader.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
 #include "core/replica/reconcile/take.h"
 
 #define ALONE_AFTER  4u
-#define GROWTH_MOST  (4u << 20) /* of one request: with so much left nobody looks closer */
-#define FALLOC_PUNCH 2u         /* FALLOC_FL_PUNCH_HOLE */
+#define GROWTH_MOST  (4u << 20)   /* of one request: with so much left nobody looks closer */
+#define CUTS_MOST    (512u << 10) /* bytes that extents and chunk records add to a record */
+#define TRIM_LEAST   16u
+#define FALLOC_PUNCH 2u /* FALLOC_FL_PUNCH_HOLE */
 
 enum stage {
     STAGE_EXECUTE = 1,
@@ -117,6 +122,15 @@ static void stop_being_alone(struct request *request)
     release_waiting(replica);
 }
 
+/* R6 */
+static void await_read(struct request *request)
+{
+    struct replica *replica = request->replica;
+    if (replica->alone == request &&
+        chunk_reader_waits(store_chunk_reader(replica->store), &request->read))
+        stop_being_alone(request);
+}
+
 /* --- request: somebody hands over an operation --- */
 
 static void arrive(struct replica *replica, struct request *request, enum stage stage)
@@ -175,11 +189,12 @@ static void fetched(struct store_read *read)
 static enum err apply(struct request *request)
 {
     struct replica *replica = request->replica;
+    struct fs_volume volume = {.salt = replica->volume.salt, .trim_max = request->trim_max};
     if (replica->rules)
         return replica->rules->apply(replica->rules->ctx, request);
     /* A machine's copy is read as it was when its changes are sent, also by an earlier number. */
     if (replica->traces == TRACES_NONE || (in_past(request) && replica->traces != TRACES_READ))
-        return fs_apply(&request->ws, &replica->volume, &request->op, &request->result);
+        return fs_apply(&request->ws, &volume, &request->op, &request->result);
     struct hlc clock = replica->clock;
     struct apart apart = {.ws = &request->ws,
                           .volume = &replica->volume,
@@ -213,6 +228,7 @@ static bool execution(struct request *request)
         if (outcome == FETCH_LATER) {
             MARK(fetch_later);
             request->awaited = true;
+            await_read(request);
             return false;
         }
         if (outcome == FETCH_FAILED) {
@@ -279,6 +295,22 @@ static void commit_half(struct replica *replica, struct write_set *writes)
     struct stamp stamp = hlc_next(&replica->clock, replica->env->ops->wall_ns(replica->env));
     if (store_commit(replica->store, &half, stamp, true, &lsn) == OK)
         *writes = (struct write_set){writes->items + half.count, writes->count - half.count};
+}
+
+/* Would the record be too large, because its pages are cut out of very many extents? */
+static bool cuts_too_much(struct request *request)
+{
+    struct replica *replica = request->replica;
+    const struct fs_op *op = &request->op;
+    bool trims = op->code == FS_SETATTR || op->code == FS_OPEN || op->code == FS_FALLOCATE ||
+                 op->code == FS_RECLAIM;
+    bool promises = op->work && stamp_compare(request->stamp, STAMP_ZERO) == 0;
+    if (request->err != OK || !store_has_chunks(replica->store) || (!trims && !promises) ||
+        request->trim_max == TRIM_LEAST)
+        return false;
+    struct write_set writes = trims ? ws_write_set(&request->ws) : op->work->writes;
+    arena_reset(&replica->cuts);
+    return chunk_account_bytes(replica->store, &writes, &replica->cuts) > CUTS_MOST;
 }
 
 /* Before anything of the commit is made: it may have to wait until the disk has room. */
@@ -364,12 +396,11 @@ static enum err commit_counted(struct request *request, const struct write_set *
 {
     struct replica *replica = request->replica;
     struct write_set all;
-    uint64_t lsn;
     enum err err = add_uses(request, writes, &all);
     if (err != OK)
         return err;
     *stamp = next_stamp(request);
-    err = store_commit(replica->store, &all, *stamp, frees_space(&request->op, writes), &lsn);
+    err = replica_commit_at(replica, &all, *stamp, frees_space(&request->op, writes));
     if (err == OK && quotas_added(&replica->quotas, writes))
         reclaim_wake(replica);
     if (err == OK && replica->traces >= TRACES_WANTED)
@@ -514,7 +545,13 @@ static bool agreement(struct request *request)
     if (request->awaited && !in_past(request) && !MUTANT(read_set_unchecked) &&
         !fetch_still_valid(&request->ws, replica->store))
         return lose(request);
-    enum err refused = room(request);
+    bool too_much = cuts_too_much(request);
+    if (too_much && !request->op.work) { /* in smaller steps, then */
+        request->trim_max = (request->trim_max ? request->trim_max : FS_TRIM_MAX) / 4;
+        again(request);
+        return coordination(request);
+    }
+    enum err refused = too_much ? ERR_LIMIT : room(request);
     if (refused != OK && fs_forget_atime(&request->op)) {
         MARK(read_without_atime);
         request->starving.since = 0;
@@ -578,8 +615,10 @@ static bool gather(struct request *request)
     request->read.done = gathered;
     request->read.at = in_past(request) ? request->at : STAMP_MAX;
     if (!fetch_gather(&request->ws, request->replica->store, &pieces, request->into,
-                      &request->read))
+                      &request->read)) {
+        await_read(request);
         return false;
+    }
     gather_ended(request, request->read.err);
     return true;
 }
@@ -623,6 +662,7 @@ static bool is_failure(enum err err)
     case ERR_READ_ONLY:
     case ERR_FAILED:
     case ERR_CRASHED:
+    case ERR_CHUNK:
         return true;
     default:
         return false;

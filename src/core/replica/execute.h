@@ -20,6 +20,7 @@
 #include "core/replica/fetch.h"
 #include "core/replica/request.h"
 
+struct chunk_keeper;
 struct replica;
 
 /* Where a request's objects come from, and who decides what becomes of it. */
@@ -51,6 +52,13 @@ enum err replica_make_root(struct replica *replica, uint32_t uid, uint32_t gid);
 /* Commits a write set of replica control's own, at the next stamp. As store_commit; `frees` also
  * for what is small and has to be there before anybody can delete something. */
 enum err replica_commit(struct replica *replica, const struct write_set *writes, bool frees);
+/* For the keeper of chunks (core/chunk/keeper.h). It hears of commits, and may hold changes back;
+ * NULL: there is none. */
+void replica_set_chunks(struct replica *replica, struct chunk_keeper *keeper);
+/* Commits its write set with nothing added. As store_commit with `frees`. */
+enum err replica_commit_exactly(struct replica *replica, const struct write_set *writes);
+/* The time of a stamp that no commit gets. */
+uint64_t replica_take_time(struct replica *replica);
 /* Another replica has committed records since: stamps and inode numbers go on behind them. */
 void replica_catch_up(struct replica *replica);
 /* The same, and this one commits from now on. What it committed last before may be lost here, and

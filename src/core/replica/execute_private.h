@@ -31,6 +31,7 @@ struct replica {
     struct starved starved;
     struct replica_status status;
     struct quotas quotas;
+    struct arena cuts; /* of one commit: core/chunk/account.h */
     struct {
         struct request request;
         struct env_timer timer;
@@ -45,6 +46,10 @@ struct replica {
 
 /* execute.c: the rest of a new replica, which has its env and store. `ways` may be NULL. */
 void execute_init(struct replica *replica, const struct replica_ways *ways);
+
+/* replica.c: commits `writes` and what they mean for chunks. As store_commit. */
+enum err replica_commit_at(struct replica *replica, const struct write_set *writes,
+                           struct stamp stamp, bool frees);
 
 /* reclaim.c: looks for orphans, and begins with them soon. */
 enum err reclaim_begin(struct replica *replica);

@@ -13,6 +13,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/chunk/blocks.h"
+#include "core/chunk/reader.h"
 
 #define FOUND_FIRST 64u
 
@@ -59,8 +61,8 @@ static enum err fetch_scan(struct workspace *ws, struct store *store, const stru
 {
     INVARIANT(need->limit > 0 && need->limit <= WS_SCAN_MAX);
     struct collect collect = {.arena = &ws->arena, .limit = need->limit};
-    enum err err = store_scan(store, need->key.kind, need->key.ino, need->from, need->to, at,
-                              collect_one, &collect);
+    struct blocks_range range = {{need->key.kind, need->key.ino, need->from}, need->to, at};
+    enum err err = blocks_scan(store, &range, collect_one, &collect);
     if (err == OK)
         ws_supply_scan(ws, need, collect.found, collect.count, collect.more);
     return err;
@@ -72,7 +74,7 @@ static enum err fetch_object(struct workspace *ws, struct store *store, struct o
                              struct stamp at)
 {
     struct object_version version;
-    enum err err = store_get(store, key, at, &version);
+    enum err err = blocks_get(store, key, at, &version);
     if (err == OK)
         ws_supply(ws, key, &version);
     return err;
@@ -99,7 +101,7 @@ static enum fetch_outcome fetch_pages(struct workspace *ws, struct store *store,
     INVARIANT(filled == count);
     read->ranges = ranges;
     read->count = count;
-    if (!store_read(store, read))
+    if (!chunk_read(store, read, true))
         return FETCH_LATER;
     if (read->err != OK)
         return FETCH_FAILED;
@@ -149,7 +151,7 @@ enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct
 static bool object_unchanged(void *ctx, const struct object_key *key, struct stamp stamp)
 {
     struct object_version now;
-    return store_get(ctx, *key, STAMP_MAX, &now) == OK && stamp_compare(now.stamp, stamp) == 0;
+    return blocks_get(ctx, *key, STAMP_MAX, &now) == OK && stamp_compare(now.stamp, stamp) == 0;
 }
 
 struct compare {
@@ -175,8 +177,9 @@ static bool compare_one(void *ctx, const struct object_key *key,
 static bool range_unchanged(void *ctx, const struct ws_need *range, const struct ws_scan *found)
 {
     struct compare compare = {.was = found, .same = true};
-    enum err err = store_scan(ctx, range->key.kind, range->key.ino, range->from, range->to,
-                              STAMP_MAX, compare_one, &compare);
+    struct blocks_range now = {
+        {range->key.kind, range->key.ino, range->from}, range->to, STAMP_MAX};
+    enum err err = blocks_scan(ctx, &now, compare_one, &compare);
     return err == OK && compare.same && compare.at == found->count;
 }
 
@@ -217,5 +220,5 @@ bool fetch_gather(struct workspace *ws, struct store *store, const struct fetch_
     read->ranges = ranges;
     read->count = count;
     read->err = OK;
-    return count == 0 || store_read(store, read);
+    return count == 0 || chunk_read(store, read, false);
 }

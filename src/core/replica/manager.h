@@ -17,6 +17,7 @@
 #include "core/wire/message.h"
 
 struct activity_event;
+struct chunk_site; /* core/chunk/keeper.h */
 struct replica_manager;
 struct repair;
 struct signer; /* core/env/sign.h */
@@ -49,6 +50,7 @@ struct rm_options {
      * as charter_encode made it. */
     struct signer *signer;
     struct bytes charter;
+    const struct chunk_site *chunks; /* copied; NULL: the volume cannot have any */
 };
 
 /* A node that shall have a replica. */

@@ -6,6 +6,8 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/chunk/account.h"
+#include "core/chunk/keeper.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/reconcile/travellers.h"
@@ -53,6 +55,7 @@ enum err replica_new_member(struct env *env, struct store *store, uint32_t node,
     replica_catch_up(replica);
     execute_init(replica, ways);
     quotas_init(&replica->quotas);
+    arena_init(&replica->cuts);
     *out = replica;
     return OK;
 }
@@ -96,6 +99,7 @@ void replica_abandon(struct replica *replica)
     replica->env->ops->timer_stop(replica->env, &replica->turn);
     replica->env->ops->timer_stop(replica->env, &replica->starved.timer);
     quotas_free(&replica->quotas);
+    arena_free(&replica->cuts);
     free(replica);
 }
 
@@ -187,18 +191,49 @@ void replica_keep_off(struct replica *replica, uint64_t ino)
         replica->next_ino = ino;
 }
 
-enum err replica_commit(struct replica *replica, const struct write_set *writes, bool frees)
+enum err replica_commit_at(struct replica *replica, const struct write_set *writes,
+                           struct stamp stamp, bool frees)
 {
     uint64_t lsn;
+    struct write_set all;
+    arena_reset(&replica->cuts);
+    enum err err = chunk_account(replica->store, writes, &replica->cuts, &all);
+    if (err != OK)
+        return err;
+    chunk_keeper_note(replica->starved.chunks, writes);
+    return store_commit(replica->store, &all, stamp, frees, &lsn);
+}
+
+enum err replica_commit(struct replica *replica, const struct write_set *writes, bool frees)
+{
     struct write_set all;
     enum err err = quotas_add(&replica->quotas, replica->store, writes, frees, &all);
     if (err != OK)
         return err;
     struct stamp stamp = hlc_next(&replica->clock, replica->env->ops->wall_ns(replica->env));
-    err = store_commit(replica->store, &all, stamp, frees, &lsn);
+    err = replica_commit_at(replica, &all, stamp, frees);
     if (err == OK)
         quotas_added(&replica->quotas, writes);
     return err;
+}
+
+/* --- chunks --- */
+
+void replica_set_chunks(struct replica *replica, struct chunk_keeper *keeper)
+{
+    replica->starved.chunks = keeper;
+}
+
+enum err replica_commit_exactly(struct replica *replica, const struct write_set *writes)
+{
+    uint64_t lsn;
+    struct stamp stamp = hlc_next(&replica->clock, replica->env->ops->wall_ns(replica->env));
+    return store_commit(replica->store, writes, stamp, true, &lsn);
+}
+
+uint64_t replica_take_time(struct replica *replica)
+{
+    return hlc_next(&replica->clock, replica->env->ops->wall_ns(replica->env)).time;
 }
 
 /* --- space --- */

@@ -70,6 +70,7 @@ struct request {
     struct starving starving;
     struct stamp began; /* what was committed last when the attempt began */
     uint32_t attempts;  /* how often it lost against another */
+    uint32_t trim_max;  /* as that of fs_volume: its file has many extents */
     uint8_t stage;      /* enum stage in execute.c */
     bool awaited;       /* something else may have run since the first answer to this attempt */
     bool entered;       /* a call into the store that may answer at once is under way */

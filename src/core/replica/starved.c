@@ -14,6 +14,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/chunk/keeper.h"
 #include "core/replica/execute.h"
 #include "core/replica/growth.h"
 
@@ -41,8 +42,10 @@ static enum store_space space_for(const struct starved *starved, const struct re
 {
     enum store_space here =
         store_space(starved->store, request->starving.bytes, request->starving.frees);
-    bool worse = !request->starving.frees && starved->elsewhere > here;
-    return worse ? starved->elsewhere : here;
+    if (request->starving.frees)
+        return here;
+    enum store_space worst = starved->elsewhere > here ? starved->elsewhere : here;
+    return chunk_keeper_space(starved->chunks, worst, request->starving.bytes);
 }
 
 enum err starved_ask(struct starved *starved, struct request *request,

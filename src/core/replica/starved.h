@@ -8,6 +8,7 @@
 #include "core/env/env.h"
 #include "core/store/store.h"
 
+struct chunk_keeper;
 struct request;
 
 /* A request's part of it. */
@@ -24,6 +25,7 @@ struct starved {
     struct env_timer timer;
     void (*resume)(struct request *request); /* of local.c: makes another attempt */
     enum store_space elsewhere;              /* with the other replicas of the volume */
+    struct chunk_keeper *chunks;             /* empties the logs; or NULL */
     uint64_t most_ns;                        /* that a request waits */
     enum err late;                           /* its answer then */
     bool moves;                              /* X4 */

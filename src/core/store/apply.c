@@ -474,6 +474,8 @@ enum err apply_entry(struct store *store, const struct entry *entry)
     if (entry->key.kind == OBJECT_INODE && entry->key.ino > store->last_ino &&
         entry->key.ino < APART_INO && !nothing)
         store->last_ino = entry->key.ino;
+    if (object_is_of_chunk(&entry->key))
+        chunked_noted(store);
     if (!err && !nothing)
         err = object_kind_is_block(entry->key.kind) ? apply_block(store, entry)
                                                     : apply_small(store, entry);

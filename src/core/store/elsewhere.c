@@ -9,7 +9,7 @@
 
 void store_set_keeper(struct store *store, const struct store_keeper *keeper)
 {
-    INVARIANT(!keeper || store->identity.format >= FORMAT_PARTIAL);
+    INVARIANT(!keeper || store->identity.format == FORMAT_PARTIAL);
     store->keeper = keeper;
 }
 

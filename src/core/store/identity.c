@@ -31,7 +31,7 @@ static enum err decode(const uint8_t *data, size_t len, struct store_identity *o
     ProtobufCAllocator allocator = arena_allocator(&arena);
     Pactfs__Format *message = pactfs__format__unpack(&allocator, len, data);
     enum err err = ERR_NOT_A_STORE;
-    if (message && message->version > FORMAT_PARTIAL) {
+    if (message && message->version > FORMAT_CHUNKS) {
         err = ERR_NEWER_FORMAT;
     } else if (message && message->uuid.len == 16 &&
                message->checksum == format_checksum(message) && message->segment_bytes >= 65536 &&
@@ -106,7 +106,7 @@ enum err store_identity_write(struct env *env, const char *path,
     return err ? err : env->ops->dir_sync(env, path);
 }
 
-/* --- the version grows with the first snapshot --- */
+/* --- the version grows with the first snapshot, and the first chunk --- */
 
 struct marking {
     struct env_job job;
@@ -140,21 +140,24 @@ static void marking_done(struct env_job *job)
         store->env->ops->log(store->env, "the file 'format' cannot be written; it is tried again "
                                          "with the next snapshot or start");
     loose_remove(&marking->loose);
+    if (marking->err == OK) /* the first chunk may have come meanwhile */
+        identity_mark(store);
     free(marking);
     store_settle(store);
 }
 
-void identity_mark_snapshots(struct store *store)
+void identity_mark(struct store *store)
 {
+    uint32_t format = store->chunked.used ? FORMAT_CHUNKS : FORMAT_SNAPSHOTS;
     if (store->opening || store->closing || store->read_only || store->snapshots.marks ||
-        store->identity.format >= FORMAT_SNAPSHOTS)
+        store->identity.format >= format)
         return;
     struct marking *marking = zalloc(sizeof *marking);
     marking->job.run = marking_run;
     marking->job.done = marking_done;
     marking->store = store;
     marking->identity = store->identity;
-    marking->identity.format = FORMAT_SNAPSHOTS;
+    marking->identity.format = format;
     marking->segment_bytes = store->limits.segment_bytes;
     loose_add(store, &marking->loose, marking_drop);
     store->snapshots.marks = true;

@@ -12,8 +12,8 @@ enum err store_identity_read(struct env *env, const char *path, struct store_ide
 /* In the version identity->format. */
 enum err store_identity_write(struct env *env, const char *path,
                               const struct store_identity *identity, uint32_t segment_bytes);
-/* The volume has a snapshot: programs that would not keep it shall refuse the store. In the
- * background. */
-void identity_mark_snapshots(struct store *store);
+/* The volume has a snapshot or a chunk: programs that would not keep or read it shall refuse the
+ * store. In the background. */
+void identity_mark(struct store *store);
 
 #endif

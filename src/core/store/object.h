@@ -35,7 +35,7 @@ enum object_kind {
     OBJECT_BLOCK = 4,      /* ino; sub: block index in the file */
     OBJECT_ORPHAN = 5,     /* ino 0; sub: the inode that has no name left and awaits reclaim
                               ino 1; sub: a transaction of which a part has taken effect
-                              ino 2; sub: a snapshot (snapshots.h) */
+                              ino 2; sub: a snapshot (snapshots.h). Also extents (fs/extent.h) */
     OBJECT_XATTR_DATA = 6, /* as BLOCK; sub: hash of the name | part: a long attribute value */
     OBJECT_SESSION = 7,    /* ino: a session; sub: one of its slots (replica/clients/session.c) */
     OBJECT_NOTE = 8,       /* 0; 0: this node's own, never replicated (replicate.h) */

@@ -59,7 +59,7 @@ enum err shipment_open(struct store *store, const struct store_shipped *shipped,
     for (uint32_t i = 0; i < out->count && !err; i++) {
         const struct entry *entry = &out->entries[i];
         if (!object_kind_is_shared(entry->key.kind) ||
-            (entry->action == WRITE_ELSEWHERE && store->identity.format < FORMAT_PARTIAL))
+            (entry->action == WRITE_ELSEWHERE && store->identity.format != FORMAT_PARTIAL))
             return ERR_DECODE;
         if (entry->action != WRITE_PAGES)
             continue;

@@ -69,7 +69,7 @@ enum err snapshots_noted(struct store *store, const struct object_key *key)
         all->swept = store->sweep_wanted;
     }
     if (is)
-        identity_mark_snapshots(store);
+        identity_mark(store);
     return OK;
 }
 

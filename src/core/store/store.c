@@ -218,7 +218,7 @@ enum err store_open(struct env *env, const struct store_options *options, struct
     struct store *store = store_new(env, options);
     enum err err = store_identity_read(env, store->path, &store->identity,
                                        &store->limits.segment_bytes, error);
-    if (err == OK && store->identity.format >= FORMAT_PARTIAL && !options->partial) /* E4 */
+    if (err == OK && store->identity.format == FORMAT_PARTIAL && !options->partial) /* E4 */
         err = err_say(error, ERR_NOT_A_STORE,
                       "%s is the copy of a machine that hoards a part of a volume: the contents of "
                       "other files are not in it.",
@@ -238,8 +238,9 @@ enum err store_open(struct env *env, const struct store_options *options, struct
     log_kick(store);
     checkpoint_kick(store); /* a long replay may have left one to be made */
     cleaner_kick(store);
+    chunked_load(store);
     if (store->snapshots.count)
-        identity_mark_snapshots(store);
+        identity_mark(store);
     return OK;
 }
 

@@ -53,6 +53,7 @@ enum store_format_version {
     FORMAT_SHARED = 2,    /* of a volume with replicas: records with flags beyond FRAME_MOVED */
     FORMAT_SNAPSHOTS = 3, /* versions are kept that only snapshots need */
     FORMAT_PARTIAL = 4,   /* the bytes of some files are elsewhere (elsewhere.h) */
+    FORMAT_CHUNKS = 5,    /* as SNAPSHOTS, and files have extents in chunks (chunked.h) */
 };
 
 struct store_identity {

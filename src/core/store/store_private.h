@@ -17,6 +17,7 @@
 #include "core/base/arena.h"
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/store/chunked.h"
 #include "core/store/damage.h"
 #include "core/store/frame.h"
 #include "core/store/identity.h"
@@ -212,13 +213,13 @@ struct store {
 
     struct store_pin *pins;
     struct snapshots snapshots;
+    struct chunked chunked;
     uint64_t old_versions;          /* versions behind the newest that the index holds */
     struct object_key sweep_at;     /* where the next sweep for versions to forget goes on */
     bool sweep_wanted, sweep_again; /* again: also for what this one has passed */
     uint64_t last_ino;
     struct stamp last_stamp;
-    struct stamp kept_from; /* no version that was there from then on is missing: A7 */
-
+    struct stamp kept_from;            /* no version that was there from then on is missing: A7 */
     const struct store_keeper *keeper; /* NULL: all bytes that come are kept */
     void (*on_record)(void *ctx, const struct store_record *record);
     void *on_record_ctx;
@@ -231,9 +232,8 @@ struct store {
     struct stamp note_stamp; /* counts how often it was set */
 
     void (*room)(void *ctx);
-    void *room_ctx;
     void (*close_done)(void *ctx, enum err err);
-    void *close_ctx;
+    void *room_ctx, *close_ctx;
     struct store_sync close_sync;
     enum err close_err;
     bool close_synced, close_submitted;

@@ -3,6 +3,7 @@
  * kind.c: the kinds of messages: what each has beside the fields that all have, the version that
  * it came with, and who may send it.
  */
+#include "core/wire/chunk.h"
 #include "core/wire/migration.h"
 #include "core/wire/multicast.h"
 #include "core/wire/private.h"
@@ -50,6 +51,8 @@ static const struct wire_kind kinds[] = {
     [MESSAGE_GREETING] = {"greeting", 0, WIRE_CURRENT + 1, SENDER_NODE},
     [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, 2, SENDER_NODE},
     [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, 3, SENDER_NODE},
+    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_NODE},
+    [MESSAGE_CHUNK_ANSWER] = {"chunk-answer", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_NODE},
 };
 
 /* The kinds of a scheme: it numbers and names them; the wire knows only which are its. */

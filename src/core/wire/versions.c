@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/registry/records.h"
+#include "core/wire/chunk.h"
 #include "core/wire/message.h"
 #include "core/wire/migration.h"
 #include "core/wire/multicast.h"
@@ -97,7 +98,8 @@ static bool speaks(const struct versions *versions, uint32_t node, uint32_t sinc
 static bool may_hear(const struct versions *versions, uint32_t node, uint32_t kind)
 {
     uint32_t since = message_kind_since(kind);
-    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST || kind == MESSAGE_MIGRATION)
+    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST || kind == MESSAGE_MIGRATION ||
+        kind == MESSAGE_CHUNK_REQUEST || kind == MESSAGE_CHUNK_ANSWER)
         return speaks(versions, node, since);
     return versions_may(versions, node, since);
 }

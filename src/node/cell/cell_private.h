@@ -124,6 +124,7 @@ struct cell {
     struct ldap_sync *ldap;           /* labels/ldap.h */
     struct cell_ring *ring;           /* ring/ring.h */
     struct cell_migration *migration; /* migration/migration.h */
+    struct chunk_server *chunks;      /* volumes/chunks.h; NULL: never used */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

@@ -5,12 +5,14 @@
  */
 #include <string.h>
 
+#include "core/wire/chunk.h"
 #include "core/wire/multicast.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/groups.h"
 #include "node/cell/migration/migration.h"
+#include "node/cell/volumes/chunks.h"
 
 void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 {
@@ -85,6 +87,8 @@ static void dispatch(struct cell *cell, uint32_t from, enum gate_role role,
         cell->greetings++;
     else if ((uint32_t)message->kind == MESSAGE_MULTICAST)
         cell_groups_deliver(cell, from, message->payload);
+    else if ((uint32_t)message->kind == MESSAGE_CHUNK_REQUEST)
+        cell_chunks_deliver(cell, from, message);
     else
         host_deliver(cell, from, message);
 }

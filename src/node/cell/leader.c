@@ -14,6 +14,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -297,6 +298,6 @@ static void begin_leave(struct ask *ask)
 void request_leave(struct ask *ask)
 {
     const struct cell_node *node = ask_node(ask, "node");
-    if (node)
+    if (node && !cell_chunks_refuse_leave(ask, node->record.number))
         survey_before_leave(ask, node->record.number, begin_leave);
 }

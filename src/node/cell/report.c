@@ -315,6 +315,7 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     if (plain.preset == PRESET_VM) /* release 0.2 knows its keys, but not its name */
         plain.preset = PRESET_STRONG;
     plain.size_bytes = 0;
+    plain.data = DATA_LOG; /* the primary reads and writes the chunks */
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;
     if (contract_is_lazy(&plain)) /* release 0.2 has none there */

@@ -301,7 +301,7 @@ static void attach(struct mounting *mounting)
     struct connection *connection = &mounting->connection;
     char name[RECORD_NAME_MAX] = "";
     struct follower_part part = copy_part_of(host->home.known);
-    bool partial = store_identity(host->store)->format >= FORMAT_PARTIAL;
+    bool partial = store_identity(host->store)->format == FORMAT_PARTIAL;
     if (connection->file->self[0])
         memcpy(name, connection->file->self, sizeof name);
     else

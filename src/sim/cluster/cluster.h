@@ -27,6 +27,7 @@
 #include "core/replica/manager.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/share.h"
+#include "sim/cluster/cluster_chunks.h"
 #include "sim/cluster/cluster_kept.h"
 #include "sim/cluster/cluster_rot.h"
 #include "sim/cluster/cluster_turns.h"
@@ -145,6 +146,7 @@ struct cluster {
     struct cluster_away away;
     struct cluster_locks *locks;   /* see cluster_locks.c; NULL: none */
     struct cluster_past *past;     /* see cluster_past.h, likewise */
+    struct cluster_chunks *chunks; /* see cluster_chunks.h, likewise */
     struct cluster_limits *limits; /* see cluster_limits.c, likewise */
 };
 

@@ -120,6 +120,7 @@ struct contract cluster_contract(const struct scenario *s, uint32_t nodes)
         .isolate = (enum contract_isolate)word_of(s, "isolate", isolate_words),
         .commit = option(s, "three-phase", 0) ? COMMIT_3PC : COMMIT_2PC,
         .durable = option(s, "synced", 0) ? DURABLE_SYNCED : DURABLE_ANSWERED,
+        .data = option(s, "chunks", 0) ? DATA_CHUNKS : DATA_LOG,
         .replicas = nodes,
         .least = (uint32_t)option(s, "least", contract_default_least(nodes)),
         .failover_ns = option(s, "failover-ms", 2000) * MS,

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/chunk/blocks.h"
 #include "core/replica/reconcile/trace.h"
 #include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
@@ -161,7 +162,7 @@ static bool is_stored(void *ctx, const struct ws_found *object)
     bool back = cached->agent->cluster->contract.cache == CACHE_WRITE_BACK;
     struct object_version there;
     char key[64];
-    enum err err = store_get(cached->store, object->key, STAMP_MAX, &there);
+    enum err err = blocks_get(cached->store, object->key, STAMP_MAX, &there);
     bool same = !err && here->present == there.present;
     if (same && object_kind_is_block(object->key.kind))
         same = here->pages == there.pages;
@@ -297,8 +298,8 @@ void cluster_inspect(struct system *system)
     check_latency(system->run);
     compare_agents(cluster);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
-        (cluster->ever_rotted && !cluster_heal(cluster)) || !rest(cluster) ||
-        !compare(cluster, &digest))
+        (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
+        !rest(cluster) || !compare(cluster, &digest))
         return;
     if ((inspect & INSPECT_SCRUB) &&
         (!cluster_differ(cluster) || !rest(cluster) || !compare(cluster, &digest)))

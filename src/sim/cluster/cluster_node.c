@@ -62,7 +62,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     if (err)
         run_broken(run_of(node), "error", "a message of %u cannot be read: %s", from,
                    err_name(err)); /* N1 of core/env/net.h */
-    else if (node->manager) {
+    else if (!cluster_chunks_deliver(node, from, &message) && node->manager) {
         cluster_trace(node->cluster, node->number, from, &message);
         rm_deliver(node->manager, from, &message);
     }
@@ -78,6 +78,7 @@ void node_bury(struct cluster_node *node)
         return;
     sim_stop(node->env);
     cluster_note_proposal(node);
+    cluster_chunks_bury(node);
     if (node->manager)
         rm_abandon(node->manager);
     if (node->store)
@@ -108,6 +109,7 @@ void node_die(struct cluster_node *node, bool cut, const char *why)
 void node_lose(struct cluster_node *node, const char *why)
 {
     node_bury(node);
+    cluster_chunks_lost(node);
     sim_disk_lose(node->disk);
     node->formatted = false;
     node->lost = true;
@@ -268,6 +270,7 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         .answers = (uint32_t)scenario_option_number(run_of(node)->scenario, "answers", 0),
         .leases = (uint32_t)scenario_option_number(run_of(node)->scenario, "leases", 0),
         .record_bytes = record_bytes(node),
+        .chunks = cluster_chunks_start(node, net),
         .repair_bytes_per_s = scenario_option_number(run_of(node)->scenario, "repair-kib", 0) << 10,
     };
     const struct rm_ops *own = cluster->sole ? &cluster_sole : cluster->place.manager;

@@ -51,6 +51,7 @@
  *          votes           1: replicas vote; they are stateless, too
  *          witnesses       so many of them have no data
  *          sole            1: the one node has the smallest replica manager (cluster_sole.c)
+ *          chunks, chunks-after-ms   see cluster_chunks.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
  *          segment-bytes, overlay-bytes, replay-bytes, pending-bytes, clean-percent,
  *          spare-segments, unsynced-ms, pad, again   as of the system volume
@@ -132,6 +133,8 @@ static const char *const option_keys[] = {
     "cells",
     "moves-ms",
     "step-faults",
+    "chunks",
+    "chunks-after-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -185,7 +188,7 @@ static const char *refuses(const struct scenario *s)
         return "least lies between 1 and the number of nodes";
     if (s->workload == WORKLOAD_TREE && option(s, "patience-ms", 0))
         return "of what was given up in a tree nobody knows the numbers: patience-ms = 0";
-    return NULL;
+    return cluster_chunks_refuses(s);
 }
 
 static void knobs(struct scenario *s, struct chance *chance)
@@ -309,6 +312,8 @@ static bool begin(struct cluster *cluster)
         past_begin_all(cluster);
     if (good)
         limits_begin(cluster);
+    if (good)
+        cluster_chunks_begin(cluster);
     return good;
 }
 
@@ -321,6 +326,7 @@ static void cluster_free(struct system *system)
     locks_end_all(cluster);
     past_end_all(cluster);
     limits_end(cluster);
+    cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
@@ -329,6 +335,7 @@ static void cluster_free(struct system *system)
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);
     acts_end(&cluster->acts);
+    cluster_chunks_free(cluster);
     if (!cluster->place.registry)
         sim_registry_free(cluster->registry);
     free(cluster);
@@ -354,6 +361,7 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     if (place->awaits)
         cluster->identity = *place->awaits;
     set_contract(cluster, s);
+    cluster_chunks_new(cluster);
     const struct sim_registry_options options = {
         .late_per_million = (unsigned)option(s, "registry-loss", 0) / 4,
         .lost_per_million = (unsigned)option(s, "registry-loss", 0),
@@ -426,7 +434,7 @@ static void lose_disk(struct cluster_node *node)
         cluster_lazy_restore(node);
         return;
     }
-    if (!cluster_has_other(node->cluster, node)) /* C4 */
+    if (!cluster_has_other(node->cluster, node) || !cluster_chunks_may_lose(node)) /* C4 */
         return;
     node_lose(node, "loses its disk");
     node_start(node);

@@ -120,6 +120,28 @@ static void preset_vm(void **state)
     assert_int_equal(contract_since(&c), 3);
 }
 
+static void chunks_are_refused_where_they_would_be_wrong(void **state)
+{
+    static const char *const obstacles[] = {
+        "preset = mirror",    "preset = edge", "preset = offline",
+        "preset = vm",        "read = one",    "server = stateless",
+        "share = session",    "size = 1G",     "versions = close(1d)*5",
+        "access = whole-file"};
+    struct contract log, chunks;
+    struct contract_fault fault;
+    (void)state;
+    assert_true(compose("", "data=log", &log) && contract_since(&log) == 1);
+    assert_true(compose("", "data=chunks", &chunks) && contract_since(&chunks) == 3);
+    for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
+        struct contract c;
+        assert_true(compose(obstacles[i], "guests=none", &c));
+        assert_false(compose(obstacles[i], "data=chunks", &c));
+    }
+    assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
+    assert_int_equal(contract_change_legal(&chunks, &log, &fault), ERR_CONTRACT);
+    assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), ERR_NOTSUP);
+}
+
 static void page_cache_needs_leases_and_one_version(void **state)
 {
     static const char *const obstacles[] = {"preset = offline",
@@ -137,11 +159,13 @@ static void page_cache_needs_leases_and_one_version(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(features_match_the_parser),
-                                       cmocka_unit_test(other_keys_are_named_as_the_cause),
-                                       cmocka_unit_test(summaries),
-                                       cmocka_unit_test(preset_vm),
-                                       cmocka_unit_test(page_cache_needs_leases_and_one_version),
-                                       cmocka_unit_test(all_keys_and_presets_are_listed)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(features_match_the_parser),
+        cmocka_unit_test(other_keys_are_named_as_the_cause),
+        cmocka_unit_test(summaries),
+        cmocka_unit_test(preset_vm),
+        cmocka_unit_test(chunks_are_refused_where_they_would_be_wrong),
+        cmocka_unit_test(page_cache_needs_leases_and_one_version),
+        cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -302,6 +302,12 @@ bool schedule_delays(struct call *call, bool asks)
     return passing.waits;
 }
 
+bool schedule_guards(struct clients *c, uint64_t ino)
+{
+    return two_phase_held(&c->schedule.locks, ino, true) ||
+           !timestamp_may_pass(&c->schedule.timestamps, ino);
+}
+
 bool schedule_blocks(const struct call *call)
 {
     const struct transaction *t = call->transaction;

@@ -52,6 +52,8 @@ bool schedule_holds(const struct transaction *t);
 /* A single operation is about to be committed. True: a transaction is in the way; when it is not
  * any more, `call` is executed anew. `asks` false: it does not wait. */
 bool schedule_delays(struct call *call, bool asks);
+/* Does a transaction rely on the file to stay as it is, stamps included? */
+bool schedule_guards(struct clients *c, uint64_t ino);
 bool schedule_blocks(const struct call *call); /* a single operation, or a commit: does it wait? */
 void schedule_leave(struct call *call);        /* it has been committed, or is about to be freed */
 

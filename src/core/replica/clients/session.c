@@ -22,6 +22,7 @@
 
 #include "core/fs/quota.h"
 #include "core/replica/clients/private.h"
+#include "core/store/chunked.h"
 
 static int session_order(const struct session *a, const struct session *b)
 {
@@ -95,7 +96,7 @@ void session_forget_all(struct clients *c)
 static bool load_one(void *ctx, const struct object_key *key, const struct object_version *version)
 {
     uint64_t txn;
-    if (key->kind != OBJECT_SESSION)
+    if (key->kind != OBJECT_SESSION || object_is_of_chunk(key))
         return false;
     if (object_key_equal(key, &(struct object_key)GROUP_OBJECT))
         return true;
@@ -126,6 +127,10 @@ void session_load_all(struct clients *c)
     if (MUTANT(sessions_forgotten))
         return;
     enum err err = store_walk(c->store, &walk, load_one, c);
+    if (err == OK && walk.more && object_is_of_chunk(&walk.next)) { /* there may be millions */
+        walk.from = session_key(CHUNK_RECORD_INO + 1, 0);
+        err = store_walk(c->store, &walk, load_one, c);
+    }
     if (err != OK)
         c->group->ops->broke(c->group, err);
 }

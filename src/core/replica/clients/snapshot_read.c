@@ -28,6 +28,7 @@
 
 #include <stdlib.h>
 
+#include "core/chunk/blocks.h"
 #include "core/fs/inode.h"
 #include "core/replica/changes.h"
 #include "core/replica/clients/private.h"
@@ -117,10 +118,10 @@ static bool file_is_whole(struct clients *c, struct request *request, struct sta
     struct object_version version;
     struct inode inode;
     uint64_t ino = request->op.ino2, pages = 0;
+    struct blocks_range blocks = {key_block(ino, 0), UINT64_MAX, at};
     return store_get(c->store, key_inode(ino), at, &version) == OK && version.present &&
            inode_decode(&request->ws.arena, ino, version.value, &inode) == OK &&
-           store_scan(c->store, OBJECT_BLOCK, ino, 0, UINT64_MAX, at, count_pages, &pages) == OK &&
-           pages == inode.pages;
+           blocks_scan(c->store, &blocks, count_pages, &pages) == OK && pages == inode.pages;
 }
 
 /* A6 */

@@ -5,6 +5,7 @@
  */
 #include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
+#include "core/store/chunked.h"
 
 static enum err found(struct clients *c)
 {
@@ -66,6 +67,8 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
     }
     /* Who asks again, maybe another primary, is given the same. */
     uint64_t id = m->serial > 1 ? m->serial >> 1 : 1;
+    if (id >= CHUNK_HEAD_INO) /* the keys of chunks and quotas */
+        id >>= 1;
     if (session_find(c, id)) {
         answer_when_committed(c, from, id, m);
         return;

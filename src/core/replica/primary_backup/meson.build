@@ -16,3 +16,4 @@ core_sources += files(
 )
 subdir('active')
 subdir('quorum')
+core_sources += files('chunks.c')

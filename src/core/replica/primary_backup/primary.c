@@ -214,7 +214,7 @@ static bool busy(const struct primary *p)
     for (uint32_t i = 0; i < p->peer_count; i++)
         reading = reading || p->peers[i].stream->reading;
     return reading || clients_execute(p->clients) || repair_busy(p->repair) || p->syncing ||
-           (p->found.active && !p->found.asked) || agreement_busy(p);
+           (p->found.active && !p->found.asked) || agreement_busy(p) || chunks_busy(p);
 }
 
 static bool stops_late(const struct primary *p)
@@ -277,8 +277,9 @@ static void tick(struct env_timer *timer)
         clients_tire(p->clients);
     clients_keep(p->clients);
     repair_tick(p->repair);
+    chunks_tick(p);
     sync_kick(p);
-    if (p->broken && !p->broken_told && p->failed && !agreement_busy(p)) {
+    if (p->broken && !p->broken_told && p->failed && !agreement_busy(p) && !chunks_busy(p)) {
         p->broken_told = true;
         p->failed(p->group.ctx, p->broken); /* may free it */
         return;
@@ -338,7 +339,8 @@ static void (*const handlers[])(struct primary *p, uint32_t from, const struct m
 static void deliver(struct replica_manager *rm, uint32_t from, const struct message *m)
 {
     struct primary *p = primary_of(rm);
-    if (memcmp(m->volume, p->group.identity.uuid, sizeof m->volume) != 0)
+    if (memcmp(m->volume, p->group.identity.uuid, sizeof m->volume) != 0 ||
+        chunks_deliver(p, from, m))
         return;
     if (p->part == PART_LOOKING && (m->kind != MESSAGE_WHERE || reader_goes_on(p))) {
         reader_hears(p, from, m); /* else the registry has the first word */
@@ -365,6 +367,7 @@ static void lost(struct replica_manager *rm, uint32_t node)
 {
     struct primary *p = primary_of(rm);
     struct peer *peer = peer_find(p, node);
+    chunks_lost(p, node);
     if (!peer)
         return;
     if (!peer->lost)
@@ -442,6 +445,7 @@ static enum err make(const struct rm_options *options, struct store *store,
                                                     .clients = p->clients,
                                                     .bytes_per_s = options->repair_bytes_per_s});
     store_on_record(store, recorded, p);
+    chunks_begin(p, options->chunks);
     durability_begin(p);
     p->heard = now_ns(p);
     clients_inherit_leases(p->clients); /* it may have been the primary just now */
@@ -575,6 +579,7 @@ static void end(struct replica_manager *rm)
     store_on_room(p->store, NULL, NULL);
     for (uint32_t i = 0; i < p->peer_count; i++)
         stream_free(&p->peers[i]);
+    chunks_end(p);
     repair_free(p->repair);
     clients_free(p->clients);
     replica_free(p->replica);
@@ -590,6 +595,7 @@ static void abandon(struct replica_manager *rm)
     p->agreement->end(p);
     for (uint32_t i = 0; i < p->peer_count; i++)
         free(p->peers[i].stream);
+    chunks_end(p);
     repair_abandon(p->repair);
     clients_abandon(p->clients);
     replica_abandon(p->replica);

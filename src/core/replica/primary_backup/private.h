@@ -9,6 +9,7 @@
 #include "core/base/mark.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/clients.h"
+#include "core/replica/primary_backup/chunks.h"
 #include "core/replica/primary_backup/detector.h"
 #include "core/replica/primary_backup/durability.h"
 #include "core/replica/primary_backup/export.h"
@@ -75,6 +76,7 @@ struct primary {
     struct group group;  /* what clients/ and repair/ see of it */
     struct clients *clients;
     struct repair *repair;
+    struct chunk_keeper *chunks; /* or NULL */
     struct env *env;
     struct registry *registry;
     struct store *store;

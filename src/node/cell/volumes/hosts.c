@@ -36,6 +36,7 @@
 #include "node/cell/corrupt.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/trusted.h"
@@ -258,6 +259,7 @@ static enum err start_manager(struct host *host)
     host_keep_log(host);
     host->contract = volume->contract;
     store_set_most(host->store, volume->contract.size_bytes);
+    struct chunk_site chunks = cell_chunks_site(host);
     struct rm_options options = {.env = cell->env,
                                  .net = &cell->versions.net,
                                  .registry = cell->registry,
@@ -267,6 +269,7 @@ static enum err start_manager(struct host *host)
                                  .say = manager_says,
                                  .failed = manager_failed,
                                  .served = served,
+                                 .chunks = &chunks,
                                  .ctx = host};
     enum err err = OK;
     if (contract_traits(&host->contract)->byzantine) {
@@ -615,6 +618,7 @@ void hosts_stop(struct cell *cell)
     }
     if (all && !cell->hosts_stopped) {
         cell->hosts_stopped = true;
+        cell_chunks_stop(cell);
         stop_further(cell);
     }
 }

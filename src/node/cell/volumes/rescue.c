@@ -213,6 +213,7 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
 {
     const json_t *seen = json_object_get(ask->json, "view");
     const char *name = volume->record.name;
+    struct store_error why;
     if (volume->record.deleted)
         ask_fail(ask, ERR_NO_VOLUME,
                  "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
@@ -229,6 +230,8 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
             "Each replica of '%s' goes on alone, so there is nothing to rescue: mount the volume "
             "where one of them is in reach; see: pactfs volume show %s",
             name, name);
+    else if (volume->sound && contract_offers(&volume->contract, FEATURE_RESCUE, name, &why) != OK)
+        ask_fail(ask, ERR_NOTSUP, "%s.", why.text);
     else if (!volume->view.number)
         ask_fail(ask, ERR_NO_VIEW, "'%s' was never served, so there is nothing to rescue.", name);
     else if (seen && json_integer_value(seen) != (json_int_t)volume->view.number)

@@ -460,6 +460,11 @@ static enum err set_make(struct edit *edit)
             places_sound(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
     if (err != OK)
         return refuse(order, err, "%s", why.text);
+    if (order->elsewhere && volume->sound && volume->contract.data == DATA_CHUNKS)
+        return refuse(
+            order, ERR_CONTRACT,
+            "The nodes of a volume with data = chunks cannot be changed: its chunks would "
+            "stay where they are. Make a new volume and copy the files.");
     if (order->elsewhere && contract_traits(&contract)->byzantine)
         return refuse(order, ERR_CONTRACT,
                       "Who the replicas are is in the volume's first record, which only its owner "

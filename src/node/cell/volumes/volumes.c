@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "node/cell/cell_private.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -143,6 +144,8 @@ static void forget_volume(struct cell *cell, struct cell_volume *volume)
 {
     volume->revision = 0;
     volume->gone = true;
+    if (volume->record.deleted)
+        cell_chunks_purge(cell, volume);
     if (volume->host)
         host_follow(cell, volume); /* looks after the store, and drops the volume then */
     else

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mutants_chunk.h: the deliberate bugs of chunks. See mutants.h.
+ */
+#ifndef PACTFS_BASE_MUTANTS_CHUNK_H
+#define PACTFS_BASE_MUTANTS_CHUNK_H
+
+#define MUTANT_TABLE_CHUNK(X)                                                               \
+    X(chunk_keeps_log_pages, "migration leaves the pages in the log, too")                  \
+    X(chunk_cut_forgotten, "a file that is cut and grown again shows its old extents")      \
+    X(chunk_not_synced, "a chunk server answers an append before the sync")                 \
+    X(chunk_name_not_synced, "a chunk server does not sync the directory of a new copy")    \
+    X(chunk_one_copy_suffices, "extents are committed when the first copy is complete")     \
+    X(chunk_same_node, "two copies of a chunk may be on one node")                          \
+    X(chunk_split_counts_twice, "an extent that is split keeps all its pages live")         \
+    X(chunk_ids_restart, "each primary numbers its chunks from 1")                          \
+    X(chunk_deleted_early, "copies are deleted before the removal of the record is stable") \
+    X(chunk_judges_new_ids, "the inventory deletes copies whose ids it has not issued")     \
+    X(chunk_ignores_snapshots, "a dead chunk is collected though an earlier state has it")  \
+    X(chunk_overwrites_newer, "migration commits pages that were written again meanwhile")  \
+    X(chunk_missing_is_zeros, "a copy that is missing reads as zeros")                      \
+    X(chunk_sum_unseeded, "the checksum of a page does not depend on its place")
+
+#endif

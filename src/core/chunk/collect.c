@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * collect.c: gives the space of chunks back: garbage collection by tombstones, compaction by sparse
+ * marks, and the inventory, which finds the copies that a deletion has missed. See K5 and K6 of
+ * keeper.h.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/grow.h"
+#include "core/chunk/private.h"
+#include "core/store/snapshots.h"
+#include "core/store/versions.h"
+
+#define STEP         128u  /* marks of one tick */
+#define DOOMED_AMPLE 4096u /* with so many waiting, no more are looked for */
+#define DELETE_MOST  1024u /* copies of one request */
+
+static void doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
+{
+    struct collector *c = &k->collector;
+    c->doomed = grow(c->doomed, c->count, &c->room, sizeof *c->doomed);
+    c->doomed[c->count++] = (struct doomed){
+        copy->node, copy->disk, {chunk, copy->id}, store_last_stamp(k->options.store)};
+}
+
+/* --- marks --- */
+
+struct marks {
+    struct mark_found {
+        uint64_t chunk;
+        struct stamp stamp;
+    } list[STEP];
+    uint32_t count;
+};
+
+static bool note_mark(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct marks *marks = ctx;
+    marks->list[marks->count++] = (struct mark_found){key->sub, version->stamp};
+    return marks->count < STEP;
+}
+
+/* The next step of a pass; a new pass begins one failover time after the last has ended. */
+static void next_marks(struct chunk_keeper *k, struct pass *pass, uint64_t ino, struct marks *marks)
+{
+    marks->count = 0;
+    if (keeper_now(k) < pass->next_ns)
+        return;
+    enum err err = store_scan(k->options.store, OBJECT_SESSION, ino, pass->from, UINT64_MAX,
+                              STAMP_MAX, note_mark, marks);
+    if (err == OK && marks->count == STEP)
+        pass->from = marks->list[STEP - 1].chunk + 1;
+    else
+        *pass = (struct pass){.next_ns = keeper_now(k) + k->options.failover_ns};
+}
+
+static struct stamp born(const struct chunk_record *record)
+{
+    return (struct stamp){.time = record->id};
+}
+
+/* --- garbage collection --- */
+
+/* K5. A chunk that was never closed has never had an extent. */
+static bool is_needed(struct chunk_keeper *k, const struct chunk_record *record, struct stamp died)
+{
+    if (record->live || migrate_uses(k, record->id) || chunk_reader_uses(&k->reader, record->id))
+        return true;
+    return record->length && !MUTANT(chunk_ignores_snapshots) &&
+           store_keeps(k->options.store, key_extent(0, 0).kind, born(record), died);
+}
+
+static void collect_dead(struct chunk_keeper *k)
+{
+    struct collector *c = &k->collector;
+    struct chunk_writes writes = keeper_writes(k);
+    struct marks marks;
+    uint32_t before = c->count, dead = 0;
+    next_marks(k, &c->tombstones, CHUNK_TOMBSTONE_INO, &marks);
+    for (const struct mark_found *mark = marks.list; mark < marks.list + marks.count; mark++) {
+        struct chunk_record record;
+        if (chunk_record_get(k->options.store, mark->chunk, &record) != OK ||
+            is_needed(k, &record, mark->stamp))
+            continue;
+        chunk_writes_delete(&writes, chunk_key(CHUNK_RECORD_INO, record.id));
+        chunk_writes_delete(&writes, chunk_key(CHUNK_TOMBSTONE_INO, record.id));
+        for (uint32_t i = 0; i < record.copy_count; i++)
+            doom(k, &record.copies[i], record.id);
+        dead++;
+    }
+    if (!dead || k->options.owner->commit(k->options.ctx, &writes.set) != OK) {
+        c->count = before;
+        return;
+    }
+    k->status.collected += dead;
+    for (uint32_t i = before; i < c->count; i++) /* K6 */
+        c->doomed[i].after = store_last_stamp(k->options.store);
+}
+
+/* --- compaction --- */
+
+/* Not while the file is being changed there, nor while a snapshot would keep the old chunk. */
+static bool is_worth_compacting(struct chunk_keeper *k, uint64_t chunk, struct chunk_record *record)
+{
+    struct store *store = k->options.store;
+    struct object_version version;
+    return store_get(store, chunk_key(CHUNK_RECORD_INO, chunk), STAMP_MAX, &version) == OK &&
+           version.present && chunk_record_decode(chunk, version.value, record) == OK &&
+           chunk_is_sparse(record) && keeper_has_rested(k, version.stamp) &&
+           !migrate_uses(k, chunk) &&
+           !snapshots_need(store, key_extent(0, 0).kind, born(record), STAMP_MAX);
+}
+
+static void compact_sparse(struct chunk_keeper *k)
+{
+    struct marks marks;
+    next_marks(k, &k->collector.sparse, CHUNK_SPARSE_INO, &marks);
+    for (uint32_t i = 0; i < marks.count && keeper_acts(k); i++) {
+        struct chunk_record record;
+        if (is_worth_compacting(k, marks.list[i].chunk, &record) && !migrate_compact(k, &record)) {
+            k->collector.sparse = (struct pass){.from = record.id};
+            return;
+        }
+    }
+}
+
+/* --- deleting copies --- */
+
+static void delete_next(struct chunk_keeper *k);
+
+/* The inventory finds what a server has not deleted, as soon as it answers again. */
+static void deleted(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct chunk_keeper *k = OWNER(call, struct chunk_keeper, collector.deletion);
+    (void)answer;
+    if (err != OK)
+        chunk_peer(&k->client, call->node)->inventory_ns = keeper_now(k) + k->options.failover_ns;
+    delete_next(k);
+}
+
+static bool may_delete(const struct chunk_keeper *k, const struct doomed *doomed)
+{
+    return keeper_is_stable(k, doomed->after) || MUTANT(chunk_deleted_early); /* K6 */
+}
+
+/* Takes the copies that may be deleted on the disk of the first out of the list. */
+static uint32_t take_doomed(struct chunk_keeper *k, struct chunk_name names[DELETE_MOST])
+{
+    struct collector *c = &k->collector;
+    const struct doomed first = c->doomed[0];
+    uint32_t count = 0, kept = 0;
+    for (uint32_t i = 0; i < c->count; i++) {
+        const struct doomed *one = &c->doomed[i];
+        if (count < DELETE_MOST && one->node == first.node && one->disk == first.disk &&
+            may_delete(k, one))
+            names[count++] = one->name;
+        else
+            c->doomed[kept++] = *one;
+    }
+    INVARIANT(count > 0);
+    c->count = kept;
+    return count;
+}
+
+static void delete_next(struct chunk_keeper *k)
+{
+    struct collector *c = &k->collector;
+    struct chunk_name names[DELETE_MOST];
+    while (!c->deletion.active && c->count && keeper_acts(k) && may_delete(k, c->doomed)) {
+        struct chunk_packet request = {
+            .op = CHUNK_DELETE, .disk = c->doomed[0].disk, .names = names};
+        struct chunk_peer *peer = chunk_peer(&k->client, c->doomed[0].node);
+        request.name_count = take_doomed(k, names);
+        if (!peer->answers) { /* it would hold the others up */
+            peer->inventory_ns = 0;
+            continue;
+        }
+        c->deletion = (struct chunk_call){
+            .node = peer->node, .timeout_ns = k->options.failover_ns, .done = deleted};
+        chunk_call(&k->client, &c->deletion, &request);
+    }
+}
+
+/* --- the inventory --- */
+
+/* K6. A later id may be that of a primary that has replaced this one. */
+static bool is_stray(const struct chunk_keeper *k, uint32_t node, struct chunk_name name)
+{
+    struct chunk_record record;
+    uint64_t issued = k->options.owner->stable(k->options.ctx).time;
+    if ((name.chunk > issued || name.copy > issued) && !MUTANT(chunk_judges_new_ids))
+        return false;
+    enum err err = chunk_record_get(k->options.store, name.chunk, &record);
+    for (uint32_t i = 0; err == OK && i < record.copy_count; i++)
+        if (record.copies[i].node == node && record.copies[i].id == name.copy)
+            return false;
+    return err == OK || err == ERR_NOENT;
+}
+
+static void listed(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct chunk_keeper *k = OWNER(call, struct chunk_keeper, collector.listing);
+    struct collector *c = &k->collector;
+    if (err != OK || !keeper_acts(k)) {
+        chunk_peer(&k->client, call->node)->inventory_ns = keeper_now(k) + k->options.failover_ns;
+        c->shard = 0;
+        return;
+    }
+    for (uint32_t i = 0; i < answer->name_count; i++) {
+        struct chunk_name name = answer->names[i];
+        if (!is_stray(k, call->node, name))
+            continue;
+        doom(k, &(struct chunk_copy){.id = name.copy, .node = call->node}, name.chunk);
+        k->status.strays++;
+    }
+    c->shard = answer->shard;
+}
+
+/* One server at a time. */
+static void list_next(struct chunk_keeper *k)
+{
+    struct collector *c = &k->collector;
+    uint32_t node = c->shard ? c->listing.node : 0;
+    if (c->listing.active)
+        return;
+    for (uint32_t i = 0; !node && i < k->client.peer_count; i++) {
+        struct chunk_peer *peer = &k->client.peers[i];
+        if (!peer->eligible || !peer->answers || keeper_now(k) < peer->inventory_ns)
+            continue;
+        peer->inventory_ns = keeper_now(k) + k->options.site.limits.inventory_ns;
+        node = peer->node;
+    }
+    if (!node)
+        return;
+    c->listing =
+        (struct chunk_call){.node = node, .timeout_ns = 2 * k->options.failover_ns, .done = listed};
+    chunk_call(&k->client, &c->listing,
+               &(struct chunk_packet){.op = CHUNK_LIST, .shard = c->shard});
+}
+
+void collect_tick(struct chunk_keeper *k)
+{
+    if (!store_has_chunks(k->options.store) || !keeper_acts(k))
+        return;
+    if (k->collector.count < DOOMED_AMPLE) {
+        collect_dead(k);
+        list_next(k);
+    }
+    delete_next(k);
+    compact_sparse(k);
+}
+
+/* What is not deleted yet is a stray for the next primary. */
+void collect_end(struct chunk_keeper *k)
+{
+    chunk_call_cancel(&k->client, &k->collector.deletion);
+    chunk_call_cancel(&k->client, &k->collector.listing);
+    free(k->collector.doomed);
+    memset(&k->collector, 0, sizeof k->collector);
+}

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * copy_file.c: see copy_file.h.
+ */
+#include "core/chunk/copy_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/grow.h"
+#include "core/base/mark.h"
+
+#define VERSION      1u
+#define RESERVE_MOST (UINT64_C(2) << 30)
+#define LIST_ENOUGH  4096u
+#define HEX_DIGITS   "0123456789abcdef"
+
+/* --- names --- */
+
+enum depth { DEPTH_DISK, DEPTH_ROOT, DEPTH_VOLUME, DEPTH_SHARD };
+
+/* Ids are times, whose low bits are mostly zeros. */
+static uint32_t shard_of(uint64_t chunk)
+{
+    return (uint32_t)(chunk * UINT64_C(0x9e3779b97f4a7c15) >> 56);
+}
+
+static size_t directory(const struct copy_files *files, enum depth depth, uint32_t shard,
+                        char out[COPY_PATH_MAX])
+{
+    struct cursor c = cursor_over(files->volume, sizeof files->volume);
+    uint64_t high = get_u64_be(&c), low = get_u64_be(&c);
+    const char *disk = depth > DEPTH_DISK && strcmp(files->disk, "/") == 0 ? "" : files->disk;
+    INVARIANT(strlen(disk) < COPY_ROOT_MAX);
+    int n = snprintf(out, COPY_PATH_MAX, "%s%s", disk, depth >= DEPTH_ROOT ? "/chunks" : "");
+    if (depth >= DEPTH_VOLUME)
+        n += snprintf(out + n, COPY_PATH_MAX - (size_t)n, "/%016" PRIx64 "%016" PRIx64, high, low);
+    if (depth >= DEPTH_SHARD)
+        n += snprintf(out + n, COPY_PATH_MAX - (size_t)n, "/%02x", shard);
+    return (size_t)n;
+}
+
+void copy_path(const struct copy_files *files, struct chunk_name name, char out[COPY_PATH_MAX])
+{
+    size_t n = directory(files, DEPTH_SHARD, shard_of(name.chunk), out);
+    snprintf(out + n, COPY_PATH_MAX - n, "/%016" PRIx64 "-%016" PRIx64, name.chunk, name.copy);
+}
+
+bool copy_name_parse(const char *text, struct chunk_name *out)
+{
+    if (strspn(text, HEX_DIGITS) != 16 || text[16] != '-' || strspn(text + 17, HEX_DIGITS) != 16 ||
+        text[33])
+        return false;
+    *out = (struct chunk_name){strtoull(text, NULL, 16), strtoull(text + 17, NULL, 16)};
+    return true;
+}
+
+/* --- writing --- */
+
+enum err copy_space(const struct copy_files *files, struct env_space *out)
+{
+    enum err err = files->env->ops->dir_space(files->env, files->disk, out);
+    if (err != OK)
+        return err;
+    uint64_t reserve = out->total / 10 < RESERVE_MOST ? out->total / 10 : RESERVE_MOST;
+    uint64_t available = out->available < out->total ? out->available : out->total;
+    out->total -= reserve;
+    out->available = available > reserve ? available - reserve : 0;
+    return OK;
+}
+
+static enum err make_directories(const struct copy_files *files, uint32_t shard)
+{
+    char path[COPY_PATH_MAX];
+    for (enum depth depth = DEPTH_ROOT; depth <= DEPTH_SHARD; depth++) {
+        directory(files, depth, shard, path);
+        enum err err = files->env->ops->dir_make(files->env, path);
+        if (err != OK && err != ERR_EXIST)
+            return err;
+    }
+    return OK;
+}
+
+/* All of them: a process that was killed may have made one and not synced it. */
+static enum err sync_directories(const struct copy_files *files, uint32_t shard)
+{
+    char path[COPY_PATH_MAX];
+    enum err err = OK;
+    for (enum depth depth = DEPTH_DISK; depth <= DEPTH_SHARD && err == OK; depth++) {
+        directory(files, depth, shard, path);
+        err = files->env->ops->dir_sync(files->env, path);
+    }
+    return err;
+}
+
+static void make_header(const struct copy_files *files, const struct chunk_packet *request,
+                        uint8_t out[COPY_HEADER])
+{
+    struct cursor c = cursor_over(out, COPY_HEADER);
+    put_bytes(&c, "PFSCHUNK", 8);
+    put_u32(&c, VERSION);
+    put_bytes(&c, files->volume, sizeof files->volume);
+    put_u64(&c, request->name.chunk);
+    put_u64(&c, request->name.copy);
+    put_u64(&c, request->ino);
+    put_u32(&c, 0);
+    put_u64(&c, checksum64(out, COPY_HEADER - 8, 0));
+    INVARIANT(!c.bad && cursor_left(&c) == 0);
+}
+
+static uint64_t offset_of(uint32_t page)
+{
+    return COPY_HEADER + (uint64_t)page * CHUNK_FRAME;
+}
+
+/* Only the first append makes the file, so a late one does not bring a deleted copy back. */
+static enum err write_frames(const struct copy_files *files, const struct chunk_packet *request)
+{
+    const struct env_ops *ops = files->env->ops;
+    char path[COPY_PATH_MAX];
+    uint8_t header[COPY_HEADER] = {0};
+    struct env_file *file;
+    struct env_iov iov[2] = {{header, sizeof header},
+                             {(void *)(uintptr_t)request->payload.data, request->payload.len}};
+    bool first = request->page == 0;
+    copy_path(files, request->name, path);
+    enum err err = ops->file_open(files->env, path, first ? ENV_CREATE_OR_OPEN : ENV_WRITE, &file);
+    if (err != OK)
+        return err;
+    make_header(files, request, header);
+    err = first ? ops->file_write(file, 0, iov, 2)
+                : ops->file_write(file, offset_of(request->page), &iov[1], 1);
+    if (err == OK && !MUTANT(chunk_not_synced))
+        err = ops->file_sync(file);
+    ops->file_close(file);
+    return err;
+}
+
+enum err copy_append(const struct copy_files *files, const struct chunk_packet *request)
+{
+    struct chunk_place place = {files->volume, request->name.chunk, request->page};
+    uint32_t shard = shard_of(request->name.chunk);
+    struct env_space space;
+    INVARIANT(request->pages > 0 && request->payload.len == (size_t)request->pages * CHUNK_FRAME);
+    if (!chunk_frames_verify(&place, request->payload))
+        return ERR_CORRUPT;
+    enum err err = copy_space(files, &space);
+    if (err == OK && space.available < request->payload.len)
+        err = ERR_NOSPC;
+    if (err == OK && request->page == 0)
+        err = make_directories(files, shard);
+    if (err == OK)
+        err = write_frames(files, request);
+    if (err == OK && request->page == 0 && !MUTANT(chunk_name_not_synced))
+        err = sync_directories(files, shard);
+    return err;
+}
+
+/* --- reading, deleting, listing --- */
+
+enum err copy_read(const struct copy_files *files, const struct chunk_packet *request,
+                   uint8_t *into)
+{
+    const struct env_ops *ops = files->env->ops;
+    struct chunk_place place = {files->volume, request->name.chunk, request->page};
+    size_t len = (size_t)request->pages * CHUNK_FRAME, got = 0;
+    char path[COPY_PATH_MAX];
+    struct env_file *file;
+    copy_path(files, request->name, path);
+    enum err err = ops->file_open(files->env, path, ENV_READ, &file);
+    if (err != OK)
+        return err;
+    err = ops->file_read(file, offset_of(request->page), into, len, &got);
+    ops->file_close(file);
+    if (err != OK)
+        return err;
+    return got == len && chunk_frames_verify(&place, (struct bytes){into, len}) ? OK : ERR_CORRUPT;
+}
+
+/* Not synced: a copy that a crash brings back is a stray, which the inventory finds. */
+enum err copy_delete(const struct copy_files *files, struct chunk_name name)
+{
+    char path[COPY_PATH_MAX];
+    copy_path(files, name, path);
+    enum err err = files->env->ops->file_remove(files->env, path);
+    return err == ERR_NOENT ? OK : err;
+}
+
+static bool note_shard(void *ctx, const char *name)
+{
+    bool *exists = ctx;
+    if (strspn(name, HEX_DIGITS) == 2 && !name[2])
+        exists[strtoul(name, NULL, 16)] = true;
+    return true;
+}
+
+static bool note_copy(void *ctx, const char *text)
+{
+    struct copy_list *list = ctx;
+    struct chunk_name name;
+    if (copy_name_parse(text, &name)) {
+        list->names = grow(list->names, list->count, &list->room, sizeof name);
+        list->names[list->count++] = name;
+    }
+    return list->count < CHUNK_NAMES_MAX;
+}
+
+enum err copy_list(const struct copy_files *files, struct copy_list *list)
+{
+    const struct env_ops *ops = files->env->ops;
+    bool exists[CHUNK_SHARDS] = {false};
+    char path[COPY_PATH_MAX];
+    INVARIANT(list->shard < CHUNK_SHARDS);
+    directory(files, DEPTH_VOLUME, 0, path);
+    enum err err = ops->dir_list(files->env, path, note_shard, exists);
+    if (err == ERR_NOENT)
+        err = OK;
+    for (; err == OK && list->shard < CHUNK_SHARDS && list->count < LIST_ENOUGH; list->shard++) {
+        if (!exists[list->shard])
+            continue;
+        directory(files, DEPTH_SHARD, list->shard, path);
+        err = ops->dir_list(files->env, path, note_copy, list);
+    }
+    list->shard %= CHUNK_SHARDS;
+    return err;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * copy_file.h: the copies of one volume's chunks on one disk. All calls block.
+ *
+ * A copy is the file ROOT/VOLUME/SHARD/CHUNK-COPY, all in hexadecimal. It has a header of
+ * COPY_HEADER bytes, then the frames of packet.h. The header is for people and tools that salvage
+ * data; it is little endian: "PFSCHUNK", version 4, volume 16, chunk 8, copy 8, inode 8, zeros 4,
+ * and a checksum of all that 8.
+ */
+#ifndef PACTFS_CHUNK_COPY_FILE_H
+#define PACTFS_CHUNK_COPY_FILE_H
+
+#include "core/chunk/packet.h"
+
+#define COPY_HEADER   64u
+#define COPY_ROOT_MAX 4096u /* bytes of a path */
+
+struct copy_files {
+    struct env *env;
+    const char *disk; /* exists; ROOT is its directory "chunks" */
+    uint8_t volume[16];
+};
+
+#define COPY_PATH_MAX (COPY_ROOT_MAX + 96u)
+void copy_path(const struct copy_files *files, struct chunk_name name, char out[COPY_PATH_MAX]);
+/* False: it is not the name of a copy's file. */
+bool copy_name_parse(const char *text, struct chunk_name *out);
+
+/* What the disk has for chunks. They leave a tenth of it free, but at most 2 GiB. */
+enum err copy_space(const struct copy_files *files, struct env_space *out);
+/* OK: the request's frames are durable, and so is the file's name if they are the first. CORRUPT:
+ * a frame does not verify, and nothing was written. NOSPC, IO. */
+enum err copy_append(const struct copy_files *files, const struct chunk_packet *request);
+/* Reads and verifies the request's frames. NOENT, CORRUPT, IO. */
+enum err copy_read(const struct copy_files *files, const struct chunk_packet *request,
+                   uint8_t *into);
+enum err copy_delete(const struct copy_files *files, struct chunk_name name);
+
+struct copy_list {
+    struct chunk_name *names; /* the caller frees it */
+    uint32_t count, room;
+    uint32_t shard; /* in: the first; out: the next, 0 when that was all */
+};
+/* Lists whole shards until there are some thousand names; never more than CHUNK_NAMES_MAX. */
+enum err copy_list(const struct copy_files *files, struct copy_list *list);
+
+#endif

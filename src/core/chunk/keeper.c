@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * keeper.c: the keeper's life and its reigns; see keeper.h.
+ */
+#include <stdlib.h>
+
+#include "core/chunk/private.h"
+
+#define SECOND         UINT64_C(1000000000)
+#define POLL_NS        UINT64_C(2000000)
+#define DISK_SHARE     16u
+#define THROTTLED_FROM (32u << 10) /* bytes of a change: a database's small ones do not wait */
+
+struct chunk_limits chunk_limits_default(void)
+{
+    return (struct chunk_limits){.chunk_pages = CHUNK_PAGES_MAX,
+                                 .append_pages = CHUNK_IO_PAGES - 1,
+                                 .first_block = 1,
+                                 .backlog_bytes = UINT64_C(64) << 20,
+                                 .rest_ns = 60 * SECOND,
+                                 .inventory_ns = 86400 * SECOND};
+}
+
+/* --- for the parts --- */
+
+bool keeper_acts(const struct chunk_keeper *k)
+{
+    const struct chunk_keeper_options *o = &k->options;
+    return k->reign && o->owner->reign(o->ctx) == k->reign && o->owner->may_commit(o->ctx);
+}
+
+bool keeper_is_stable(const struct chunk_keeper *k, struct stamp stamp)
+{
+    return stamp_compare(stamp, k->options.owner->stable(k->options.ctx)) <= 0;
+}
+
+void keeper_wake(struct chunk_keeper *k)
+{
+    k->options.env->ops->timer_start(k->options.env, &k->timer, 0);
+}
+
+struct chunk_writes keeper_writes(struct chunk_keeper *k)
+{
+    arena_reset(&k->arena);
+    return (struct chunk_writes){.arena = &k->arena};
+}
+
+bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp)
+{
+    struct env *env = k->options.env;
+    return stamp_wall_ns(stamp) + k->options.site.limits.rest_ns <= env->ops->wall_ns(env);
+}
+
+/* --- time --- */
+
+/* K3: nothing that was begun in one reign goes on in another. */
+static void follow_reign(struct chunk_keeper *k)
+{
+    uint64_t reign = k->options.owner->reign(k->options.ctx);
+    if (reign == k->reign)
+        return;
+    migrate_give_up(k);
+    collect_end(k);
+    placement_end(k);
+    queue_clear(&k->queue);
+    k->reign = reign;
+}
+
+static void advance(struct env_timer *timer)
+{
+    struct chunk_keeper *k = OWNER(timer, struct chunk_keeper, timer);
+    if (keeper_acts(k) && migrate_advance(k))
+        k->options.env->ops->timer_start(k->options.env, &k->timer, POLL_NS);
+}
+
+static void fit_backlog(struct chunk_keeper *k)
+{
+    struct env_space disk;
+    uint64_t bytes = k->options.site.limits.backlog_bytes;
+    store_left(k->options.store, &disk);
+    if (disk.total && disk.total / DISK_SHARE < bytes)
+        bytes = disk.total / DISK_SHARE;
+    k->backlog_pages = bytes / PAGE_BYTES + 1;
+}
+
+void chunk_keeper_tick(struct chunk_keeper *k)
+{
+    follow_reign(k);
+    chunk_client_tick(&k->client);
+    if (!k->reign)
+        return;
+    placement_tick(k);
+    if (!k->copies && !store_has_chunks(k->options.store))
+        return;
+    fit_backlog(k);
+    if (!keeper_acts(k))
+        return;
+    queue_sweep(k);
+    advance(&k->timer);
+    collect_tick(k);
+}
+
+/* --- what the replica manager tells and asks --- */
+
+void chunk_keeper_answered(struct chunk_keeper *k, uint32_t from, const struct message *message)
+{
+    follow_reign(k);
+    chunk_client_answered(&k->client, from, message);
+}
+
+void chunk_keeper_lost(struct chunk_keeper *k, uint32_t node)
+{
+    chunk_client_lost(&k->client, node);
+}
+
+void chunk_keeper_interrupt(struct chunk_keeper *k)
+{
+    chunk_reader_interrupt(&k->reader);
+}
+
+bool chunk_keeper_busy(const struct chunk_keeper *k)
+{
+    bool reads = !LIST_EMPTY(&k->reader.fetches);
+    for (uint32_t i = 0; i < JOBS; i++)
+        reads |= k->jobs[i].state == JOB_READING;
+    return reads;
+}
+
+void chunk_keeper_note(struct chunk_keeper *k, const struct write_set *writes)
+{
+    if (!k || !k->copies)
+        return;
+    uint64_t before = k->queue.backlog;
+    for (size_t i = 0; i < writes->count; i++)
+        if (writes->items[i].key.kind == OBJECT_BLOCK && writes->items[i].action == WRITE_PAGES)
+            queue_note(k, &writes->items[i]);
+    if (before < k->backlog_pages && k->queue.backlog >= k->backlog_pages)
+        keeper_wake(k);
+}
+
+enum store_space chunk_keeper_space(const struct chunk_keeper *k, enum store_space space,
+                                    uint64_t bytes)
+{
+    if (!k || !k->copies || k->unplaced || !k->queue.count)
+        return space;
+    if (space != SPACE_THERE)
+        return SPACE_AWAITED;
+    /* A migration that does not get on holds nobody up: the log takes the data. */
+    bool moves = k->progress_ns && keeper_now(k) - k->progress_ns < k->options.failover_ns;
+    bool behind = k->queue.backlog + migrate_backlog(k) > 2 * k->backlog_pages;
+    return moves && behind && bytes >= THROTTLED_FROM ? SPACE_AWAITED : SPACE_THERE;
+}
+
+void chunk_keeper_left(struct chunk_keeper *k, struct env_space *space)
+{
+    if (!k || !k->copies)
+        return;
+    struct env_space chunks = placement_space(k);
+    uint64_t backlog = (k->queue.backlog + migrate_backlog(k)) * PAGE_BYTES;
+    chunks.available -= backlog < chunks.available ? backlog : chunks.available;
+    if (chunks.total > space->total)
+        space->total = chunks.total;
+    /* Every byte passes through the log, and stays there if no chunk can be placed. */
+    if (space->available && chunks.available > space->available)
+        space->available = chunks.available;
+}
+
+void chunk_keeper_status(const struct chunk_keeper *k, struct chunk_status *out)
+{
+    *out = k->status;
+    out->files = k->queue.count;
+    for (uint32_t i = 0; i < JOBS; i++)
+        out->jobs += k->jobs[i].state != JOB_FREE;
+}
+
+/* --- making and ending --- */
+
+static bool leads(void *ctx)
+{
+    const struct chunk_keeper *k = ctx;
+    return k->options.owner->reign(k->options.ctx) != 0;
+}
+
+static void say(void *ctx, const char *line)
+{
+    const struct chunk_keeper *k = ctx;
+    k->options.owner->say(k->options.ctx, line);
+}
+
+struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options)
+{
+    const struct chunk_limits *limits = &options->site.limits;
+    struct chunk_keeper *k = zalloc(sizeof *k);
+    INVARIANT(limits->chunk_pages >= BLOCK_PAGES && limits->chunk_pages <= CHUNK_PAGES_MAX);
+    INVARIANT(limits->append_pages > 0 && limits->append_pages <= CHUNK_IO_PAGES);
+    k->options = *options;
+    k->timer.fire = advance;
+    arena_init(&k->arena);
+    chunk_client_init(&k->client, options->env, options->net, store_identity(options->store)->uuid);
+    k->reader = (struct chunk_reader){.client = &k->client,
+                                      .failover_ns = options->failover_ns,
+                                      .leads = leads,
+                                      .say = say,
+                                      .ctx = k};
+    store_set_chunk_reader(options->store, &k->reader);
+    return k;
+}
+
+void chunk_keeper_free(struct chunk_keeper *k)
+{
+    k->options.env->ops->timer_stop(k->options.env, &k->timer);
+    store_set_chunk_reader(k->options.store, NULL);
+    chunk_reader_free(&k->reader);
+    migrate_free(k);
+    collect_end(k);
+    placement_end(k);
+    queue_clear(&k->queue);
+    chunk_client_free(&k->client);
+    arena_free(&k->arena);
+    free(k);
+}

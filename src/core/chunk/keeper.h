@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * keeper.h: a replica's part in the chunks of its volume. Every replica can read them. The primary
+ * also migrates pages from the log into new chunks, compacts sparse chunks, and collects dead ones.
+ *
+ * Definitions
+ *   stable   of a commit: on the disk of every member of the view, so every later view has it
+ *   backlog  pages that clients have added to the log in this reign, and that wait for migration
+ *   stray    a copy on a disk that the record of its chunk does not list
+ *
+ * Invariants
+ *   K1  A chunk's id is stable before its first byte is written, and is never used again.
+ *   K2  Extents are committed only when their bytes are durable on all copies of the chunk: as many
+ *       as the volume has replicas, on different nodes. Until then the pages stay in the log.
+ *   K3  A chunk has one writer, in one reign. An append is repeated only with the same bytes.
+ *   K4  Migration and compaction replace only what is unchanged since they read it. They change no
+ *       inode and no block's contents, so they recall no lease.
+ *   K5  A record is removed only when no current extent, snapshot, pin, retained version or read
+ *       needs the chunk. That follows from stamps, not from the versions that this replica holds.
+ *   K6  A copy is deleted only by its id, and only when a stable state has issued that id and does
+ *       not list the copy. An error never counts as absence.
+ */
+#ifndef PACTFS_CHUNK_KEEPER_H
+#define PACTFS_CHUNK_KEEPER_H
+
+#include "core/wire/message.h"
+
+#define CHUNK_SERVERS_MAX 256u
+
+struct chunk_keeper;
+
+struct chunk_limits {
+    uint32_t chunk_pages;   /* BLOCK_PAGES to CHUNK_PAGES_MAX */
+    uint32_t append_pages;  /* of one request */
+    uint64_t first_block;   /* files without data from this block on stay in the log */
+    uint64_t backlog_bytes; /* migration begins at once beyond it, and writers wait beyond twice
+                               that. At most a sixteenth of the primary's disk counts */
+    uint64_t rest_ns;       /* else a file is migrated when it has not been written for so long */
+    uint64_t inventory_ns;  /* between two listings of a server */
+};
+struct chunk_limits chunk_limits_default(void);
+
+/* Where new chunks may go. count 0: the volume keeps new data in its log. */
+struct chunk_servers {
+    uint32_t copies;
+    uint32_t count, nodes[CHUNK_SERVERS_MAX];
+};
+
+/* What the node contributes. */
+struct chunk_site {
+    void (*servers)(void *ctx, struct chunk_servers *out); /* asked at every tick */
+    void *ctx;
+    struct chunk_limits limits;
+};
+
+/* What the replica manager contributes. */
+struct chunk_owner {
+    uint64_t (*reign)(void *ctx); /* another number for each; 0: it does not lead */
+    bool (*may_commit)(void *ctx);
+    /* As store_commit, at the next stamp; may use the space that is held back for deletions. */
+    enum err (*commit)(void *ctx, const struct write_set *writes);
+    /* The time of a stamp that is after all commits so far, and before all that follow. */
+    uint64_t (*new_id)(void *ctx);
+    struct stamp (*stable)(void *ctx);
+    bool (*is_locked)(void *ctx, uint64_t ino); /* by a transaction that must not be aborted */
+    bool (*is_member)(void *ctx, uint32_t node);
+    bool (*is_short)(void *ctx); /* a member's log has no space */
+    void (*say)(void *ctx, const char *line);
+};
+
+struct chunk_keeper_options {
+    struct env *env;
+    struct net *net;
+    struct store *store;
+    uint64_t failover_ns;
+    struct chunk_site site;
+    const struct chunk_owner *owner; /* outlives the keeper */
+    void *ctx;                       /* for it */
+};
+
+/* Becomes the store's chunk reader. It does nothing while the volume has neither servers nor
+ * chunks. */
+struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options);
+/* When it is not busy, or after the env has dropped all jobs. */
+void chunk_keeper_free(struct chunk_keeper *keeper);
+
+void chunk_keeper_tick(struct chunk_keeper *keeper); /* many times in `failover` */
+void chunk_keeper_answered(struct chunk_keeper *keeper, uint32_t from,
+                           const struct message *message);
+void chunk_keeper_lost(struct chunk_keeper *keeper, uint32_t node);
+/* The replica manager is ending: reads that wait for servers end with MOVED. */
+void chunk_keeper_interrupt(struct chunk_keeper *keeper);
+/* Is the store reading for it? */
+bool chunk_keeper_busy(const struct chunk_keeper *keeper);
+
+/* These writes of clients are about to be committed. `keeper` may be NULL, here and below. */
+void chunk_keeper_note(struct chunk_keeper *keeper, const struct write_set *writes);
+/* How it is for a change of so many bytes, for which the logs have `space`: it waits while
+ * migration catches up, or is about to give space back. */
+enum store_space chunk_keeper_space(const struct chunk_keeper *keeper, enum store_space space,
+                                    uint64_t bytes);
+/* *space is that of the logs; it becomes what can be stored with all its copies. */
+void chunk_keeper_left(struct chunk_keeper *keeper, struct env_space *space);
+
+struct chunk_status {
+    uint32_t files, jobs;                    /* that wait for migration; that are under way */
+    uint64_t migrated, compacted, collected; /* chunks, since the start */
+    uint64_t strays;
+};
+void chunk_keeper_status(const struct chunk_keeper *keeper, struct chunk_status *out);
+
+#endif

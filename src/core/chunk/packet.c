@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * packet.c: see packet.h.
+ */
+#include "core/chunk/packet.h"
+
+#include <chunk.pb-c.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+
+struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena)
+{
+    Pactfs__Chunk__Packet m = PACTFS__CHUNK__PACKET__INIT;
+    INVARIANT(packet->name_count <= CHUNK_NAMES_MAX);
+    m.op = packet->op;
+    m.disk = packet->disk;
+    m.chunk = packet->name.chunk;
+    m.copy = packet->name.copy;
+    m.ino = packet->ino;
+    m.page = packet->page;
+    m.pages = packet->pages;
+    m.shard = packet->shard;
+    m.total = packet->total;
+    m.available = packet->available;
+    m.ids = arena_alloc(arena, sizeof *m.ids * 2 * packet->name_count);
+    for (uint32_t i = 0; i < packet->name_count; i++) {
+        m.ids[m.n_ids++] = packet->names[i].chunk;
+        m.ids[m.n_ids++] = packet->names[i].copy;
+    }
+    uint8_t *out = arena_alloc(arena, pactfs__chunk__packet__get_packed_size(&m));
+    return (struct bytes){out, pactfs__chunk__packet__pack(&m, out)};
+}
+
+static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
+{
+    return m->pages <= CHUNK_IO_PAGES && m->page <= CHUNK_PAGES_MAX - m->pages &&
+           m->shard < CHUNK_SHARDS && m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX &&
+           m->available <= m->total &&
+           (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
+}
+
+enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct arena *arena,
+                             struct chunk_packet *out)
+{
+    ProtobufCAllocator allocator = arena_allocator(arena);
+    const Pactfs__Chunk__Packet *m = pactfs__chunk__packet__unpack(&allocator, body.len, body.data);
+    if (!m || !is_sound(m, payload))
+        return ERR_DECODE;
+    struct chunk_name *names = arena_alloc(arena, sizeof *names * (m->n_ids / 2));
+    for (size_t i = 0; i < m->n_ids / 2; i++)
+        names[i] = (struct chunk_name){m->ids[2 * i], m->ids[2 * i + 1]};
+    *out = (struct chunk_packet){.op = m->op,
+                                 .disk = m->disk,
+                                 .name = {m->chunk, m->copy},
+                                 .ino = m->ino,
+                                 .page = m->page,
+                                 .pages = m->pages,
+                                 .shard = m->shard,
+                                 .names = names,
+                                 .name_count = (uint32_t)(m->n_ids / 2),
+                                 .total = m->total,
+                                 .available = m->available,
+                                 .payload = payload};
+    return OK;
+}
+
+enum err chunk_packet_send(struct net *net, uint32_t to, struct message *message,
+                           const struct chunk_packet *packet, struct arena *arena)
+{
+    struct env_iov payload = {(void *)(uintptr_t)packet->payload.data, packet->payload.len};
+    arena_reset(arena);
+    message->body = chunk_packet_encode(packet, arena);
+    return wire_send(net, to, message, &payload, payload.len ? 1 : 0, arena);
+}
+
+/* --- frames --- */
+
+static uint32_t sum_of(const struct chunk_place *place, uint32_t index, const uint8_t *page)
+{
+    uint8_t where[28] = {0};
+    struct cursor c = cursor_over(where, sizeof where);
+    put_bytes(&c, place->volume, 16);
+    put_u64(&c, place->chunk);
+    put_u32(&c, place->page + index);
+    uint64_t seed = MUTANT(chunk_sum_unseeded) ? 0 : checksum64(where, sizeof where, 0);
+    return (uint32_t)checksum64(page, PAGE_BYTES, seed);
+}
+
+void chunk_frames_make(const struct chunk_place *place, uint8_t *buffer, uint32_t pages)
+{
+    for (uint32_t i = pages; i-- > 0;) {
+        uint8_t *frame = buffer + (size_t)i * CHUNK_FRAME;
+        struct cursor c = cursor_over(frame + PAGE_BYTES, CHUNK_FRAME - PAGE_BYTES);
+        memmove(frame, buffer + (size_t)i * PAGE_BYTES, PAGE_BYTES);
+        put_u32(&c, sum_of(place, i, frame));
+    }
+}
+
+bool chunk_frames_verify(const struct chunk_place *place, struct bytes frames)
+{
+    INVARIANT(frames.len % CHUNK_FRAME == 0);
+    for (uint32_t i = 0; i < frames.len / CHUNK_FRAME; i++) {
+        const uint8_t *frame = frames.data + (size_t)i * CHUNK_FRAME;
+        struct cursor c = cursor_over(frame + PAGE_BYTES, CHUNK_FRAME - PAGE_BYTES);
+        if (get_u32(&c) != sum_of(place, i, frame))
+            return false;
+    }
+    return true;
+}

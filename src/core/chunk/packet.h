@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * packet.h: the requests of a chunk server, and its answers. Any of them may be lost, repeated or
+ * late, so every request is idempotent.
+ *
+ * Pages travel and are stored as *frames*: the bytes, then a checksum that is seeded with the
+ * volume, the chunk and the page's number there. The writer computes it. Servers and readers verify
+ * it, so a page that is damaged, misplaced or never written is not taken for data.
+ */
+#ifndef PACTFS_CHUNK_PACKET_H
+#define PACTFS_CHUNK_PACKET_H
+
+#include "core/fs/extent.h"
+#include "core/wire/chunk.h"
+#include "core/wire/message.h"
+
+#define CHUNK_FRAME     (PAGE_BYTES + 4u)
+#define CHUNK_IO_PAGES  257u   /* of one request: 1 MiB at any offset */
+#define CHUNK_SHARDS    256u   /* directories of a volume's copies on one disk */
+#define CHUNK_NAMES_MAX 32768u /* copies in one request or answer */
+
+enum chunk_op {
+    CHUNK_SPACE = 1, /* nothing but the disk's size, which every answer has */
+    CHUNK_APPEND,    /* chunk, copy, ino, page, pages, payload; answered when it is durable */
+    CHUNK_READ,      /* chunk, copy, page, pages -> payload. NOENT, CORRUPT, IO */
+    CHUNK_DELETE,    /* names; OK also for those that are not there */
+    CHUNK_LIST,      /* shard -> names of some shards from there on; shard: the next, 0: none */
+};
+
+struct chunk_name {
+    uint64_t chunk, copy;
+};
+
+struct chunk_packet {
+    uint32_t op; /* enum chunk_op, or one of a later version */
+    uint32_t disk;
+    struct chunk_name name;
+    uint64_t ino;
+    uint32_t page, pages; /* in the chunk */
+    uint32_t shard;
+    const struct chunk_name *names;
+    uint32_t name_count;
+    uint64_t total, available; /* bytes that the disk has for chunks; total 0: not known */
+    struct bytes payload;      /* `pages` frames, or nothing */
+};
+
+struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena);
+/* DECODE: no packet, or one that breaks a limit. The names lie in the arena. */
+enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct arena *arena,
+                             struct chunk_packet *out);
+/* `message` has kind, volume, serial and err. Resets the arena. As net_ops.send. */
+enum err chunk_packet_send(struct net *net, uint32_t to, struct message *message,
+                           const struct chunk_packet *packet, struct arena *arena);
+
+/* Where frames belong: the first is page `page` of that chunk. */
+struct chunk_place {
+    const uint8_t *volume; /* 16 bytes */
+    uint64_t chunk;
+    uint32_t page;
+};
+/* Turns `pages` pages at the start of `buffer` into frames, for which it has the room. */
+void chunk_frames_make(const struct chunk_place *place, uint8_t *buffer, uint32_t pages);
+bool chunk_frames_verify(const struct chunk_place *place, struct bytes frames);
+
+#endif

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * private.h: what the parts of the keeper share. The invariants are in keeper.h.
+ */
+#ifndef PACTFS_CHUNK_PRIVATE_H
+#define PACTFS_CHUNK_PRIVATE_H
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/chunk/account.h"
+#include "core/chunk/keeper.h"
+#include "core/chunk/reader.h"
+
+#define JOBS 4u
+
+/* A file with pages in the log. */
+struct candidate {
+    uint64_t ino;
+    uint64_t from;       /* blocks before it are migrated, or a job has them; UINT64_MAX: all */
+    uint64_t backlog;    /* pages; without those that jobs have */
+    uint64_t rested_ns;  /* from when on it has rested */
+    uint64_t blocked_ns; /* a job has failed: no other begins before */
+};
+
+struct queue {
+    struct candidate *files;
+    uint32_t count, room;
+    uint64_t backlog;        /* the sum of theirs */
+    bool sweeps, again;      /* the log is searched for files; once more after that */
+    struct object_key sweep; /* where that goes on */
+};
+
+/* Pages that are contiguous in the file, and where they were when the job read them. */
+struct run {
+    struct extent extent; /* from the log: only ino, first, pages and written */
+    struct stamp stamp;   /* of the block, or of the extent's object */
+};
+
+struct upload {
+    struct chunk_call call;
+    struct job *job;
+    uint32_t done; /* pages that are durable there */
+    uint32_t tries;
+};
+
+enum job_state {
+    JOB_FREE,
+    JOB_READING,
+    JOB_ALLOCATED, /* waits for K1 */
+    JOB_APPENDING,
+    JOB_WRITTEN, /* waits to be committed */
+};
+
+/* Fills one chunk. */
+struct job {
+    struct chunk_keeper *keeper;
+    enum job_state state;
+    bool given_up;   /* while READING */
+    uint64_t source; /* the chunk that is compacted; 0: the pages are the log's */
+    struct run *runs;
+    uint32_t run_count, run_room, pages;
+    uint64_t backlog; /* pages of it that this job has */
+    struct chunk_record record;
+    struct stamp allocated;
+    uint64_t since_ns; /* in this state */
+    uint8_t *buffer;
+    struct store_range *ranges;
+    struct store_read read;
+    struct upload uploads[CHUNK_COPIES_MAX];
+};
+
+/* A copy that is deleted when `after` is stable. */
+struct doomed {
+    uint32_t node, disk;
+    struct chunk_name name;
+    struct stamp after;
+};
+
+/* A pass over the marks of one kind. */
+struct pass {
+    uint64_t from, next_ns;
+};
+
+struct collector {
+    struct pass tombstones, sparse;
+    struct doomed *doomed; /* in the order of `after` */
+    uint32_t count, room;
+    struct chunk_call deletion, listing;
+    uint32_t shard; /* of the listing */
+};
+
+struct probe;
+
+struct chunk_keeper {
+    struct chunk_keeper_options options;
+    struct chunk_client client;
+    struct chunk_reader reader;
+    struct arena arena; /* of one commit */
+    struct env_timer timer;
+    uint64_t reign;  /* that all below belongs to */
+    uint32_t copies; /* of a new chunk; 0: none is made */
+    LIST_HEAD(, probe) probes;
+    struct queue queue;
+    struct job jobs[JOBS];
+    struct collector collector;
+    uint64_t backlog_pages; /* the limit, for the disk here */
+    uint64_t progress_ns;   /* when migration last got on */
+    uint64_t probed_ns;     /* when the first answers of the servers are due */
+    bool unplaced;          /* the last chunk found too few servers */
+    struct chunk_status status;
+};
+
+static inline uint64_t keeper_now(const struct chunk_keeper *k)
+{
+    return chunk_client_now(&k->client);
+}
+
+/* --- keeper.c --- */
+
+/* It leads, in the reign that its state belongs to, and may commit now. */
+bool keeper_acts(const struct chunk_keeper *k);
+bool keeper_is_stable(const struct chunk_keeper *k, struct stamp stamp);
+/* Jobs go on in the next turn of the loop. */
+void keeper_wake(struct chunk_keeper *k);
+struct chunk_writes keeper_writes(struct chunk_keeper *k);
+/* Was this stamp given more than limits.rest_ns ago? */
+bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp);
+
+/* --- placement.c --- */
+
+/* Asks the node for the servers, and these for their space. */
+void placement_tick(struct chunk_keeper *k);
+void placement_end(struct chunk_keeper *k);
+/* Gives the record its copies, without ids. False: too few servers have the room. */
+bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
+struct env_space placement_space(struct chunk_keeper *k);
+
+/* --- queue.c --- */
+
+void queue_note(struct chunk_keeper *k, const struct write *write);
+void queue_sweep(struct chunk_keeper *k); /* one step */
+void queue_sweep_again(struct queue *queue);
+/* The file to migrate next, or NULL. Valid until the queue changes. */
+struct candidate *queue_next(struct chunk_keeper *k);
+struct candidate *queue_find(struct queue *queue, uint64_t ino);
+void queue_remove(struct queue *queue, struct candidate *file);
+void queue_clear(struct queue *queue);
+
+/* --- migrate.c --- */
+
+/* Lets jobs go on, and begins new ones. True: one waits for a commit. */
+bool migrate_advance(struct chunk_keeper *k);
+/* Begins to copy the live pages into a new chunk. False: no job is free for that. */
+bool migrate_compact(struct chunk_keeper *k, const struct chunk_record *record);
+/* Is a job writing or compacting this chunk? */
+bool migrate_uses(const struct chunk_keeper *k, uint64_t chunk);
+/* Pages of the backlog that jobs have yet to write. */
+uint64_t migrate_backlog(const struct chunk_keeper *k);
+void migrate_give_up(struct chunk_keeper *k);
+void migrate_free(struct chunk_keeper *k);
+
+/* --- collect.c --- */
+
+void collect_tick(struct chunk_keeper *k);
+void collect_end(struct chunk_keeper *k);
+
+#endif

@@ -1,0 +1,424 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * reader.c: see reader.h.
+ */
+#include "core/chunk/reader.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/base/grow.h"
+#include "core/base/mark.h"
+
+#define WINDOW      8u /* parts of one read that are under way */
+#define PART_MOST   ((CHUNK_IO_PAGES - 1) * PAGE_BYTES)
+#define CACHE_PAGES 512u
+#define DOUBLINGS   3u /* of the timeout, which begins at a quarter of `failover` */
+#define PATIENCE    15u
+#define PATIENCE_NS UINT64_C(30000000000)
+#define SAY_EVERY   30u
+
+/* Bytes that one request brings. */
+struct part {
+    struct chunk_call call;
+    struct chunk_fetch *fetch;
+    uint64_t chunk;
+    uint32_t offset, length;
+    uint8_t *into;
+    uint32_t copy;           /* the one that is asked, by its place in the record */
+    uint32_t tried, refused; /* bits of copies: in this round; for good */
+    uint32_t round;
+};
+
+struct chunk_fetch {
+    LIST_ENTRY(chunk_fetch) link;
+    struct chunk_reader *reader;
+    struct store *store;
+    struct store_read *read;
+    bool keeps;
+    uint64_t progress_ns;
+    struct store_read local;
+    struct store_range *ranges;
+    uint32_t range_count, range_room;
+    bool local_busy;
+    struct part *parts;
+    uint32_t part_count, part_room, started, running;
+    enum err err;
+};
+
+struct cached_page {
+    uint64_t chunk; /* 0: none */
+    uint32_t offset;
+    uint8_t bytes[PAGE_BYTES];
+};
+
+static struct cached_page *slot_of(const struct chunk_reader *reader, uint64_t chunk,
+                                   uint32_t offset)
+{
+    uint64_t start = chunk * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+    return &reader->cache[(start + offset / PAGE_BYTES) % CACHE_PAGES];
+}
+
+/* --- where the bytes are --- */
+
+struct planning {
+    struct chunk_fetch *fetch;
+    const struct store_range *range;
+    uint64_t start, at; /* in the file: where the range begins; up to where it is planned */
+};
+
+static void plan_local(struct planning *p, uint64_t to)
+{
+    struct chunk_fetch *f = p->fetch;
+    struct store_range range = *p->range;
+    if (to <= p->at)
+        return;
+    range.offset += (uint32_t)(p->at - p->start);
+    range.into += p->at - p->start;
+    range.length = (uint32_t)(to - p->at);
+    f->ranges = grow(f->ranges, f->range_count, &f->range_room, sizeof range);
+    f->ranges[f->range_count++] = range;
+    p->at = to;
+}
+
+static void plan_part(struct chunk_fetch *f, struct part part)
+{
+    struct part *last = f->part_count ? &f->parts[f->part_count - 1] : NULL;
+    if (last && last->chunk == part.chunk && last->offset + last->length == part.offset &&
+        last->into + last->length == part.into && last->length + part.length <= PART_MOST) {
+        last->length += part.length;
+        return;
+    }
+    f->parts = grow(f->parts, f->part_count, &f->part_room, sizeof part);
+    f->parts[f->part_count++] = part;
+}
+
+static bool from_cache(const struct chunk_fetch *f, const struct part *part)
+{
+    if (!f->keeps || !f->reader || !f->reader->cache)
+        return false;
+    const struct cached_page *page = slot_of(f->reader, part->chunk, part->offset);
+    if (page->chunk != part->chunk || page->offset != part->offset)
+        return false;
+    memcpy(part->into, page->bytes, part->length);
+    return true;
+}
+
+static bool plan_extent(void *ctx, const struct extent *extent, struct stamp stamp)
+{
+    struct planning *p = ctx;
+    uint64_t first = extent->first * PAGE_BYTES, end = extent_end(extent) * PAGE_BYTES;
+    (void)stamp;
+    if (end > p->start + p->range->length)
+        end = p->start + p->range->length;
+    plan_local(p, first);
+    while (p->at < end) {
+        uint64_t to = (p->at / PAGE_BYTES + 1) * PAGE_BYTES;
+        struct part part = {.fetch = p->fetch,
+                            .chunk = extent->chunk,
+                            .offset = extent->offset + (uint32_t)(p->at - first),
+                            .length = (uint32_t)((to < end ? to : end) - p->at),
+                            .into = p->range->into + (p->at - p->start)};
+        if (!from_cache(p->fetch, &part))
+            plan_part(p->fetch, part);
+        p->at += part.length;
+    }
+    return true;
+}
+
+static enum err plan(struct chunk_fetch *f, const struct store_range *range)
+{
+    uint64_t start = range->block.sub * (uint64_t)BLOCK_SIZE + range->offset;
+    uint64_t end = start + range->length;
+    struct planning p = {.fetch = f, .range = range, .start = start, .at = start};
+    enum err err = OK;
+    if (range->block.kind == OBJECT_BLOCK && range->length) {
+        struct extent_range pages = {range->block.ino, start / PAGE_BYTES, (end - 1) / PAGE_BYTES,
+                                     f->read->at};
+        err = extents_scan(f->store, &pages, plan_extent, &p);
+    }
+    plan_local(&p, end);
+    return err;
+}
+
+/* --- asking the servers --- */
+
+static void fetch_free(struct chunk_fetch *f)
+{
+    free(f->ranges);
+    free(f->parts);
+    free(f);
+}
+
+static void fail(struct chunk_fetch *f, enum err err)
+{
+    INVARIANT(err != OK);
+    if (f->err == OK)
+        f->err = err;
+    for (uint32_t i = 0; i < f->started; i++)
+        chunk_call_cancel(f->reader->client, &f->parts[i].call);
+    f->running = 0;
+}
+
+static void say(struct chunk_reader *reader, const struct part *part, const char *what)
+{
+    char line[200];
+    uint64_t now = chunk_client_now(reader->client);
+    if (reader->said_ns && now - reader->said_ns < SAY_EVERY * reader->failover_ns)
+        return;
+    reader->said_ns = now;
+    snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from node %u: %s", part->chunk,
+             part->call.node, what);
+    reader->say(reader->ctx, line);
+}
+
+/* Servers that answer come first; of those this node's own, then the least busy. */
+static uint64_t cost_of(struct chunk_client *client, uint32_t node)
+{
+    const struct chunk_peer *peer = chunk_peer(client, node);
+    return (uint64_t)!peer->answers << 33 | (uint64_t)(node != client->net->self) << 32 |
+           peer->calls;
+}
+
+/* False: every copy has been tried in this round. */
+static bool choose(struct part *part, const struct chunk_record *record)
+{
+    uint64_t best = UINT64_MAX;
+    for (uint32_t i = 0; i < record->copy_count; i++) {
+        if (record->copies[i].pending || ((part->tried | part->refused) >> i & 1))
+            continue;
+        uint64_t cost = cost_of(part->fetch->reader->client, record->copies[i].node);
+        if (cost < best) {
+            best = cost;
+            part->copy = i;
+        }
+    }
+    return best != UINT64_MAX;
+}
+
+/* D3 */
+static enum err next_copy(struct part *part, struct chunk_record *record)
+{
+    const struct chunk_fetch *f = part->fetch;
+    const struct chunk_reader *reader = f->reader;
+    bool leads = reader->leads(reader->ctx);
+    enum err err = chunk_record_get(f->store, part->chunk, record);
+    if (err == ERR_NOENT && stamp_compare(f->read->at, STAMP_MAX) != 0)
+        return ERR_SNAPSHOT_GONE;
+    if (err == ERR_NOENT)
+        return leads ? ERR_CORRUPT : ERR_MOVED;
+    if (err != OK)
+        return err;
+    if (record->encoding != CHUNK_REPLICATED)
+        return ERR_CHUNK;
+    if (choose(part, record))
+        return OK;
+    if (!leads)
+        return ERR_MOVED;
+    part->tried = 0;
+    part->round++;
+    uint64_t waited = chunk_client_now(reader->client) - f->progress_ns;
+    bool waits = waited < PATIENCE * reader->failover_ns || waited < PATIENCE_NS;
+    return waits && choose(part, record) ? OK : ERR_CHUNK;
+}
+
+static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
+
+static uint32_t pages_of(const struct part *part)
+{
+    return (part->offset + part->length - 1) / PAGE_BYTES - part->offset / PAGE_BYTES + 1;
+}
+
+static void ask(struct part *part)
+{
+    const struct chunk_reader *reader = part->fetch->reader;
+    struct chunk_record record;
+    enum err err = next_copy(part, &record);
+    if (err != OK) {
+        fail(part->fetch, err);
+        return;
+    }
+    const struct chunk_copy *copy = &record.copies[part->copy];
+    struct chunk_packet request = {.op = CHUNK_READ,
+                                   .disk = copy->disk,
+                                   .name = {part->chunk, copy->id},
+                                   .page = part->offset / PAGE_BYTES,
+                                   .pages = pages_of(part)};
+    INVARIANT(request.pages <= CHUNK_IO_PAGES);
+    part->tried |= 1u << part->copy;
+    part->call.node = copy->node;
+    part->call.timeout_ns = reader->failover_ns / 4
+                            << (part->round < DOUBLINGS ? part->round : DOUBLINGS);
+    part->call.done = answered;
+    chunk_call(reader->client, &part->call, &request);
+}
+
+/* True: nothing is under way any more. */
+static bool advance(struct chunk_fetch *f)
+{
+    while (f->err == OK && f->running < WINDOW && f->started < f->part_count) {
+        f->running++;
+        ask(&f->parts[f->started++]);
+    }
+    return !f->running && !f->local_busy;
+}
+
+static void go_on(struct chunk_fetch *f)
+{
+    struct store_read *read = f->read;
+    if (!advance(f))
+        return;
+    INVARIANT(f->err != OK || f->started == f->part_count); /* D1 */
+    read->err = f->err;
+    LIST_REMOVE(f, link);
+    fetch_free(f);
+    read->done(read);
+}
+
+static void keep_pages(struct chunk_reader *reader, const struct part *part)
+{
+    if (!reader->cache)
+        reader->cache = zalloc(sizeof *reader->cache * CACHE_PAGES);
+    for (uint32_t at = 0; at + PAGE_BYTES <= part->length; at += PAGE_BYTES) {
+        struct cached_page *page = slot_of(reader, part->chunk, part->offset + at);
+        page->chunk = part->chunk;
+        page->offset = part->offset + at;
+        memcpy(page->bytes, part->into + at, PAGE_BYTES);
+    }
+}
+
+/* D1 */
+static enum err take_frames(const struct part *part, struct bytes frames)
+{
+    struct chunk_reader *reader = part->fetch->reader;
+    struct chunk_place place = {reader->client->volume, part->chunk, part->offset / PAGE_BYTES};
+    if (frames.len != (size_t)pages_of(part) * CHUNK_FRAME || !chunk_frames_verify(&place, frames))
+        return ERR_CORRUPT;
+    const uint8_t *frame = frames.data;
+    for (uint32_t done = 0; done < part->length; frame += CHUNK_FRAME) {
+        uint32_t in = (part->offset + done) % PAGE_BYTES, left = part->length - done;
+        uint32_t len = PAGE_BYTES - in < left ? PAGE_BYTES - in : left;
+        memcpy(part->into + done, frame + in, len);
+        done += len;
+    }
+    if (part->fetch->keeps)
+        keep_pages(reader, part);
+    return OK;
+}
+
+static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct part *part = OWNER(call, struct part, call);
+    struct chunk_fetch *f = part->fetch;
+    INVARIANT(f->err == OK && f->running > 0);
+    if (err == OK)
+        err = take_frames(part, answer->payload);
+    if (err == ERR_NOENT && MUTANT(chunk_missing_is_zeros)) {
+        memset(part->into, 0, part->length);
+        err = OK;
+    }
+    if (err == OK) {
+        f->running--;
+        f->progress_ns = chunk_client_now(f->reader->client);
+    } else {
+        bool passes = err == ERR_IO && part->round == 0; /* the disk gets a second chance */
+        if (err != ERR_TIMEOUT && err != ERR_AGAIN && !passes) {
+            part->refused |= 1u << part->copy;
+            say(f->reader, part, err_text(err));
+        }
+        ask(part);
+    }
+    go_on(f);
+}
+
+/* --- the whole read --- */
+
+static void local_done(struct store_read *local)
+{
+    struct chunk_fetch *f = OWNER(local, struct chunk_fetch, local);
+    f->local_busy = false;
+    if (local->err != OK)
+        fail(f, local->err);
+    go_on(f);
+}
+
+static void begin(struct chunk_fetch *f)
+{
+    f->progress_ns = chunk_client_now(f->reader->client);
+    f->local = (struct store_read){
+        .at = f->read->at, .ranges = f->ranges, .count = f->range_count, .done = local_done};
+    f->local_busy = f->range_count && !store_read(f->store, &f->local);
+    if (!f->local_busy)
+        f->err = f->local.err;
+}
+
+bool chunk_read(struct store *store, struct store_read *read, bool keeps)
+{
+    if (!store_has_chunks(store))
+        return store_read(store, read);
+    struct chunk_fetch *f = zalloc(sizeof *f);
+    uint64_t outside = 0;
+    *f = (struct chunk_fetch){
+        .reader = store_chunk_reader(store), .store = store, .read = read, .keeps = keeps};
+    for (uint32_t i = 0; i < read->count && f->err == OK; i++) {
+        f->err = plan(f, &read->ranges[i]);
+        outside += read->ranges[i].length;
+    }
+    for (uint32_t i = 0; i < f->range_count; i++)
+        outside -= f->ranges[i].length;
+    if (f->err == OK && !outside) {
+        fetch_free(f);
+        return store_read(store, read);
+    }
+    if (f->err == OK && !f->reader)
+        f->err = ERR_CHUNK;
+    if (f->err == OK)
+        begin(f);
+    if (!advance(f)) {
+        LIST_INSERT_HEAD(&f->reader->fetches, f, link);
+        return false;
+    }
+    read->err = f->err;
+    fetch_free(f);
+    return true;
+}
+
+bool chunk_reader_waits(const struct chunk_reader *reader, const struct store_read *read)
+{
+    const struct chunk_fetch *f = reader ? LIST_FIRST(&reader->fetches) : NULL;
+    while (f && f->read != read)
+        f = LIST_NEXT(f, link);
+    return f && f->running;
+}
+
+bool chunk_reader_uses(const struct chunk_reader *reader, uint64_t chunk)
+{
+    for (const struct chunk_fetch *f = LIST_FIRST(&reader->fetches); f; f = LIST_NEXT(f, link))
+        for (uint32_t i = 0; i < f->part_count; i++)
+            if (f->parts[i].chunk == chunk)
+                return true;
+    return false;
+}
+
+void chunk_reader_interrupt(struct chunk_reader *reader)
+{
+    /* A read that ends may begin others, which go in front, and ends no other. */
+    for (struct chunk_fetch *f = LIST_FIRST(&reader->fetches), *next; f; f = next) {
+        next = LIST_NEXT(f, link);
+        fail(f, ERR_MOVED);
+        go_on(f);
+    }
+}
+
+void chunk_reader_free(struct chunk_reader *reader)
+{
+    for (struct chunk_fetch *f = LIST_FIRST(&reader->fetches), *next; f; f = next) {
+        next = LIST_NEXT(f, link);
+        fail(f, ERR_MOVED);
+        fetch_free(f);
+    }
+    free(reader->cache);
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * chunks.c: see chunks.h.
+ */
+#include "core/replica/clients/prepared.h"
+#include "core/replica/clients/schedule.h"
+#include "core/replica/primary_backup/private.h"
+#include "core/wire/chunk.h"
+
+/* --- what the keeper asks --- */
+
+static uint64_t reign(void *ctx)
+{
+    const struct primary *p = ctx;
+    return p->part == PART_PRIMARY && !p->group.stopping && !p->broken ? p->group.reign : 0;
+}
+
+/* A replica of an older version would take the pages of an extent for holes. */
+static bool all_know_chunks(const struct primary *p)
+{
+    for (uint32_t i = 0; i < p->peer_count; i++) {
+        const struct peer *peer = &p->peers[i];
+        if ((peer->member || peer->joining) &&
+            peer->version < message_kind_since(MESSAGE_CHUNK_REQUEST))
+            return false;
+    }
+    return true;
+}
+
+static bool may_commit(void *ctx)
+{
+    const struct primary *p = ctx;
+    return p->agreement->serves(p) && p->group.view.count >= p->contract.least &&
+           !p->group.yields && !p->group.exports && store_has_room(p->store) &&
+           p->agreement->has_room(p) && all_know_chunks(p);
+}
+
+static enum err commit(void *ctx, const struct write_set *writes)
+{
+    struct primary *p = ctx;
+    INVARIANT(p->part == PART_PRIMARY);
+    enum err err = replica_commit_exactly(p->replica, writes);
+    if (err == OK)
+        p->group.ops->recorded(&p->group);
+    else if (err == ERR_FAILED)
+        broke(p, err);
+    return err;
+}
+
+static uint64_t new_id(void *ctx)
+{
+    const struct primary *p = ctx;
+    return replica_take_time(p->replica);
+}
+
+static struct stamp stable(void *ctx)
+{
+    const struct primary *p = ctx;
+    return p->group.stable;
+}
+
+static bool is_locked(void *ctx, uint64_t ino)
+{
+    const struct primary *p = ctx;
+    return prepared_bars(p->clients, ino, true) || schedule_guards(p->clients, ino);
+}
+
+static bool is_member(void *ctx, uint32_t node)
+{
+    const struct primary *p = ctx;
+    return view_has(&p->group.view, node) || place_find(p, node);
+}
+
+static bool is_short(void *ctx)
+{
+    const struct primary *p = ctx;
+    return store_space_told(p->store, UNACKED_BYTES) != SPACE_THERE ||
+           p->agreement->space(p) != SPACE_THERE;
+}
+
+static void say(void *ctx, const char *line)
+{
+    const struct primary *p = ctx;
+    tell(&p->group, "%s", line);
+}
+
+static const struct chunk_owner owner = {.reign = reign,
+                                         .may_commit = may_commit,
+                                         .commit = commit,
+                                         .new_id = new_id,
+                                         .stable = stable,
+                                         .is_locked = is_locked,
+                                         .is_member = is_member,
+                                         .is_short = is_short,
+                                         .say = say};
+
+/* --- what it is told --- */
+
+void chunks_begin(struct primary *p, const struct chunk_site *site)
+{
+    if (!site)
+        return;
+    p->chunks = chunk_keeper_new(&(struct chunk_keeper_options){.env = p->env,
+                                                                .net = p->group.net,
+                                                                .store = p->store,
+                                                                .failover_ns = p->timing.failover,
+                                                                .site = *site,
+                                                                .owner = &owner,
+                                                                .ctx = p});
+    replica_set_chunks(p->replica, p->chunks);
+}
+
+void chunks_end(struct primary *p)
+{
+    if (!p->chunks)
+        return;
+    replica_set_chunks(p->replica, NULL);
+    chunk_keeper_free(p->chunks);
+    p->chunks = NULL;
+}
+
+void chunks_tick(struct primary *p)
+{
+    if (!p->chunks)
+        return;
+    if (p->broken || (p->group.stopping && p->part != PART_PRIMARY))
+        chunk_keeper_interrupt(p->chunks);
+    chunk_keeper_tick(p->chunks);
+}
+
+void chunks_lost(struct primary *p, uint32_t node)
+{
+    if (p->chunks)
+        chunk_keeper_lost(p->chunks, node);
+}
+
+bool chunks_busy(const struct primary *p)
+{
+    return p->chunks && chunk_keeper_busy(p->chunks);
+}
+
+bool chunks_deliver(struct primary *p, uint32_t from, const struct message *m)
+{
+    if ((uint32_t)m->kind != MESSAGE_CHUNK_ANSWER)
+        return false;
+    if (p->chunks)
+        chunk_keeper_answered(p->chunks, from, m);
+    return true;
+}
+
+struct chunk_keeper *chunks_keeper(struct replica_manager *rm)
+{
+    INVARIANT(rm->ops == &primary_scheme);
+    return primary_of(rm)->chunks;
+}

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cluster_chunks.c: see cluster_chunks.h.
+ */
+#include "sim/cluster/cluster_chunks.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+#include "core/chunk/copy_file.h"
+#include "core/chunk/server.h"
+#include "core/contract/traits.h"
+#include "core/replica/primary_backup/chunks.h"
+#include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_contract.h"
+#include "sim/cluster/cluster_editor.h"
+#include "sim/scenario/contract.h"
+
+#define MS      UINT64_C(1000000)
+#define LOOK_NS (200 * MS)
+#define DISK    "/"
+
+struct cluster_chunks {
+    struct chunk_site site;
+    uint32_t copies;
+    uint64_t from_ns; /* new chunks are made from then on */
+    uint64_t lost;    /* a bit for each node that has lost its disk */
+    struct chunk_server *servers[SCENARIO_NODES_MAX];
+    struct editor *editor;
+};
+
+static uint32_t index_of(const struct cluster_node *node)
+{
+    return (uint32_t)(node - node->cluster->nodes);
+}
+
+const char *cluster_chunks_refuses(const struct scenario *s)
+{
+    uint64_t copies = scenario_option_number(s, "chunks", 0);
+    if (!copies)
+        return NULL;
+    if (copies > s->nodes)
+        return "each copy of a chunk needs a node: chunks is at most the number of nodes";
+    struct contract contract = cluster_contract(s, s->nodes);
+    if (contract.data != DATA_CHUNKS || contract_traits(&contract)->optimistic ||
+        contract.read != READ_PRIMARY || contract.server != SERVER_STATEFUL ||
+        contract.durable != DURABLE_ANSWERED || scenario_option_number(s, "sole", 0))
+        return "chunks need a contract with data = chunks, or none of the options copies, votes, "
+               "read, stateless, synced and sole";
+    return NULL;
+}
+
+/* --- nodes --- */
+
+static void list_servers(void *ctx, struct chunk_servers *out)
+{
+    const struct cluster *cluster = ctx;
+    if (sim_now(cluster_run(cluster)->sim) < cluster->chunks->from_ns)
+        return;
+    out->copies = cluster->chunks->copies;
+    for (; out->count < cluster->node_count; out->count++)
+        out->nodes[out->count] = cluster->nodes[out->count].number;
+}
+
+void cluster_chunks_new(struct cluster *cluster)
+{
+    const struct scenario *s = cluster_run(cluster)->scenario;
+    if (cluster->contract.data != DATA_CHUNKS)
+        return;
+    struct cluster_chunks *chunks = cluster->chunks = zalloc(sizeof *chunks);
+    uint64_t copies = scenario_option_number(s, "chunks", 0);
+    chunks->copies = copies ? (uint32_t)copies : cluster->node_count;
+    chunks->from_ns = scenario_option_number(s, "chunks-after-ms", 0) * MS;
+    chunks->site = (struct chunk_site){.servers = list_servers,
+                                       .ctx = cluster,
+                                       .limits = {.chunk_pages = 48,
+                                                  .append_pages = 12,
+                                                  .backlog_bytes = 96u << 10,
+                                                  .rest_ns = 150 * MS,
+                                                  .inventory_ns = 3000 * MS}};
+}
+
+const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct net *net)
+{
+    struct cluster_chunks *chunks = node->cluster->chunks;
+    if (!chunks)
+        return NULL;
+    INVARIANT(!chunks->servers[index_of(node)]);
+    chunks->servers[index_of(node)] = chunk_server_new(node->env, net, DISK);
+    return &chunks->site;
+}
+
+void cluster_chunks_bury(struct cluster_node *node)
+{
+    struct cluster_chunks *chunks = node->cluster->chunks;
+    if (!chunks)
+        return;
+    chunk_server_free(chunks->servers[index_of(node)]);
+    chunks->servers[index_of(node)] = NULL;
+}
+
+bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from, const struct message *message)
+{
+    if ((uint32_t)message->kind != MESSAGE_CHUNK_REQUEST)
+        return false;
+    cluster_trace(node->cluster, node->number, from, message);
+    chunk_server_deliver(node->cluster->chunks->servers[index_of(node)], from, message);
+    return true;
+}
+
+bool cluster_chunks_may_lose(const struct cluster_node *node)
+{
+    const struct cluster_chunks *chunks = node->cluster->chunks;
+    return !chunks || (uint32_t)__builtin_popcountll(chunks->lost | UINT64_C(1) << index_of(node)) <
+                          chunks->copies;
+}
+
+/* A damaged store costs the whole disk here, whatever the scenario allows. */
+void cluster_chunks_lost(struct cluster_node *node)
+{
+    if (!cluster_chunks_may_lose(node))
+        run_ends(cluster_run(node->cluster), "every copy of a chunk may be lost");
+    if (node->cluster->chunks)
+        node->cluster->chunks->lost |= UINT64_C(1) << index_of(node);
+}
+
+/* --- at rest --- */
+
+struct looking {
+    struct cluster *cluster;
+    struct store *store;
+    uint32_t node;
+    uint64_t chunks;
+    const char *why;
+};
+
+static bool found(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    (void)version;
+    *(struct object_key *)ctx = *key;
+    return false;
+}
+
+static bool is_listed(void *ctx, const char *path, uint64_t size)
+{
+    struct looking *l = ctx;
+    struct chunk_name name;
+    struct chunk_record record;
+    (void)size;
+    if (!copy_name_parse(strrchr(path, '/') + 1, &name))
+        return true;
+    if (chunk_record_get(l->store, name.chunk, &record) == OK)
+        for (uint32_t i = 0; i < record.copy_count; i++)
+            if (record.copies[i].node == l->node)
+                return true;
+    l->why = "a disk keeps a copy that no record lists";
+    return false;
+}
+
+static const char *unrest(struct cluster *cluster)
+{
+    const struct cluster_node *primary = cluster_primary(cluster);
+    bool retains = scenario_option_number(cluster_run(cluster)->scenario, "look-back-ms", 0) ||
+                   cluster->options.versions.keep_ns;
+    struct store_walk walk = {.from = {.kind = OBJECT_BLOCK}, .at = STAMP_MAX, .most = UINT32_MAX};
+    struct object_key block = {0}, dead = {0};
+    struct chunk_status status;
+    if (!primary)
+        return "no node serves";
+    struct looking l = {.store = primary->store};
+    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    if (store_walk(l.store, &walk, found, &block) != OK || block.kind == OBJECT_BLOCK ||
+        status.files || status.jobs)
+        return "data stays in the log";
+    store_scan(l.store, OBJECT_SESSION, CHUNK_TOMBSTONE_INO, 0, UINT64_MAX, STAMP_MAX, found,
+               &dead);
+    if (dead.kind && !retains)
+        return "a dead chunk is not collected";
+    for (uint32_t i = 0; i < cluster->node_count && !l.why; i++) {
+        l.node = cluster->nodes[i].number;
+        sim_disk_list(cluster->nodes[i].disk, is_listed, &l);
+    }
+    return l.why;
+}
+
+static const char *copy_fault(const struct cluster *cluster, const struct chunk_record *record,
+                              uint32_t i)
+{
+    const struct cluster_node *node =
+        &cluster->nodes[record->copies[i].node - cluster->place.first];
+    struct copy_files files = {.disk = DISK};
+    char path[COPY_PATH_MAX];
+    size_t len = (size_t)record->length / PAGE_BYTES * CHUNK_FRAME;
+    for (uint32_t j = 0; j < i; j++)
+        if (record->copies[j].node == node->number)
+            return "two copies are on one node";
+    if (cluster->chunks->lost >> index_of(node) & 1)
+        return NULL;
+    memcpy(files.volume, cluster->identity.uuid, sizeof files.volume);
+    copy_path(&files, (struct chunk_name){record->id, record->copies[i].id}, path);
+    uint8_t *frames = allocated(malloc(len));
+    bool right = sim_disk_peek(node->disk, path, COPY_HEADER, frames, len) == len &&
+                 chunk_frames_verify(&(struct chunk_place){files.volume, record->id, 0},
+                                     (struct bytes){frames, len});
+    free(frames);
+    return right ? NULL : "a copy is missing or damaged";
+}
+
+static bool verify(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct looking *l = ctx;
+    struct chunk_record record;
+    if (chunk_record_decode(key->sub, version->value, &record) != OK ||
+        record.copy_count != l->cluster->chunks->copies)
+        l->why = "its record is wrong";
+    for (uint32_t i = 0; !l->why && record.length && i < record.copy_count; i++)
+        l->why = copy_fault(l->cluster, &record, i);
+    if (l->why)
+        run_broken(cluster_run(l->cluster), "chunks", "chunk %016" PRIx64 ": %s", key->sub, l->why);
+    l->chunks++;
+    return !l->why;
+}
+
+static bool never(struct cluster *cluster)
+{
+    (void)cluster;
+    return false;
+}
+
+bool cluster_chunks_inspect(struct cluster *cluster)
+{
+    struct run *run = cluster_run(cluster);
+    uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
+    const char *why;
+    if (!cluster->chunks)
+        return true;
+    cluster->chunks->from_ns = 0;
+    while ((why = unrest(cluster)) && !run->result->broken && sim_now(run->sim) < end)
+        cluster_wait(cluster, never, LOOK_NS);
+    if (why) {
+        run_broken(run, "chunks", "after all faults %s", why);
+        return false;
+    }
+    struct looking l = {.cluster = cluster, .store = cluster_primary(cluster)->store};
+    store_scan(l.store, OBJECT_SESSION, CHUNK_RECORD_INO, 0, UINT64_MAX, STAMP_MAX, verify, &l);
+    run_say(run, "chunks", "%" PRIu64 " are as their records say", l.chunks);
+    if (cluster->chunks->editor)
+        editor_inspect(cluster->chunks->editor);
+    /* The replicas are compared next, so no compaction may begin, and the collector has to end. */
+    cluster->chunks->from_ns = UINT64_MAX;
+    cluster_wait(cluster, never, 2 * cluster->contract.failover_ns);
+    return !run->result->broken;
+}
+
+/* --- the editor's file would be a stranger in a tree --- */
+
+void cluster_chunks_begin(struct cluster *cluster)
+{
+    if (cluster->chunks && cluster_run(cluster)->scenario->workload != WORKLOAD_TREE &&
+        cluster->contract.share == SHARE_UNIX)
+        cluster->chunks->editor = editor_new(cluster);
+}
+
+void cluster_chunks_end(struct cluster *cluster)
+{
+    if (cluster->chunks && cluster->chunks->editor)
+        editor_free(cluster->chunks->editor);
+}
+
+void cluster_chunks_free(struct cluster *cluster)
+{
+    free(cluster->chunks);
+    cluster->chunks = NULL;
+}

@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""data = chunks on a real cell whose nodes have small disks.
+
+PACTFS_SOAK=1 adds a file that is larger than any disk. PACTFS_EARLIER names the program of release 0.2, whose mount is then tried too.
+"""
+import errno
+import glob
+import hashlib
+import os
+import signal
+import subprocess
+
+import cell
+from mount_test import PACTFS, Mounting
+
+MIB = 1 << 20
+CONTRACT = 'preset = strong\nreplicas = 3\n'
+EARLIER = os.environ.get('PACTFS_EARLIER', PACTFS)
+NOISE = os.urandom(MIB + 4096)
+
+
+def piece(number):
+    return NOISE[number % 4096:][:MIB]
+
+
+def write(path, first, count):
+    """So many MiB from the first on."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT)
+    try:
+        for number in range(first, first + count):
+            assert os.pwrite(fd, piece(number), number * MIB) == MIB
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+def digest(pieces):
+    summed = hashlib.md5()
+    for one in pieces:
+        summed.update(one)
+    return summed.hexdigest()
+
+
+class Chunks(Mounting):
+    def cell_on_disks(self, count, megabytes):
+        for name in 'abcdefgh'[:count]:
+            home = os.path.join(self.top, name)
+            os.mkdir(home)
+            subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={megabytes}m,mode=700', 'none', home], check=True)
+            self.addCleanup(subprocess.run, ['umount', '-l', home], check=False)
+        self.cell_of(count)
+
+    def copies(self, *nodes):
+        return [path for node in nodes or self.nodes for path in glob.glob(f'{glob.escape(node.home)}/chunks/*/*/*')]
+
+    def primary(self, node):
+        number = self.good(node, 'volume-show', volume='v')['view']['primary']
+        return next(one for one in self.nodes if one.number == number)
+
+    def assert_holds(self, path, count):
+        with open(path, 'rb', buffering=0) as file:
+            self.assertEqual(digest(iter(lambda: file.read(MIB), b'')), digest(map(piece, range(count))))
+
+    def backup(self, *words):
+        done = subprocess.run([PACTFS, 'backup', *words], capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def refusals(self, node):
+        says = ['data = chunks']
+        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT)
+        self.bad(node, 'volume-set', says, volume='v', contract='preset = strong\nreplicas = 4\ndata = chunks\n')
+        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\n', on=[1, 2, 3])
+        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\napart = yes\n')
+        self.bad(node, 'volume-rescue', says, volume='v')
+        self.bad(node, 'leave', says, node=4)
+
+    def test_a_living_volume(self):
+        self.cell_on_disks(4, 256)
+        self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT)
+        self.wait_for('three members', lambda: len(self.members('v')) == 3)
+        primary = self.primary(self.nodes[0])
+        other = next(node for node in self.nodes if node is not primary)
+        path = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        write(path, 0, 4)
+        self.assertEqual(self.copies(), [])
+        self.good(other, 'volume-set', volume='v', contract=CONTRACT + 'data = chunks\n')
+        self.wait_for('df counts four disks', lambda: os.statvfs(path).f_blocks * 4096 > 280 * MIB)
+        write(path, 4, 32)
+        self.wait_for('a chunk', lambda: sum(map(os.path.getsize, self.copies())) > 3 * 16 * MIB)
+        self.refusals(other)
+        self.backup('v', f'{self.top}/backup', '--home', other.home)
+        self.backup('--restore', f'{self.top}/backup', f'{self.top}/restored')
+        self.assert_holds(f'{self.top}/restored/file', 36)
+
+        primary.end(signal.SIGKILL)
+        second = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        self.assert_holds(second, 36)
+        primary.start()
+        for copy in self.copies():
+            os.truncate(copy, 100)
+        with self.assertRaises(OSError) as raised:
+            self.assert_holds(second, 36)
+        self.assertEqual(raised.exception.errno, errno.EIO)
+        os.truncate(path, 0)
+        self.wait_for('the space returns', lambda: not self.copies())
+
+    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    def test_a_file_larger_than_any_disk(self):
+        self.cell_on_disks(8, 512)
+        self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT + 'data = chunks\n')
+        self.wait_for('three members', lambda: len(self.members('v')) == 3)
+        primary = self.primary(self.nodes[0])
+        other = next(node for node in self.nodes if node is not primary)
+        path = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        write(path, 0, 700)
+        print('MiB of chunks on each node:', [sum(map(os.path.getsize, self.copies(node))) // MIB for node in self.nodes])
+        gone = max((node for node in self.nodes if node is not other), key=lambda node: len(self.copies(node)))
+        gone.end(signal.SIGKILL)
+        self.assert_holds(path, 700)
+        gone.start()
+        os.unlink(path)
+        self.wait_for('the space returns', lambda: not self.copies())
+
+
+if __name__ == '__main__':
+    cell.unittest.main()

@@ -1,0 +1,4 @@
+chunk_sources = files('chunk_test.c', 'world.c')
+test('chunk', executable('chunk_test', chunk_sources, dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+chunk_instrumented = executable('chunk_instrumented', chunk_sources, build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: MIT */
+#include "world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "core/fs/check.h"
+#include "sim/network.h"
+
+#define SELF 9u
+
+/* --- the replica manager's part --- */
+
+static uint64_t reign(void *ctx)
+{
+    return ((struct world *)ctx)->reign;
+}
+
+static bool yes(void *ctx)
+{
+    return ctx != NULL;
+}
+
+static bool no(void *ctx)
+{
+    return ctx == NULL;
+}
+
+static enum err commit(void *ctx, const struct write_set *writes)
+{
+    return replica_commit_exactly(((struct world *)ctx)->replica, writes);
+}
+
+static uint64_t new_id(void *ctx)
+{
+    return replica_take_time(((struct world *)ctx)->replica);
+}
+
+static struct stamp stable(void *ctx)
+{
+    const struct world *w = ctx;
+    return w->stable.time ? w->stable : store_last_stamp(w->store);
+}
+
+static bool is_locked(void *ctx, uint64_t ino)
+{
+    (void)ino;
+    return no(ctx);
+}
+
+static bool is_member(void *ctx, uint32_t node)
+{
+    (void)node;
+    return no(ctx);
+}
+
+static void say(void *ctx, const char *line)
+{
+    (void)ctx;
+    (void)line;
+}
+
+static const struct chunk_owner owner = {reign,     yes,       commit, new_id, stable,
+                                         is_locked, is_member, no,     say};
+
+static void list_servers(void *ctx, struct chunk_servers *out)
+{
+    if (!((struct world *)ctx)->logs)
+        *out = (struct chunk_servers){.copies = COPIES, .count = SERVERS, .nodes = {1, 2, 3, 4}};
+}
+
+static void tick(struct env_timer *timer)
+{
+    struct world *w = OWNER(timer, struct world, tick);
+    w->env->ops->timer_start(w->env, timer, FAILOVER / 32);
+    chunk_keeper_tick(w->keeper);
+}
+
+static struct message decode(struct world *w, struct bytes bytes)
+{
+    struct message message;
+    arena_reset(&w->arena);
+    assert_int_equal(wire_decode(bytes, &w->arena, &message), OK);
+    return message;
+}
+
+static void to_keeper(void *ctx, uint32_t from, struct bytes bytes)
+{
+    struct message message = decode(ctx, bytes);
+    chunk_keeper_answered(((struct world *)ctx)->keeper, from, &message);
+}
+
+/* --- servers --- */
+
+static void to_server(void *ctx, uint32_t from, struct bytes bytes)
+{
+    struct server *s = ctx;
+    struct message message = decode(s->world, bytes);
+    if (!s->deaf)
+        chunk_server_deliver(s->server, from, &message);
+}
+
+static void start_server(struct world *w, uint32_t i)
+{
+    struct server *s = &w->servers[i];
+    s->world = w;
+    s->env = sim_env_add(w->sim, s->disk);
+    struct net *net = sim_net(s->env, i + 1);
+    s->server = chunk_server_new(s->env, net, "/");
+    net->ops->listen(net, to_server, s);
+}
+
+void world_crash_servers(struct world *w, uint64_t seed)
+{
+    for (uint32_t i = 0; i < SERVERS; i++) {
+        sim_stop(w->servers[i].env);
+        chunk_server_free(w->servers[i].server);
+        sim_disk_crash(w->servers[i].disk, seed + i);
+        start_server(w, i);
+    }
+}
+
+/* --- the world --- */
+
+void world_new(struct world *w)
+{
+    struct store_options options = {.path = "/volume", .node = SELF};
+    *w = (struct world){.disk = sim_disk_new(), .reign = 1, .tick = {.fire = tick}};
+    options.limits = store_limits_default();
+    options.limits.segment_bytes = 4u << 20;
+    w->sim = sim_new(1, w->disk);
+    w->env = sim_env(w->sim);
+    arena_init(&w->arena);
+    assert_int_equal(w->env->ops->dir_make(w->env, options.path), OK);
+    assert_int_equal(store_format(w->env, &options, NULL), OK);
+    assert_int_equal(store_open(w->env, &options, &w->store, NULL), OK);
+    assert_int_equal(replica_new(w->env, w->store, SELF, 0, 0, &w->replica), OK);
+    for (uint32_t i = 0; i < SERVERS; i++) {
+        w->servers[i].disk = sim_disk_new();
+        start_server(w, i);
+    }
+    struct net *net = sim_net(w->env, SELF);
+    struct chunk_limits limits = {.chunk_pages = 64,
+                                  .append_pages = 24,
+                                  .first_block = 1,
+                                  .backlog_bytes = 1u << 20,
+                                  .rest_ns = FAILOVER / 4,
+                                  .inventory_ns = 2 * FAILOVER};
+    w->keeper = chunk_keeper_new(&(struct chunk_keeper_options){
+        w->env, net, w->store, FAILOVER, {list_servers, w, limits}, &owner, w});
+    replica_set_chunks(w->replica, w->keeper);
+    net->ops->listen(net, to_keeper, w);
+    tick(&w->tick);
+}
+
+void world_free(struct world *w)
+{
+    sim_stop(w->env);
+    w->env->ops->timer_stop(w->env, &w->tick);
+    chunk_keeper_free(w->keeper);
+    request_abandon(&w->request);
+    replica_abandon(w->replica);
+    store_abandon(w->store);
+    for (uint32_t i = 0; i < SERVERS; i++) {
+        sim_stop(w->servers[i].env);
+        chunk_server_free(w->servers[i].server);
+    }
+    sim_free(w->sim);
+    for (uint32_t i = 0; i < SERVERS; i++)
+        sim_disk_free(w->servers[i].disk);
+    sim_disk_free(w->disk);
+    arena_free(&w->arena);
+}
+
+void world_settle(struct world *w)
+{
+    sim_advance(w->sim, 8 * FAILOVER);
+}
+
+/* --- operations --- */
+
+static void done(struct request *request)
+{
+    *(bool *)request->ctx = true;
+}
+
+static bool is_true(void *ctx)
+{
+    return *(bool *)ctx;
+}
+
+enum err world_do(struct world *w, struct fs_op op, uint8_t *into)
+{
+    struct request *request = &w->request;
+    bool over = false;
+    if (request->ready)
+        request_end(request);
+    request_begin(request);
+    request->op = op;
+    request->op.cred.checked = true;
+    request->into = into;
+    request->done = done;
+    request->ctx = &over;
+    if (op.txn)
+        assert_int_equal(replica_look_back(w->replica, request), OK);
+    if (!replica_execute(w->replica, request))
+        assert_true(sim_run_until(w->sim, is_true, &over, 100 * FAILOVER));
+    request->ctx = NULL;
+    return request->err;
+}
+
+uint64_t world_file(struct world *w, const char *name)
+{
+    struct fs_op op = {.code = FS_MKNOD,
+                       .ino = FS_ROOT_INO,
+                       .name = bytes_from(name),
+                       .mode = 0100644,
+                       .new_ino = replica_new_ino(w->replica)};
+    assert_int_equal(world_do(w, op, NULL), OK);
+    return op.new_ino;
+}
+
+void world_write(struct world *w, uint64_t ino, uint64_t offset, struct bytes bytes)
+{
+    struct fs_op op = {.code = FS_WRITE, .ino = ino, .offset = offset, .value = bytes};
+    assert_int_equal(world_do(w, op, NULL), OK);
+}
+
+void world_truncate(struct world *w, uint64_t ino, uint64_t size)
+{
+    struct fs_op op = {.code = FS_SETATTR, .ino = ino, .set = FS_SET_SIZE, .attr = {.size = size}};
+    assert_int_equal(world_do(w, op, NULL), OK);
+}
+
+/* --- looking --- */
+
+static void problem(void *ctx, const char *sentence)
+{
+    (void)ctx;
+    fail_msg("%s", sentence);
+}
+
+static void check_one(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    fs_check_object(ctx, key, version);
+}
+
+uint64_t world_check(struct world *w)
+{
+    struct fs_check check;
+    fs_check_begin(&check, replica_volume(w->replica), problem, NULL);
+    assert_int_equal(store_each(w->store, check_one, &check), OK);
+    fs_check_end(&check);
+    return check.blocks;
+}
+
+static bool count_copy(void *ctx, const char *path, uint64_t size)
+{
+    uint64_t *sums = ctx;
+    (void)path;
+    sums[0]++;
+    sums[1] += size;
+    return true;
+}
+
+uint32_t world_copies(const struct world *w, uint64_t *bytes)
+{
+    uint64_t sums[2] = {0, 0};
+    for (uint32_t i = 0; i < SERVERS; i++)
+        sim_disk_list(w->servers[i].disk, count_copy, sums);
+    if (bytes)
+        *bytes = sums[1];
+    return (uint32_t)sums[0];
+}
+
+static bool note_chunk(void *ctx, const struct extent *extent, struct stamp stamp)
+{
+    (void)stamp;
+    *(uint64_t *)ctx = extent->chunk;
+    return false;
+}
+
+struct chunk_record world_chunk(struct world *w, uint64_t ino, uint64_t page)
+{
+    struct extent_range range = {ino, page, page, STAMP_MAX};
+    struct chunk_record record;
+    uint64_t chunk = 0;
+    assert_int_equal(extents_scan(w->store, &range, note_chunk, &chunk), OK);
+    assert_int_equal(chunk_record_get(w->store, chunk, &record), OK);
+    return record;
+}
+
+struct copy_files world_files(struct world *w, uint32_t node)
+{
+    struct copy_files files = {.env = w->servers[node - 1].env, .disk = "/"};
+    memcpy(files.volume, store_identity(w->store)->uuid, sizeof files.volume);
+    return files;
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * world.h: one replica with its keeper, and chunk servers on simulated disks. The test plays the
+ * replica manager: it says what is stable, and which servers hear.
+ */
+#ifndef PACTFS_TESTS_UNIT_CHUNK_WORLD_H
+#define PACTFS_TESTS_UNIT_CHUNK_WORLD_H
+
+#include "core/chunk/copy_file.h"
+#include "core/chunk/keeper.h"
+#include "core/chunk/server.h"
+#include "core/replica/execute.h"
+#include "sim/sim.h"
+
+#define MS       UINT64_C(1000000)
+#define FAILOVER (400 * MS)
+#define SERVERS  4u /* the nodes 1 to 4 */
+#define COPIES   3u
+
+struct server {
+    struct world *world;
+    struct sim_disk *disk;
+    struct env *env;
+    struct chunk_server *server;
+    bool deaf;
+};
+
+struct world {
+    struct sim *sim;
+    struct sim_disk *disk;
+    struct env *env;
+    struct store *store;
+    struct replica *replica;
+    struct chunk_keeper *keeper;
+    struct env_timer tick;
+    struct arena arena;
+    struct server servers[SERVERS];
+    uint64_t reign;
+    struct stamp stable; /* ZERO: every commit is stable at once */
+    bool logs;           /* data = log */
+    struct request request;
+};
+
+void world_new(struct world *w);
+void world_free(struct world *w);
+/* Long enough for migration, compaction, collection and an inventory. */
+void world_settle(struct world *w);
+/* The power of every server fails, and comes back. */
+void world_crash_servers(struct world *w, uint64_t seed);
+
+/* Runs an operation to its end; w->request has the result until the next. A read goes to `into`. */
+enum err world_do(struct world *w, struct fs_op op, uint8_t *into);
+uint64_t world_file(struct world *w, const char *name);
+void world_write(struct world *w, uint64_t ino, uint64_t offset, struct bytes bytes);
+void world_truncate(struct world *w, uint64_t ino, uint64_t size);
+
+/* The structural check finds nothing. Returns how many blocks the log has. */
+uint64_t world_check(struct world *w);
+/* Copies on the servers' disks; *bytes, unless NULL: their size. */
+uint32_t world_copies(const struct world *w, uint64_t *bytes);
+/* The record of the chunk that has the file's page. */
+struct chunk_record world_chunk(struct world *w, uint64_t ino, uint64_t page);
+struct copy_files world_files(struct world *w, uint32_t node);
+
+#endif
