@@ -9,6 +9,7 @@
 #include "core/base/mutants_cast.h"
 #include "core/base/mutants_chunk.h"
 #include "core/base/mutants_client.h"
+#include "core/base/mutants_locks.h"
 #include "core/base/mutants_migration.h"
 
 #define MUTANT_TABLE(X)                                                                            \
@@ -189,17 +190,6 @@
     X(exclusive_lease_read, "others read what an agent alone knows to have changed")               \
     X(orphan_reclaimed_at_once, "an inode without a name is reclaimed at once")                    \
     X(orphan_holders_not_asked, "nobody is asked who has an inode without a name open")            \
-    /* locks */                                                                                    \
-    X(lock_readers_beside_writer, "a shared lock is given beside an exclusive one")                \
-    X(lock_waits_forgotten, "who waits for a lock does not get it when it is free")                \
-    X(lock_circle_unseen, "programs that wait for one another's locks do so for ever")             \
-    X(lock_grace_skipped, "a new primary gives locks before it knows who has which")               \
-    X(lock_holder_not_marked, "the volume does not say who may hold locks")                        \
-    X(lock_freed_early, "locks of a session are given to others before its end is committed")      \
-    X(lock_answer_of_old_reign, "an agent takes a lock from a primary that is none any more")      \
-    X(lock_answer_however_old, "a program is told that it has a lock, however late")               \
-    X(lock_claims_given_back, "an agent claims a lock that it has asked to give back")             \
-    X(lock_loss_untold, "a program is not told that its lock was lost")                            \
     X(answers_not_loaded, "a new primary does not know what was answered to clients")              \
     X(answers_without_floor, "a change that was made long ago is made again")                      \
     X(seals_not_checked, "a client is whoever it says that it is")                                 \
@@ -243,6 +233,7 @@
     X(timestamp_late_write, "a transaction writes what a later one has read")                      \
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
     MUTANT_TABLE_CLIENT(X)                                                                         \
+    MUTANT_TABLE_LOCKS(X)                                                                          \
     MUTANT_TABLE_MIGRATION(X)                                                                      \
     MUTANT_TABLE_CHUNK(X)                                                                          \
     MUTANT_TABLE_APART(X)

@@ -71,7 +71,7 @@ struct slot {
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
     uint32_t touched_count;
-    bool exposed, unsure, astray;
+    bool exposed, unsure, astray, leased; /* leased: a backup may answer; leased_reads.c */
 };
 
 /* The primary's question what the kernel knows; answered when all that was under way has been. */
@@ -127,10 +127,10 @@ struct remote {
     /* with options.synced: changes answered; of them synced; the view in which the first that is
      * not was answered */
     uint64_t changes, synced, unsynced_since;
-    uint32_t since_sync, usual; /* changes since the last sync; and between the last two */
-    uint64_t order;             /* of the last request */
-    uint64_t on_way;            /* bytes of payload, sent and not answered */
-    uint64_t asked_ns;          /* since when something is under way, or data last moved for it */
+    uint32_t since_sync, before_sync, usual; /* changes since, before the last sync; syncs.c */
+    uint64_t order;                          /* of the last request */
+    uint64_t on_way;                         /* bytes of payload, sent and not answered */
+    uint64_t asked_ns; /* since when something is under way, or data last moved for it */
     struct drain drain;
     void (*room)(void *ctx);
     void *room_ctx;

@@ -1,1 +1,1 @@
-core_sources += files('table.c')
+core_sources += files('delegation.c', 'table.c')

@@ -648,13 +648,19 @@ bool lock_waited_for(const struct lock_table *table, uint64_t session)
 bool lock_holds(const struct lock_table *table, uint64_t session, const struct lock *lock)
 {
     const struct owner *owner = owner_find(table, session, lock->owner);
-    const struct piece *piece;
-    if (!owner)
-        return false;
-    LIST_FOREACH(piece, &owner->pieces, of_owner)
-    if (piece->file->ino == lock->ino && piece->file->whole == lock->whole)
-        return true;
-    return false;
+    const struct piece *piece = owner ? LIST_FIRST(&owner->pieces) : NULL;
+    while (piece && (piece->file->ino != lock->ino || piece->file->whole != lock->whole))
+        piece = LIST_NEXT(piece, of_owner);
+    return piece != NULL;
+}
+
+bool lock_only_of(const struct lock_table *table, uint64_t session, const struct lock *lock)
+{
+    const struct file *file = file_find(table, lock);
+    const struct piece *piece = file ? LIST_FIRST(&file->pieces) : NULL;
+    while (piece && piece->owner->party->session == session)
+        piece = LIST_NEXT(piece, of_file);
+    return !piece && (!file || TAILQ_EMPTY(&file->waits));
 }
 
 bool lock_any(const struct lock_table *table, uint64_t ino)

@@ -51,6 +51,8 @@ bool lock_soften(struct lock_table *table, uint64_t session, const struct lock *
 bool lock_holds(const struct lock_table *table, uint64_t session, const struct lock *lock);
 /* Does anybody hold anything on the inode? */
 bool lock_any(const struct lock_table *table, uint64_t ino);
+/* Of the lock's file and kind: does no other session hold anything, and nobody wait? */
+bool lock_only_of(const struct lock_table *table, uint64_t session, const struct lock *lock);
 /* Everything that the session holds and waits for goes. */
 void lock_drop_session(struct lock_table *table, uint64_t session);
 

@@ -360,6 +360,8 @@ static struct remote_options options_of(struct cluster_agent *agent)
     /* Most clients run on a machine that has a replica. */
     if ((options.read_one || options.lazy || options.any) && run_below(run, 4))
         options.near = cluster->assigned[run_below(run, cluster->node_count)];
+    else if (scenario_option_number(run->scenario, "near", 0))
+        options.near = cluster->assigned[agent->number % cluster->node_count];
     options.env = agent->env;
     options.net = agent->net;
     options.nodes = cluster->assigned;

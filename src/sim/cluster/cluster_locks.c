@@ -26,6 +26,7 @@
 #define HOLD_NS  (100 * MS) /* on the average */
 #define AWAY_NS  (4000 * MS)
 #define WAIT_NS  (3000 * MS) /* then some are interrupted */
+#define BURST_NS (1500 * MS) /* on the average, and so is the rest of each other machine */
 #define SPACES   2u          /* ranges, whole files */
 
 struct program {
@@ -47,11 +48,13 @@ struct machine {
     struct arena arena;
     struct program programs[PROGRAMS];
     struct env_timer timer; /* of the clients' env */
+    uint64_t burst_ends_ns, rest_ends_ns;
     enum { HERE, KILLED, STOPPED, CUT_OFF } away;
 };
 
 struct cluster_locks {
     uint32_t count;
+    bool bursts; /* so that the file is delegated, and recalled */
     uint64_t given, robbed, lost;
     struct machine machines[];
 };
@@ -136,7 +139,7 @@ static void answered(struct request *request)
                    err_name(err));
     }
     request_end(request);
-    later(program, HOLD_NS);
+    later(program, program->machine->cluster->locks->bursts ? HOLD_NS / 2 : HOLD_NS);
 }
 
 static bool has_any(const struct program *program, uint32_t space)
@@ -184,7 +187,9 @@ static void ask(struct program *program, const struct lock *lock)
     struct machine *machine = program->machine;
     struct executor *executor = remote_executor(machine->remote);
     struct request *request = &program->request;
-    bool waits = lock->type != LOCK_NONE && run_below(cluster_run(machine->cluster), 3);
+    struct run *run = cluster_run(machine->cluster);
+    bool waits = lock->type != LOCK_NONE &&
+                 (machine->cluster->locks->bursts ? !run_below(run, 8) : run_below(run, 3) > 0);
     program->told = program->robbed[lock->whole];
     give(program, lock, waits);
     request_begin(request);
@@ -202,6 +207,20 @@ static void ask(struct program *program, const struct lock *lock)
         later(program, WAIT_NS);
 }
 
+static bool rests(struct machine *machine)
+{
+    const struct cluster_locks *locks = machine->cluster->locks;
+    struct run *run = cluster_run(machine->cluster);
+    uint64_t now = sim_now(run->sim);
+    if (locks->bursts && now >= machine->rest_ends_ns) {
+        bool first = !machine->rest_ends_ns && run_below(run, 2);
+        machine->burst_ends_ns = first ? now : now + run_random(run) % (2 * BURST_NS);
+        machine->rest_ends_ns =
+            machine->burst_ends_ns + run_random(run) % (2 * BURST_NS * locks->count);
+    }
+    return locks->bursts && now >= machine->burst_ends_ns;
+}
+
 static void due(struct env_timer *timer)
 {
     struct program *program = OWNER(timer, struct program, timer);
@@ -213,9 +232,15 @@ static void due(struct env_timer *timer)
             executor->ops->cancel(executor, &program->request);
         return;
     }
-    if (ends && !has_any(program, 0) && !has_any(program, 1))
+    bool holds = has_any(program, 0) || has_any(program, 1);
+    if (ends && !holds)
         return;
-    struct lock lock = draw(program, ends);
+    bool resting = !ends && rests(machine);
+    if (resting && (!holds || run_below(cluster_run(machine->cluster), 4))) {
+        later(program, HOLD_NS);
+        return;
+    }
+    struct lock lock = draw(program, ends || resting);
     ask(program, &lock);
 }
 
@@ -323,6 +348,8 @@ void locks_begin_all(struct cluster *cluster)
         return;
     cluster->locks = zalloc(sizeof *cluster->locks + sizeof(struct machine) * count);
     cluster->locks->count = count;
+    cluster->locks->bursts =
+        scenario_option_number(cluster_run(cluster)->scenario, "lock-bursts", 0);
     for (uint32_t i = 0; i < count; i++) {
         struct machine *machine = &cluster->locks->machines[i];
         machine->cluster = cluster;

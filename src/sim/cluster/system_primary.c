@@ -21,6 +21,8 @@
  *          repair-kib      sent a second to a replica that is repaired; 0: no bound
  *          lockers         so many machines with programs that lock parts of a file, and that are
  *                          killed, stopped and cut off; see cluster_locks.c
+ *          lock-bursts     1: each of them locks in quick bursts, and rests in between
+ *          near            1: each agent is on the machine of a replica, whatever `read` is
  *          limits-ms       limits of directories and users are set or taken away after so long or
  *                          twice that; 0: none. See cluster_limits.c
  *          registry-loss   of a million requests to the registry, or answers, so many are lost
@@ -105,6 +107,8 @@ static const char *const option_keys[] = {
     "again",
     "atime",
     "lockers",
+    "lock-bursts",
+    "near",
     "stateless",
     "answers",
     "write-back",

@@ -345,6 +345,35 @@ static void sync_of_what_was_answered_ends(void **state)
     end_world(w);
 }
 
+/* As a database commits: the writes wait for their sync, and ask for the disks once. */
+static void writes_go_with_their_sync(void **state)
+{
+    static const uint32_t writes[] = {10, 1, 2, 10, 1, 2};
+    (void)state;
+    struct world *w = begin_world_with((struct remote_options){.behind = true});
+    struct ask first = {0}, sync = {0};
+    w->alone = true;
+    supply(w, &first);
+    w->all->nodes[1].swallows = false;
+    assert_true(sync_of(w->all, &sync));
+    ask_end(&sync);
+    for (uint32_t round = 0; round < sizeof writes / sizeof *writes; round++) {
+        uint32_t before = managers_heard(w->all, MESSAGE_REQUEST);
+        for (uint32_t i = 0; i < writes[round]; i++) {
+            write_here(w);
+            sim_advance(w->all->sim, MS / 2);
+        }
+        assert_int_equal(managers_heard(w->all, MESSAGE_REQUEST), before);
+        assert_false(sync_of(w->all, &sync));
+        ask_wait(w->all, &sync);
+        assert_int_equal(sync.request.err, OK);
+        assert_int_equal(w->all->durable, round + 1);
+        ask_end(&sync);
+    }
+    assert_int_equal(managers_heard(w->all, MESSAGE_SYNC), 0);
+    end_world(w);
+}
+
 /* AQ2 of acquired.c */
 static void lock_is_given_back_behind_what_was_written(void **state)
 {
@@ -719,6 +748,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(blocks_beside_a_change),
         cmocka_unit_test(recall_waits_for_what_was_answered),
         cmocka_unit_test(sync_of_what_was_answered_ends),
+        cmocka_unit_test(writes_go_with_their_sync),
         cmocka_unit_test(lock_is_given_back_behind_what_was_written),
         cmocka_unit_test(goes_back_after_no_lease),
         cmocka_unit_test(goes_back_after_no_answer),

@@ -179,6 +179,97 @@ static void an_old_answer_is_asked_for_again(void **state)
     managers_free(all);
 }
 
+/* --- delegations --- */
+
+#define LEASE (800 * MS)
+
+static struct fs_op trusted_lock(enum lock_type type)
+{
+    struct fs_op op = lock_op(3, type, 0, 9);
+    op.cred.checked = true;
+    return op;
+}
+
+/* The primary delegates file 3 with the fourth lock, and answers nothing afterwards. */
+static struct managers *delegated(void)
+{
+    struct managers *all = managers_new(1, 3);
+    struct fs_op op = trusted_lock(LOCK_SHARED);
+    managers_view(all, 1, 1);
+    managers_agent(all, (struct remote_options){.caches = true});
+    assert_int_equal(begin(all, SECOND), OK);
+    all->nodes[1].swallows = true;
+    for (uint64_t number = 1; number <= 4; number++) {
+        struct ask one = {0};
+        struct message reply = {.kind = MESSAGE_REPLY,
+                                .number = 1,
+                                .session = 101,
+                                .serial = number,
+                                .result.offset = number == 4 ? number : 0,
+                                .lease = {.left_ns = LEASE, .epoch = 1}};
+        ask_op(all, &one, &op);
+        sim_advance(all->sim, MS);
+        remote_deliver(all->remote, 1, &reply);
+        assert_int_equal(one.done, 1);
+        ask_end(&one);
+    }
+    return all;
+}
+
+/* After false, the agent has given up. */
+static bool grants(struct managers *all, enum lock_type type)
+{
+    struct ask one = {0};
+    struct fs_op op = trusted_lock(type);
+    ask_op(all, &one, &op);
+    bool here = !one.out;
+    if (here)
+        assert_int_equal(one.request.err, OK);
+    else
+        remote_give_up(all->remote);
+    ask_end(&one);
+    return here;
+}
+
+/* DC1 */
+static void delegation_needs_the_lease(void **state)
+{
+    (void)state;
+    struct managers *all = delegated();
+    sim_advance(all->sim, LEASE / 2);
+    assert_true(grants(all, LOCK_EXCLUSIVE));
+    sim_advance(all->sim, LEASE / 2);
+    assert_false(grants(all, LOCK_NONE));
+    managers_free(all);
+}
+
+/* DC5 */
+static void a_claim_ends_delegations(void **state)
+{
+    (void)state;
+    struct managers *all = delegated();
+    assert_true(grants(all, LOCK_EXCLUSIVE));
+    claim(all, 2, 2);
+    assert_int_equal(all->claimed_count, 1);
+    assert_int_equal(all->claimed[0].type, LOCK_EXCLUSIVE);
+    assert_false(grants(all, LOCK_NONE));
+    managers_free(all);
+}
+
+/* DC6 */
+static void an_unused_delegation_is_returned(void **state)
+{
+    (void)state;
+    struct managers *all = delegated();
+    assert_true(grants(all, LOCK_EXCLUSIVE));
+    assert_int_equal(managers_heard(all, MESSAGE_CLAIMED), 0);
+    sim_advance(all->sim, 5 * SECOND);
+    assert_int_equal(managers_heard(all, MESSAGE_CLAIMED), 1);
+    assert_int_equal(all->claimed_count, 1);
+    assert_int_equal(all->claimed[0].type, LOCK_EXCLUSIVE);
+    managers_free(all);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +279,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(claims_are_what_is_sure),
         cmocka_unit_test(a_late_answer_counts_no_more),
         cmocka_unit_test(an_old_answer_is_asked_for_again),
+        cmocka_unit_test(delegation_needs_the_lease),
+        cmocka_unit_test(a_claim_ends_delegations),
+        cmocka_unit_test(an_unused_delegation_is_returned),
     };
     if (!mutant_options(argc, argv))
         return 2;

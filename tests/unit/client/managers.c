@@ -225,6 +225,7 @@ static void took(struct manager *node, const struct message *message, struct byt
         break;
     case MESSAGE_REQUEST:
         node->bytes += bytes.len;
+        node->all->durable += message->durable;
         node->all->after = message->behind.after;
         requested(node, message, sum_of(message, node->all->lazy));
         break;

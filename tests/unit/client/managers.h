@@ -81,6 +81,7 @@ struct managers {
     uint32_t claimed_count;
     uint32_t renewed, lost; /* told by the agent */
     uint64_t after;         /* the last request is to be carried out behind this change */
+    uint32_t durable;       /* requests that asked for the disks */
     uint64_t clock;         /* stamps of changes */
     struct sim_disk *disk;
 };

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <cmocka.h>
 
@@ -141,6 +142,67 @@ static void a_transaction_ends_with_the_view(void **state)
     assert_int_equal(manager_do(m, &succeeds, NULL), OK);
 }
 
+/* --- core/replica/clients/backup_reads.c: reads under the client's lease --- */
+
+static int set_up_leasing(void **state)
+{
+    static struct manager m;
+    manager_new(&m);
+    *state = &m;
+    return 0;
+}
+
+static struct stamp write_text(struct manager *m, uint64_t ino, const char *text)
+{
+    struct asked write = ask_for(FS_WRITE, 0);
+    write.op.ino = ino;
+    write.op.value = bytes_from(text);
+    assert_int_equal(manager_do(m, &write, NULL), OK);
+    return store_last_stamp(m->store);
+}
+
+/* The reply; NULL: it was refused. Epoch 0: the client has no lease. */
+static const struct message *read_at(struct manager *m, uint64_t ino, struct stamp last,
+                                     uint64_t epoch)
+{
+    struct message read = {.kind = MESSAGE_REQUEST,
+                           .session = m->session,
+                           .serial = 1,
+                           .caches = true,
+                           .last = last,
+                           .lease.epoch = epoch,
+                           .op = {.code = FS_READ, .ino = ino, .length = 9, .cred.checked = true}};
+    manager_forget(m);
+    manager_give(m, AGENT, &read);
+    manager_pass(m, 10 * MS);
+    const struct message *reply = manager_got(m, AGENT, MESSAGE_REPLY);
+    assert_true(reply || manager_got(m, AGENT, MESSAGE_MOVED));
+    return reply;
+}
+
+static void a_backup_answers_with_the_leased_version_only(void **state)
+{
+    struct manager *m = *state;
+    struct asked create = ask_for(FS_MKNOD, 0);
+    struct message created;
+    create.op.name = bytes_from("file");
+    create.op.mode = S_IFREG | 0644;
+    assert_int_equal(manager_do(m, &create, &created), OK);
+    uint64_t ino = created.result.attr.ino;
+    struct stamp old = write_text(m, ino, "old"), current = write_text(m, ino, "new");
+    struct stamp missing = {current.time + 1, current.node};
+    follow(m);
+    assert_null(read_at(m, ino, current, 0));
+    assert_null(read_at(m, ino, missing, 1));     /* BU1 */
+    assert_null(read_at(m, ino, old, 1));         /* BU2 */
+    assert_null(read_at(m, ino + 1, current, 1)); /* BU3 */
+    const struct message *reply = read_at(m, ino, current, 1);
+    assert_non_null(reply);
+    assert_int_equal(reply->payload.len, 3);
+    assert_memory_equal(reply->payload.data, "new", 3);
+    assert_int_equal(reply->lease.left_ns, 0);
+}
+
 int reader_run(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +212,8 @@ int reader_run(void)
         cmocka_unit_test_setup_teardown(readers_of_a_primary_that_resigned_are_waited_for, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_transaction_ends_with_the_view, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_backup_answers_with_the_leased_version_only,
+                                        set_up_leasing, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,6 +89,9 @@ static void empty(struct cache *cache, struct cached *inode)
     }
     free(inode->inode);
     inode->inode = NULL;
+    free(inode->header);
+    inode->header = NULL;
+    inode->header_len = 0;
     inode->range_count = 0;
     inode->ours = false;
     cache->bytes -= inode->bytes - sizeof *inode;
@@ -339,6 +342,24 @@ void cache_write(struct cache *cache, const struct ws_found *object)
     use(cache, inode);
 }
 
+struct bytes cache_header(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode ? (struct bytes){inode->header, inode->header_len} : (struct bytes){NULL, 0};
+}
+
+void cache_set_header(struct cache *cache, uint64_t ino, struct bytes header)
+{
+    struct cached *inode = need(cache, ino);
+    INVARIANT(header.len <= PAGE_BYTES);
+    inode->bytes = inode->bytes - inode->header_len + header.len;
+    cache->bytes = cache->bytes - inode->header_len + header.len;
+    free(inode->header);
+    inode->header =
+        header.len ? memcpy(allocated(malloc(header.len)), header.data, header.len) : NULL;
+    inode->header_len = (uint32_t)header.len;
+}
+
 /* Takes [from, to] out of a range, and with it the smaller of the parts beside it: who writes a
  * file from its beginning to its end goes on in the larger one. False: nothing is left. */
 static bool cut_range(struct cached_range *range, uint64_t from, uint64_t to)
@@ -361,6 +382,8 @@ void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_
     uint32_t kept = 0;
     if (!inode)
         return;
+    if (from == 0)
+        cache_set_header(cache, ino, (struct bytes){NULL, 0});
     while ((object = RB_NFIND(cached_objects, &inode->others, &key)) &&
            object->kind == OBJECT_BLOCK && object->sub <= to) {
         inode->bytes -= sizeof *object + object->room;
@@ -535,7 +558,7 @@ void cache_check(const struct cache *cache)
     uint32_t count = 0;
     size_t bytes = 0;
     for (struct cached *inode = cache->oldest; inode; inode = inode->newer) {
-        size_t own = sizeof *inode;
+        size_t own = sizeof *inode + inode->header_len;
         struct cached_object *object;
         INVARIANT(find(cache, inode->ino) == inode);
         INVARIANT(inode->newer ? inode->newer->older == inode : cache->newest == inode);

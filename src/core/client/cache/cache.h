@@ -17,7 +17,7 @@
  *   K5  What was answered here is newer than the answer to anything that was asked for before, and
  *       to all changes but itself: of that, only what nothing is here of is taken (write_back.c,
  *       D3).
- *   K6  Bytes of files are not kept, and nobody is answered with any. A change that goes on in a
+ *   K6  Bytes of files are not kept, but for headers (leased_reads.c). A change that goes on in a
  *       page is given zeros for it: what the change comes to, but for the bytes, is the same.
  *   K7  An inode says by itself which blocks there are of a file without holes, and whether it has
  *       extended attributes at all: none of these has to be here.
@@ -66,6 +66,8 @@ struct cached {
     uint32_t ahead; /* changes that were answered here and have yet to be made */
     struct led led; /* the last of them */
     bool ours;      /* nobody else has a lease on it */
+    uint8_t *header;
+    uint32_t header_len;
     size_t bytes;
 };
 
@@ -118,6 +120,11 @@ void cache_write(struct cache *cache, const struct ws_found *object);
 /* Its data are about to be changed elsewhere: which pages the blocks `from` to `to` have is not
  * known any more. */
 void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to);
+
+/* The first bytes of a file that is ours; empty: none are kept. Setting them copies them. They go
+ * with the inode's objects, and with cache_forget_data. */
+struct bytes cache_header(const struct cache *cache, uint64_t ino);
+void cache_set_header(struct cache *cache, uint64_t ino, struct bytes header);
 
 /* Supplies all that the workspace needs and clears its needs. False: something is not here. */
 bool cache_give(struct cache *cache, struct workspace *ws);

@@ -56,7 +56,8 @@ struct write_back {
     struct slot *held[WRITE_BACK_HELD];
     uint32_t held_count;
     struct env_timer timer;
-    uint64_t hurried; /* the primary knows that somebody waits for all up to this one */
+    uint64_t synced_ns; /* when a program last asked for a sync; 0: never */
+    uint64_t hurried;   /* the primary knows that somebody waits for all up to this one */
     struct inode_numbers given, own; /* by the session; with an heir */
     struct remote_heir heir;         /* write_back.c, D8; all NULL: there is none */
     bool handed_over;                /* the heir makes what is owed */

@@ -1,6 +1,7 @@
 core_sources += files(
   'acquired.c',
   'cache.c',
+  'leased_reads.c',
   'leases.c',
   'memo.c',
   'postponed.c',

@@ -14,7 +14,8 @@
  *   D4  A lease is given back when all has been made that was answered before it was asked back.
  *   D5  What could not be made, or was under way when the session ended, is told by the next sync.
  *   D6  What nobody waits for goes out together: HELD_NS behind the first of it at the latest, and
- *       before anything else.
+ *       before anything else. Soon after a sync it is SYNCING_NS: the next sync will send it, and
+ *       whatever arrives before that costs the replicas a write of its own.
  *   D7  Where others see changes at the next lock only (options.sync), it goes out later, and a
  *       write that begins where the one that is held last ends becomes a part of that: both are
  *       made as one, at the time of the second.
@@ -30,13 +31,16 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/cache/leased_reads.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
-#define TOUCHED 8u
-#define HELD_NS UINT64_C(1000000)
+#define TOUCHED          8u
+#define HELD_NS          UINT64_C(1000000)
+#define SYNCING_NS       UINT64_C(10000000)
+#define SYNCED_LATELY_NS UINT64_C(100000000)
 /* D7 */
 #define LOCK_NS    UINT64_C(50000000)
 #define JOINED_MAX (128u << 10)
@@ -306,6 +310,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
         numbers->next += !check.made ? 0 : back->heir.ready ? HEIR_STEP : 1;
         request->op.now = op.now;
         struct owed *last = last_held(remote, &op);
+        leased_read_note_change(remote, &op);
         take_effect(remote, request, &check, last != NULL);
         if (last)
             join(remote, last, &op);
@@ -333,6 +338,14 @@ static void held_long_enough(struct env_timer *timer)
     write_back_send(OWNER(timer, struct remote, write_back.timer));
 }
 
+static uint64_t hold_ns(const struct remote *remote)
+{
+    uint64_t synced_ns = remote->write_back.synced_ns;
+    if (remote->options.sync != SYNC_ALWAYS)
+        return LOCK_NS;
+    return synced_ns && remote_now(remote) - synced_ns < SYNCED_LATELY_NS ? SYNCING_NS : HELD_NS;
+}
+
 bool write_back_holds(struct remote *remote, struct slot *slot)
 {
     struct write_back *back = &remote->write_back;
@@ -342,8 +355,7 @@ bool write_back_holds(struct remote *remote, struct slot *slot)
         return false;
     if (back->held_count == 0) {
         back->timer.fire = held_long_enough;
-        remote->env->ops->timer_start(remote->env, &back->timer,
-                                      remote->options.sync == SYNC_ALWAYS ? HELD_NS : LOCK_NS);
+        remote->env->ops->timer_start(remote->env, &back->timer, hold_ns(remote));
     }
     back->held[back->held_count++] = slot;
     return true;

@@ -6,6 +6,7 @@
  * What `serves` and `cautious` mean is in remote.c.
  */
 #include "core/base/mark.h"
+#include "core/client/cache/leased_reads.h"
 #include "core/client/routing/locate.h"
 
 /* --- whom to ask --- */
@@ -52,14 +53,13 @@ static bool may_try(const struct remote *remote, const struct slot *slot)
 uint32_t primary_whom(const struct remote *remote, const struct slot *slot)
 {
     const struct route *route = &remote->route;
-    uint32_t near = 0;
     if (route->view.number == 0 || !remote->session)
         return 0;
     uint32_t host = host_whom(remote, slot);
     if (host != 0 && host != route->view.primary)
         return host;
-    if (may_ask_nearby(remote, slot))
-        near = primary_nearby(remote);
+    uint32_t near =
+        may_ask_nearby(remote, slot) ? primary_nearby(remote) : leased_read_backup(remote, slot);
     if (near != 0 && (near != route->view.primary || remote->options.alone))
         return near;
     return route->serves && may_try(remote, slot) ? locate_primary(remote) : 0;
@@ -146,6 +146,8 @@ void primary_refused(struct remote *remote, struct slot *slot, uint32_t from)
         bool near = slot->read && remote->options.alone;
         slots_take_back(remote, slot);
         slot->primary_now = slot->primary_now || !primary || near;
+        if (slot->leased && !primary) /* LR3 of leased_reads.c */
+            remote->route.near_ns = remote_now(remote) + remote->timing.failover / 4;
         if (near && !remote->route.serves) /* it may be asked again, but not at once */
             slot->due_ns = remote_now(remote) + remote_quick(remote);
     }
@@ -178,7 +180,8 @@ void primary_lost(struct remote *remote, uint32_t node)
     uint64_t now = remote_now(remote);
     host_lost(remote, node);
     if (!primary_speaks(remote, node)) {
-        if (remote->options.read_one && route->view.number && node == primary_nearby(remote))
+        bool reads = remote->options.read_one || node == remote->options.near;
+        if (reads && route->view.number && node == primary_nearby(remote))
             route->near_ns = now + remote->timing.failover;
         return;
     }

@@ -3,7 +3,8 @@
  * locks.c: what the programs of this machine hold, and what they wait for.
  *
  * The primary decides who has a lock (replica/clients/locks.c). The agent remembers what its
- * session has, because a new primary has nobody else to ask.
+ * session has, because a new primary has nobody else to ask. For the files that are delegated to
+ * it, the agent decides: delegations.c.
  *
  * Definitions
  *   noted     of a lock: in `table`
@@ -172,6 +173,16 @@ static bool is_alone(const struct lock_ask *ask)
     return true;
 }
 
+/* How many requests are under way for this file; 0: for any. */
+static uint32_t count_asks(const struct remote *remote, uint64_t ino)
+{
+    const struct lock_ask *ask;
+    uint32_t count = 0;
+    TAILQ_FOREACH(ask, &remote->locks.asks, link)
+    count += !ino || lock_of(ask)->ino == ino;
+    return count;
+}
+
 static void send_ask(struct lock_ask *ask)
 {
     INVARIANT(is_alone(ask));
@@ -182,6 +193,8 @@ static void send_ask(struct lock_ask *ask)
     ask->era = ask->remote->locks.era;
     op->offset = ask->number; /* also when it waits no more: then that is its end */
     op->flags = ask->waits ? FS_LOCK_WAIT : 0;
+    delegation_request(ask->remote, op, count_asks(ask->remote, op->ino) == 1,
+                       count_asks(ask->remote, 0));
     if (slots_execute(&ask->remote->executor, ask->request))
         answered(ask->request);
 }
@@ -257,6 +270,7 @@ static void queued(struct lock_ask *ask)
         return;
     }
     ask->state = ASK_QUEUED;
+    delegations_reveal(remote, lock_of(ask));
     ask->due_ns = remote_now(remote) + remote->timing.failover;
     remote_wake(remote, ask->due_ns);
     go_on(remote, lock_of(ask));
@@ -268,6 +282,7 @@ static void answered(struct request *request)
     struct remote *remote = ask->remote;
     const struct lock *lock = &request->op.lock;
     enum err err = request->err;
+    bool counts = delegation_take_reply(remote, request);
     if (err != OK && ask->weakened)
         lose(remote, lock);
     bool lost = find_lost(remote, lock) && !remote->given_up;
@@ -276,7 +291,7 @@ static void answered(struct request *request)
         return;
     }
     /* It may be asked twice for the same. */
-    bool again = err == ERR_UNSURE || (err == OK && too_late(ask));
+    bool again = !counts || err == ERR_UNSURE || (err == OK && too_late(ask));
     if (again || (of_lost_era(ask) && !lost)) {
         send_ask(ask);
         return;
@@ -307,12 +322,23 @@ static bool has_ask(const struct remote *remote, const struct lock *lock, bool i
     return false;
 }
 
+/* An owner that has lost a lock is told so on the usual way: W5. */
+static bool answered_here(struct remote *remote, struct request *request)
+{
+    struct lock lock = request->op.lock;
+    lock.ino = request->op.ino;
+    return request->op.code == FS_LOCK && !remote->given_up && !find_lost(remote, &lock) &&
+           count_asks(remote, lock.ino) == 0 && delegation_answer(remote, request);
+}
+
 bool agent_locks_execute(struct executor *executor, struct request *request)
 {
     struct remote *remote = (struct remote *)(void *)executor;
     const struct lock *lock = &request->op.lock;
     bool gives_back = lock->type == LOCK_NONE;
     expire(remote);
+    if (answered_here(remote, request))
+        return true;
     if (request->op.code != FS_LOCK || (request->op.flags & FS_LOCK_TEST) || remote->given_up)
         return slots_execute(executor, request);
     request->op.lock.ino = request->op.ino;
@@ -421,7 +447,13 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
         return;
     if (remote->route.moves && !remote->route.ops->speaks(remote, from)) /* route_near.c, NR5 */
         return;
+    if (message->from.ino) {
+        delegation_recalled(remote, from, message);
+        return;
+    }
     remote->locks.claimed = message->number;
+    if (!MUTANT(delegation_survives_claim))
+        delegations_forget(remote);
     weaken(remote);
     uint32_t count = lock_count(remote->locks.table, 0);
     claim.locks = calloc(count + 1, sizeof *claim.locks);
@@ -432,6 +464,7 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
     claimed.session = remote->session;
     claimed.visit.fence = remote->locks.era;
     claimed.serial = message->serial;
+    claimed.from.sub = remote->locks.delegations.number;
     claimed.locks = claim.locks;
     claimed.lock_count = claim.count < WIRE_LOCKS_MAX ? claim.count : WIRE_LOCKS_MAX;
     remote_say(remote, from, &claimed);
@@ -460,6 +493,7 @@ void agent_locks_session_lost(struct remote *remote)
     struct lock_ask *ask;
     lock_each(locks->table, 0, lose, remote);
     lock_drop_session(locks->table, 0);
+    delegations_forget(remote);
     locks->era += locks->era > 0;
     TAILQ_FOREACH(ask, &locks->asks, link)
     ask->due_ns = 0;
@@ -478,12 +512,14 @@ void agent_locks_view_changed(struct remote *remote)
 
 bool agent_locks_in_use(const struct remote *remote)
 {
-    return lock_count_all(remote->locks.table) > 0 || !TAILQ_EMPTY(&remote->locks.asks);
+    return lock_count_all(remote->locks.table) > 0 || !TAILQ_EMPTY(&remote->locks.asks) ||
+           delegations_in_use(remote);
 }
 
 void agent_locks_tick(struct remote *remote, uint64_t now)
 {
     expire(remote);
+    delegations_tick(remote, now);
     struct lock_ask *ask = TAILQ_FIRST(&remote->locks.asks);
     while (ask) {
         bool due = ask->state == ASK_QUEUED && now >= ask->due_ns;

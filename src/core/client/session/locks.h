@@ -8,6 +8,7 @@
 #include <bsd/sys/queue.h>
 
 #include "core/client/executor.h"
+#include "core/client/session/delegations.h"
 #include "core/lock/table.h"
 #include "core/wire/message.h"
 
@@ -25,6 +26,7 @@ struct agent_locks {
     uint64_t until;    /* they were renewed for so long */
     struct lock *lost; /* owners that have not been told, or go on */
     uint32_t lost_count, lost_room;
+    struct delegations delegations;
 };
 
 void agent_locks_init(struct remote *remote);

@@ -1,5 +1,6 @@
 core_sources += files(
   'answer.c',
+  'delegations.c',
   'drain.c',
   'locks.c',
   'remote.c',

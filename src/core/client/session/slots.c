@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/cache/leased_reads.h"
 #include "core/client/remote_private.h"
 
 static struct remote *remote_of(struct executor *executor)
@@ -26,6 +27,14 @@ uint64_t slots_sum(const struct slot *slot)
     return checksum64(slot->head.data, slot->head.len, slot->payload.len);
 }
 
+/* A sync waits for it. The replicas begin to write at the first change that says so: if that is the
+ * last, one write has them all. With options.synced each counts by itself (syncs_note). */
+static bool is_awaited(const struct remote *remote, const struct asked *asked)
+{
+    return asked->sequence && remote->sync_count &&
+           (asked->sequence == remote->write_back.last || remote->options.synced);
+}
+
 static void encode(struct remote *remote, struct slot *slot, uint32_t to)
 {
     struct message message = remote_message(remote, MESSAGE_REQUEST);
@@ -34,7 +43,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
         slot->serial++;
         slot->seen = remote->seen;
         slot->noted = *remote_noted(remote, to);
-        slot->asked.durable |= slot->asked.sequence && remote->sync_count;
+        slot->asked.durable |= is_awaited(remote, &slot->asked);
         if (slot->asked.durable && remote->write_back.hurried < slot->asked.sequence)
             remote->write_back.hurried = slot->asked.sequence;
         slot->fence = agent_locks_rest(remote, op);
@@ -51,6 +60,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.serial = slot->serial;
     message.last = slot->seen;
     message.caches = remote->options.caches && tokens_orders(remote, slot);
+    message.lease.epoch = slot->leased ? remote->leases.epoch : 0;
     message.durable = slot->asked.durable;
     message.visit.noted = slot->noted;
     message.visit.fence = slot->fence;
@@ -177,6 +187,7 @@ static void occupy(struct remote *remote, struct slot *slot, const struct asked 
     slot->asked = *asked;
     slot->read = answer_is_read(&asked->request->op);
     slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable;
+    slot->leased = !slot->primary_now && leased_read_allowed(remote, &asked->request->op);
     if (remote->busy++ == 0)
         remote->asked_ns = now;
     leases_expose(remote, slot);
@@ -288,7 +299,8 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
 /* With the newest that there is: AQ4 of acquired.c. */
 static bool answered_under_leases(struct remote *remote, struct request *request)
 {
-    if (!leases_answer(remote, request) && !write_back_answer(remote, request))
+    if (!leases_answer(remote, request) && !write_back_answer(remote, request) &&
+        !leased_read_answer(remote, request))
         return false;
     acquired_shown(remote, &request->op, &request->result, remote->seen);
     return true;
@@ -460,6 +472,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
     if (tokens_orders(remote, slot)) /* a replica nearby notes nothing of slots */
         leases_found(remote, slot);
     leases_take(remote, slot, message);
+    leased_read_answered(remote, slot);
     memo_keep(remote, slot, message);
     host_answered(remote, slot, from, message);
     if (remote->sight)

@@ -17,7 +17,7 @@
 
 /* A program that writes and syncs, or replaces files safely, does so after the same number of
  * changes each time. The last of them may as well wait for the disks: the sync that follows has
- * nothing to ask for then. */
+ * nothing to ask for then. A wrong guess costs a sync, so the number must have repeated. */
 static bool is_last_before_sync(struct remote *remote, const struct request *request)
 {
     return !answer_is_read(&request->op) && ++remote->since_sync == remote->usual;
@@ -96,8 +96,12 @@ bool syncs_begin(struct executor *executor, struct request *request)
     struct remote *remote = (struct remote *)(void *)executor;
     if (remote->given_up)
         return end_sync(remote, request);
-    if (remote->since_sync > 0)
-        remote->usual = remote->since_sync;
+    if (remote->since_sync > 0) {
+        bool regular = !remote->before_sync || remote->since_sync == remote->before_sync;
+        remote->usual = regular ? remote->since_sync : 0;
+        remote->before_sync = remote->since_sync;
+    }
+    remote->write_back.synced_ns = remote_now(remote);
     remote->since_sync = 0;
     request->err = OK;
     if (!remote->busy || oldest_change(remote) == UINT64_MAX)

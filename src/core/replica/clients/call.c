@@ -95,7 +95,7 @@ void call_park(struct call *call)
 static bool is_blocked(const struct call *call)
 {
     return write_back_waits(call) || schedule_blocks(call) || prepared_blocks(call) ||
-           client_leases_block(call);
+           client_leases_block(call) || delegated_blocks(call);
 }
 
 /* Executing one may end others, and park it again. */

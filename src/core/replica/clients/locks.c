@@ -30,7 +30,7 @@
  * of stateless.c say.
  *
  * Who waits is told (GRANTED) when it has its lock, and asks again, as it does from time to time in
- * any case: that may be lost.
+ * any case: that may be lost. A file that only one client locks is delegated to it: delegations.c.
  *
  * Sources: RFC 8881, sections 8.4.2 (a grace for those who reclaim) and 8.4.3 (what has to be
  * remembered of clients); Gray and Cheriton, "Leases" (1989); Burrows, "The Chubby lock service"
@@ -73,13 +73,14 @@ static void look(struct clients *c)
 
 void locks_begin(struct clients *c)
 {
-    lock_table_free(c->locks.table);
+    locks_end(c);
     c->locks = (struct locks){.table = lock_table_new(), .claiming = true};
 }
 
 void locks_end(struct clients *c)
 {
     lock_table_free(c->locks.table);
+    hash_free(&c->locks.delegated.files);
     c->locks = (struct locks){.table = NULL};
 }
 
@@ -169,14 +170,22 @@ static void ask_claims(struct clients *c)
         locks_ask_claim(c, session);
 }
 
+static void tell_granted(struct clients *c);
+
 void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
 {
     struct session *session = session_find(c, m->session);
     enum err err = OK;
-    if (!leads(c) || !session || session->claimed || m->serial != c->group->reign ||
-        m->number < c->group->reign_from)
+    if (!leads(c) || !session || m->number < c->group->reign_from)
+        return;
+    if (m->from.ino && delegated_returned(c, m)) {
+        tell_granted(c);
+        calls_go_on(c);
+    }
+    if (m->from.ino || session->claimed || m->serial != c->group->reign)
         return;
     session_heard(c, session, from, m);
+    session->lock_number = m->from.sub;
     for (uint32_t i = 0; i < m->lock_count && err == OK; i++)
         err = lock_take(c->locks.table, m->session, &m->locks[i]);
     session->claimed = err == OK;
@@ -207,6 +216,7 @@ static void ended(struct call *call)
 {
     struct clients *c = call->clients;
     lock_drop_session(c->locks.table, call->session);
+    delegated_drop(c, call->session);
     tell_granted(c);
 }
 
@@ -214,7 +224,8 @@ void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
 {
     if (!c->locks.table)
         return;
-    if (lock_count(c->locks.table, id) == 0 || stamp_equal(record, STAMP_ZERO)) {
+    bool holds = lock_count(c->locks.table, id) > 0 || delegated_to(c, id);
+    if (!holds || stamp_equal(record, STAMP_ZERO)) {
         lock_drop_session(c->locks.table, id); /* what it waited for, too */
         tell_granted(c);
         return;
@@ -340,6 +351,7 @@ struct stamp locks_execute(struct call *call, struct stamp need)
     }
     if (op->flags & FS_LOCK_TEST) {
         *err = test(c, call);
+        delegated_executed(call, session);
         return need;
     }
     *err = change(c, call);
@@ -350,6 +362,7 @@ struct stamp locks_execute(struct call *call, struct stamp need)
     }
     if (*err == OK && op->lock.type == LOCK_EXCLUSIVE)
         note_grant(c, call->session, op->lock.ino);
+    delegated_executed(call, session);
     if (*err != ERR_AGAIN) { /* K5 */
         struct slot *slot = call_slot(call);
         slot->failed = call->serial;
@@ -366,5 +379,6 @@ void locks_tick(struct clients *c)
         return;
     if (!all_claimed(c))
         ask_claims(c);
+    delegated_tick(c);
     c->server->take_back(c);
 }

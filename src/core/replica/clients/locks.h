@@ -6,6 +6,7 @@
 #define PACTFS_REPLICA_CLIENTS_LOCKS_H
 
 #include "core/lock/table.h"
+#include "core/replica/clients/delegations.h"
 #include "core/replica/clients/serve.h"
 
 #define LOCKS_GRANTS 256u /* a power of two */
@@ -23,6 +24,7 @@ struct locks {
     uint64_t serves_since, looked; /* the lease was held at each look since; the last look */
     uint64_t doomed;               /* a silent session that holds what somebody wants */
     struct last_grant grants[LOCKS_GRANTS];
+    struct delegated delegated;
 };
 
 /* A reign begins: the sessions have been loaded, locks_loaded was called for each of their objects.

@@ -1,11 +1,13 @@
 core_sources += files(
   'answers.c',
+  'backup_reads.c',
   'call.c',
   'client_leases.c',
   'clients.c',
   'closed_list.c',
   'counting.c',
   'deadlock.c',
+  'delegations.c',
   'elsewhere.c',
   'grants.c',
   'guests.c',

@@ -16,6 +16,7 @@
 
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/clients/backup_reads.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/reconcile/serving/told.h"
 
@@ -489,13 +490,13 @@ void call_executed(struct call *call)
         guests_executed(c);
     bool near = call->near;
     bool ours = near ? near_counts(call) : call->reign == c->group->reign && leads(c);
-    if (!ours || err == ERR_MOVED) {
+    if (!ours || err == ERR_MOVED || !backup_read_confirm(call)) {
         if (!call->dropped && !call->finished)
             call_moved(call);
         call_free(call);
         return;
     }
-    if (call->delayed) {
+    if (call->delayed || delegated_delays(call)) {
         call_park(call);
         return;
     }
@@ -734,7 +735,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
-    if (c->host && c->host->takes(c->hosting, from, m))
+    if ((c->host && c->host->takes(c->hosting, from, m)) || backup_read_takes(c, from, m))
         return;
     enum err kept = OK;
     if (m->op.code == FS_MKDIR && m->op.ino == FS_SNAPSHOTS_INO && leads(c))

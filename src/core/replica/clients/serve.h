@@ -53,6 +53,7 @@ struct session {
     struct session *due_next;
     uint64_t removes_in;  /* the directory in which it has removed a name last: lease_ahead.c */
     bool marked, claimed; /* it may hold locks; it has said which: see locks.c */
+    uint64_t lock_number; /* delegations.c: of its latest lock request */
     uint64_t era;         /* stateless.c: of its locks */
     uint64_t moves;       /* stateless.c: as it has counted them */
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
@@ -98,6 +99,7 @@ struct call {
     bool change;          /* an operation that alters the volume */
     bool near;            /* a read that any copy may answer */
     bool guest;           /* guests.c: one that is carried out, or waits for that */
+    bool leased;          /* near, under its sender's lease: backup_reads.c */
     bool dropped;         /* nobody wants the answer any more */
     bool caches;          /* its sender keeps what it is supplied with */
     bool delayed;         /* the commit was refused: see client_leases.c */

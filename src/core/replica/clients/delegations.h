@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * delegations.h: files whose locks a client grants by itself. The invariants are in delegations.c.
+ */
+#ifndef PACTFS_REPLICA_CLIENTS_DELEGATIONS_H
+#define PACTFS_REPLICA_CLIENTS_DELEGATIONS_H
+
+#include "core/base/hash_table.h"
+#include "core/replica/clients/serve.h"
+
+#define LOCK_USES 256u /* a power of two */
+
+/* Who asked about a file's locks last. Files that share a place overwrite one another. */
+struct lock_use {
+    uint64_t ino, session, ns;
+    uint64_t contended_until;
+};
+
+struct delegated {
+    struct hash_table files; /* by inode */
+    struct lock_use uses[LOCK_USES];
+};
+
+/* True: the call is a lock request for a delegated file, which has been recalled. Park it. */
+bool delegated_delays(struct call *call);
+bool delegated_blocks(const struct call *call); /* would it be delayed again? */
+/* The lock request has been executed: delegates its file, if the session asks for that and may. */
+void delegated_executed(struct call *call, struct session *session);
+/* A CLAIMED that returns a delegation. True: it has ended, and waits may have been granted. */
+bool delegated_returned(struct clients *c, const struct message *message);
+bool delegated_to(const struct clients *c, uint64_t session); /* is any file? */
+/* The end of the session is committed. */
+void delegated_drop(struct clients *c, uint64_t session);
+void delegated_tick(struct clients *c);
+
+#endif
