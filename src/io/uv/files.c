@@ -22,9 +22,16 @@
  * and a megabyte takes one. */
 #define AT_ONCE (256u << 10)
 
+/* A read of whole pages, up to this size, that is far from the last one is a random read. */
+#define PAGE        4096u
+#define RANDOM_MOST (64u << 10)
+#define NEAR        (128u << 10)
+
 struct env_file {
     int fd;
     bool writable;
+    bool random;       /* the kernel has been told not to read ahead */
+    uint64_t read_end; /* of the last posix_file_read_now */
 };
 
 static enum err failed(void)
@@ -114,11 +121,25 @@ enum err posix_file_read(struct env_file *file, uint64_t offset, void *buf, size
     return OK;
 }
 
+/* The kernel takes a read for sequential when it finds the preceding pages in its cache, which
+ * happens by chance. Reads of other lengths are of small files, whose neighbours are read next. */
+static void advise(struct env_file *file, uint64_t offset, size_t len)
+{
+    bool near = offset + NEAR >= file->read_end && offset <= file->read_end + NEAR;
+    bool random = len <= RANDOM_MOST && len % PAGE == 0 &&
+                  (!near || (file->random && offset != file->read_end));
+    file->read_end = offset + len;
+    if (random != file->random)
+        (void)posix_fadvise(file->fd, 0, 0, random ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+    file->random = random;
+}
+
 enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, size_t len,
                              size_t *got)
 {
     struct iovec iov = {buf, len};
     ssize_t n;
+    advise(file, offset, len);
     do
         n = preadv2(file->fd, &iov, 1, (off_t)offset, RWF_NOWAIT);
     while (n < 0 && errno == EINTR);
