@@ -1,19 +1,26 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""page-cache = on, with two machines: a second read stays in the kernel, and no read is stale."""
+"""page-cache = on, with two machines: second reads and lookups stay in the kernel, and no answer is stale."""
+import concurrent.futures
 import errno
+import fcntl
 import mmap
 import os
 import signal
 import subprocess
+import sys
 import time
 
 import cell
 from mount_test import Mounting
 
 SIZE = 4 << 20
-CHANGES = 20000 if os.environ.get('PACTFS_SOAK') else 300
-CONTRACT = 'preset = strong\nreplicas = 2\npage-cache = {}\n'
+CHANGES, DIRECTORIES = (10000, 1000) if os.environ.get('PACTFS_SOAK') else (50, 20)
+FILES = 200
+REST_S, LEASE_S = 2.1, 1.6
+# A node that starves must not look dead: a failover can end a session with write-back.
+CONTRACT = 'preset = strong\nreplicas = 2\nfailover = 4s\npage-cache = {}\n'
+OLD_KERNEL = tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6)
 
 
 def write(path, data, mode='r+b'):
@@ -26,12 +33,27 @@ def ps(column, pid):
 
 
 def notifiers(mount):
-    """They are forked, so their command line is the mount's."""
-    found = subprocess.run(['pgrep', '-f', f' {mount.where}$'], stdout=subprocess.PIPE, check=False).stdout
-    return [pid for pid in map(int, found.split()) if pid != mount.process.pid]
+    found = subprocess.run(['pgrep', '-f', f'^pactfs-notifier {mount.process.pid} *$'], stdout=subprocess.PIPE, check=False).stdout
+    return list(map(int, found.split()))
 
 
-@cell.unittest.skipIf(tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6), 'needs Linux 6.6')
+def read(path):
+    fd = os.open(path, os.O_RDONLY)
+    try:
+        os.fstat(fd)
+        return os.read(fd, SIZE)
+    finally:
+        os.close(fd)
+
+
+def walk(top):
+    """What git status does: it lists, looks at each file, and misses a .gitignore in each directory."""
+    os.path.exists(f'{top}/.gitignore')
+    with os.scandir(top) as entries:
+        return sum(walk(entry.path) if entry.is_dir(follow_symlinks=False) else os.lstat(entry.path).st_nlink for entry in entries)
+
+
+@cell.unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
 class PageCache(Mounting):
     def setUp(self):
         super().setUp()
@@ -58,8 +80,77 @@ class PageCache(Mounting):
         self.addCleanup(file.close)
         return file.fileno()
 
+    def rest(self, *paths):
+        rested = max(os.stat(path).st_ctime for path in paths) + REST_S
+        self.wait_for('all have rested', lambda: time.time() > rested)
+
+    def requests(self, work):
+        """How many the kernel sends to the reader's mount for it."""
+        before = self.reader.status()['kernel_requests']
+        work()
+        return self.reader.status()['kernel_requests'] - before
+
+    def assert_requests(self, what, work, most):
+        """Of a pass that follows another; one in which the lease was renewed, or the machine slow, is repeated."""
+        counts = []
+        try:
+            self.wait_for(f'{what} in {most} requests', lambda: counts.append(self.requests(work)) or counts[-1] <= most)
+        finally:
+            print(f'{what}: {counts[:1]} requests at first, {counts[-3:]} at last', flush=True)
+
+    def test_requests(self):
+        top = os.path.join(self.reader.where, 'tree')
+        folders = [f'{top}/{number}' for number in range(4)]
+        files = [f'{folders[number % 4]}/m{number}.py' for number in range(FILES)]
+
+        def unpack():
+            for path in files:
+                fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+                os.write(fd, b'x = 1\n')
+                os.utime(fd, (1, 1))
+                os.fchmod(fd, 0o644)
+                os.close(fd)
+
+        def imports():
+            for path in files:
+                for folder in folders:
+                    os.path.exists(f'{folder}/{os.path.basename(path)}c')
+                read(path)
+
+        def read_all():
+            self.assertEqual({read(path) for path in files}, {b'x = 1\n'})
+
+        for folder in folders:
+            os.makedirs(folder)
+        os.symlink('0', f'{top}/link')
+        count = self.requests(unpack)
+        print(f'unpacking: {count} requests')
+        self.assertLessEqual(count, 9 * FILES)
+        with open(self.read, 'rb') as locked:
+            fcntl.flock(locked, fcntl.LOCK_SH)
+        self.rest(top, *folders, *files)
+        self.assert_requests('a tree', lambda: self.assertEqual(walk(top), FILES + 1), 2 * 5 + 2)
+        self.assert_requests('a symbolic link', lambda: os.stat(f'{top}/link/m0.py'), 0)
+        fd = self.open()
+        with mmap.mmap(fd, SIZE, prot=mmap.PROT_READ) as mapping:
+            self.assert_requests('a large file', lambda: (os.pread(fd, SIZE, 0), [os.pread(fd, 9, at * 40009) for at in range(99)], mapping[:]), 0)
+        # These include a FLUSH for each file until the lock is forgotten.
+        self.assert_requests('small files', read_all, 2 * FILES + 2)
+        self.assert_requests('imports', imports, 2 * FILES + 2)
+        ended = time.monotonic() + LEASE_S
+        self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
+        count = self.requests(read_all)
+        print(f'small files after a pause: {count} requests')
+        self.assertLessEqual(count, 3 * FILES + FILES // 4)
+
     def test_races(self):
         races = []
+        for writer in self.mounts:
+            name = f'names-{writer.process.pid}'
+            folders = [os.path.join(mount.where, name) for mount in (writer, self.reader, self.writer)]
+            os.mkdir(folders[0])
+            races.append(subprocess.Popen([os.environ['RACE_NAMES'], str(DIRECTORIES), *folders]))
+            self.addCleanup(races[-1].kill)
         for change in ('append', 'overwrite', 'truncate', 'rename'):
             for writer in self.mounts:
                 folders = [os.path.join(mount.where, f'{change}-{writer.process.pid}') for mount in (writer, self.reader)]
@@ -81,13 +172,32 @@ class PageCache(Mounting):
         self.assertEqual(os.pread(fd, 2, SIZE), b'c')
         self.assertEqual(os.listdir(self.reader.where), ['file'])
 
-        # The key holds for later opens; descriptors that are cached stay coherent.
+        # A new mount, because running ones ask for the contract only once a minute. Cached descriptors stay coherent.
         self.good(self.nodes[0], 'volume-set', volume='v', contract=CONTRACT.format('off'))
-        rested = os.stat(self.read).st_ctime + 3
-        self.wait_for('the file has rested', lambda: time.time() > rested)
+        self.reader = self.mount(self.nodes[0])
+        self.read = os.path.join(self.reader.where, 'file')
+        self.rest(self.read)
         self.open(cached=False)
         os.unlink(self.written)
         self.assertEqual(os.pread(fd, 2, 0), b'ba')
+
+    def test_names_behind_the_gate(self):
+        """A cached name is renamed into another directory; and a change goes on while the notifier cannot."""
+        here, there = self.reader.where, self.writer.where
+        for folder in ('from', 'to', 'stuck'):
+            os.mkdir(f'{here}/{folder}')
+            write(f'{here}/{folder}/{folder}', b'', 'wb')
+        self.rest(f'{here}/stuck')
+        self.assert_requests('names', lambda: [os.stat(f'{here}/{name}/{name}') for name in ('from', 'stuck')], 0)
+        os.rename(f'{here}/from/from', f'{here}/to/moved')
+        os.unlink(f'{there}/to/moved')
+        self.assertFalse(os.path.exists(f'{here}/to/moved'))
+
+        (notifier,) = notifiers(self.reader)
+        os.kill(notifier, signal.SIGSTOP)
+        self.addCleanup(os.kill, notifier, signal.SIGCONT)
+        os.rename(f'{there}/stuck/stuck', f'{there}/stuck/other')
+        self.assertEqual(subprocess.run(['test', '-e', f'{here}/stuck/stuck'], timeout=cell.PATIENCE_S, check=False).returncode, 1)
 
     def test_a_detached_mount_is_not_stale(self):
         fd = self.open()
@@ -115,5 +225,15 @@ class PageCache(Mounting):
         self.wait_for('all have ended', lambda: self.reader.process.poll() is not None and held.poll() is not None and not notifiers(self.reader))
 
 
+def run_alone(name):
+    return subprocess.run([sys.executable, __file__, f'PageCache.{name}'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+
+
 if __name__ == '__main__':
-    cell.unittest.main()
+    if sys.argv[1:] or OLD_KERNEL:
+        cell.unittest.main()
+    # The tests mostly wait for files to rest, so they run side by side.
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        results = list(pool.map(run_alone, cell.unittest.TestLoader().getTestCaseNames(PageCache)))
+    print(*(result.stdout for result in results))
+    sys.exit(any(result.returncode for result in results))

@@ -3,6 +3,7 @@ posix_exe = executable('posix', 'harness.c', 'open.c', 'dirs.c', 'links.c', 'spe
   'xattr.c', 'acl.c', 'sparse.c', 'io.c', 'rename.c', 'bigdir.c', 'locks.c', 'mmap.c', 'limits.c', 'stale.c')
 fsx_exe = executable('fsx', '../tools/fsx.c')
 race_exe = executable('race', '../tools/race.c')
+race_names_exe = executable('race_names', '../tools/race_names.c')
 shared_exe = executable('shared', '../tools/shared.c', dependencies: [core_dep, env_uv_dep, fuse_dep])
 
 volume_py = files('../tools/volume.py')

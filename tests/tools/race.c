@@ -27,7 +27,8 @@
 
 #define READERS     3
 #define WORDS       1500u /* of 8 bytes: several pages, the last one partial */
-#define CACHE_TRIES 300u
+#define REPEATS     64u   /* reads of one reader in the same state */
+#define CACHE_TRIES 1200u
 #define SKIPPED     77
 
 enum change { APPEND, OVERWRITE, TRUNCATE, RENAME, CHANGES };
@@ -148,10 +149,21 @@ static void look_around(const struct race *race)
     closedir(dir);
 }
 
+static uint64_t progress(const struct race *race)
+{
+    return race->score->begun + race->score->done;
+}
+
 static _Noreturn void read_on(const struct race *race, int fd, bool curious)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    uint64_t version = 0, repeats = 0;
     for (uint64_t i = 1; !race->score->stop; i++) {
+        /* Readers that spin while a change is slow would starve the mounts, and slow it further. */
+        while (repeats >= REPEATS && version == progress(race) && !race->score->stop)
+            pause_us(200);
+        repeats = version == progress(race) ? repeats + 1 : 0;
+        version = progress(race);
         read_once(race, fd);
         if (curious && i % 8 == 0)
             look_around(race);
@@ -185,6 +197,12 @@ static int open_cached(const char *path)
     errx(SKIPPED, "%s is not read through the page cache", path);
 }
 
+static bool has_ended_child(void)
+{
+    siginfo_t child = {0};
+    return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0 || child.si_pid != 0;
+}
+
 static bool run(const struct race *race, uint64_t changes)
 {
     const int flags = O_WRONLY | O_CREAT | O_EXCL | (race->change == APPEND ? O_APPEND : 0);
@@ -200,7 +218,11 @@ static bool run(const struct race *race, uint64_t changes)
             read_on(race, reader, i == 0);
     }
     for (uint64_t version = 2; version <= changes; version++) {
+        const uint64_t reads = race->score->reads;
         make_change(race, writer, version);
+        /* With write-back the writer could finish before a reader has had a turn. */
+        while (version % 2 && race->score->reads < reads + READERS && !has_ended_child())
+            pause_us(100);
         /* Most changes meet readers that wait; a few meet a lease, and pages at rest. */
         pause_us(truncated_size(version) % (version % 64 ? 400 : 30000));
     }

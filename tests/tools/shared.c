@@ -367,6 +367,7 @@ static void open_side(struct side *side, const char *where, const char *name, bo
     struct mount_options options = {.dir = side->dir,
                                     .shared = true,
                                     .through_pages = pages,
+                                    .caches_links = world.leases,
                                     .allow_other = geteuid() == 0,
                                     .on_unmounted = from_outside,
                                     .space = space,

@@ -51,11 +51,17 @@ void call_reply(struct call *call)
     call_end(call);
 }
 
+/* True: the reply has to wait for the kernel's caches, and call_reply runs later. */
+static bool is_held(struct call *call)
+{
+    return pages_hold(call) || listings_hold(call);
+}
+
 static void call_done(struct request *request)
 {
     struct call *call = request->ctx;
     came_back(call);
-    if (call->answered || !pages_hold(call))
+    if (call->answered || !is_held(call))
         call_reply(call);
 }
 
@@ -83,7 +89,7 @@ static struct call *take(struct mount *mount)
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
     call->since_ns = mount->now_ns;
     call->interrupted = call->answered = call->looks = call->opening = call->syncs = false;
-    call->reads_pages = call->opens_pages = call->writes_page = false;
+    call->reads_pages = call->opens_pages = call->writes_page = call->closes_gates = false;
     memset(call->changes, 0, sizeof call->changes);
     shared_begun(call);
     call->who = ((const struct fuse_in_header *)(const void *)mount->current->data)->pid;
@@ -158,7 +164,7 @@ void call_run(struct call *call, void (*reply)(struct call *call))
     if (!agent_execute(call->mount->agent, &call->request))
         return;
     came_back(call);
-    if (!pages_hold(call))
+    if (!is_held(call))
         reply(call);
 }
 
@@ -194,6 +200,7 @@ void call_end(struct call *call)
 {
     struct mount *mount = call->mount;
     count(call);
+    dentries_end(call);
     request_end(&call->request);
     if (call->buffer)
         shared_unref(&call->buffer->shared);

@@ -132,7 +132,7 @@ double change_keep(struct call *call, const struct fs_attr *attr)
     making_told(call->mount, attr);
     if (call->mount->options.shared) {
         pages_told(call->mount, attr);
-        return kept_attributes(call, attr);
+        return listings_told(call->mount, attr) ? kept_attributes(call, attr) : 0;
     }
     bool settled = agent_told(call->mount->agent, attr, call->who);
     return settled && call->request.op.code != FS_LINK ? FOREVER_S : 0;
@@ -145,6 +145,7 @@ void change_heard(struct mount *mount, const struct fuse_in_header *in)
     if (!in->pid || in->opcode == FUSE_READ || in->opcode == FUSE_WRITE)
         return;
     names_heard(mount, in->pid);
+    receipt_heard(&mount->dentries.receipts, in->pid);
     if (loser->who != in->pid)
         return;
     agent_settled(mount->agent, loser->ino, loser->who);

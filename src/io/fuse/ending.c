@@ -81,6 +81,7 @@ void mount_sever(struct mount *mount)
     agent_on_ready(mount->agent, NULL, NULL);
     agent_forget_all(mount->agent);
     pages_sever(mount);
+    dentries_sever(mount);
     await_calls(mount);
     try_free(mount);
 }
@@ -111,6 +112,8 @@ static void handle_closed(uv_handle_t *handle)
     if (mount->current)
         shared_unref(&mount->current->shared);
     pages_free(mount);
+    dentries_free(mount);
+    listings_free(mount);
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);
     pool_free(mount->pool);

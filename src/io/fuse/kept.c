@@ -8,9 +8,9 @@
  *   changes   are this mount's own
  *
  * Law
- *   K1  Attributes are kept for as long as they were promised, less KEPT_MARGIN_NS. Not where files
- *       are read through the kernel's pages (shared.c): there, asking for them is what drops old
- *       pages; but with options.expire_ms, which is the promise then.
+ *   K1  Attributes are kept for as long as they were promised, less KEPT_MARGIN_NS. Not those of
+ *       files that are read through the kernel's pages (shared.c): there, asking for them is what
+ *       drops old pages; but with options.expire_ms, which is the promise then.
  *   K2  A recall is over when the kernel has dropped the attributes, and those in answers that it
  *       has not taken in yet: it says that it does not know an inode of which it was told, and is
  *       asked again until it does, or has forgotten it. It is not made to drop pages of mappings:
@@ -22,6 +22,8 @@
  *   K4  The loop sends word only about inodes that the request at hand holds on to, and only about
  *       attributes (change.c, N4). All else may wait for an answer of ours, and has a thread of its
  *       own (env_uv_wait).
+ *
+ * With page-cache = on the kernel keeps more: see dentries.c, listings.c and pages.c. Otherwise:
  *
  * Names are not kept, but for a moment (names.c): a use is a LOOKUP, which an agent with a lease
  * answers by itself. What Linux has for taking names back does not do: FUSE_NOTIFY_INVAL_ENTRY
@@ -62,8 +64,9 @@ double kept_attributes(struct call *call, const struct fs_attr *attr)
     uint64_t keep_ns =
         expires ? mount->options.expire_ms * UINT64_C(1000000) : call->request.keep_ns;
     bool told = code == FS_LOOKUP || code == FS_GETATTR || code == FS_READDIR;
-    if ((!mount->direct && !expires) || keep_ns <= KEPT_MARGIN_NS || !told ||
-        !kept_since(mount, attr->ino, call->began) || own_version_varies(mount, attr->ino))
+    bool may = mount->direct || expires || (pages_are_on(mount) && !S_ISREG(attr->mode));
+    if (!may || keep_ns <= KEPT_MARGIN_NS || !told || !kept_since(mount, attr->ino, call->began) ||
+        own_version_varies(mount, attr->ino) || dentries_are_changing(mount, attr->ino))
         return 0;
     struct ref_note *note = agent_note(mount->agent, attr->ino);
     if (note->number || place_is_other(call)) /* places.c, D2 */
@@ -111,7 +114,8 @@ uint64_t kept_directory(const struct call *call, uint64_t parent, struct bytes n
     const struct looked *looked = &call->mount->looked[call->who & (LOSERS - 1)];
     bool is_it = call->who && looked->who == call->who && looked->dir && looked->parent == parent &&
                  looked->name == checksum64(name.data, name.len, 0);
-    return is_it ? looked->last : 0;
+    uint64_t cached = dentries_find_directory(call->mount, parent, name);
+    return cached ? cached : is_it ? looked->last : 0;
 }
 
 /* What a request changes. That of a name which is taken away, or replaced, was looked up by the
@@ -185,6 +189,7 @@ void kept_begin(struct call *call)
         ahead_doubt(mount->ahead, ino);
         kept_drop(mount, ino);
     }
+    dentries_begin(call);
 }
 
 /* What is asked for from now on is of a later time. 0 stands for none. */
@@ -219,9 +224,11 @@ struct recall {
     void (*done)(void *ctx, uint64_t token);
     void *ctx;
     uint64_t names; /* when the last name has run out */
-    uint32_t count, used_count;
-    uint64_t *used;  /* of them, those whose attributes it has kept */
-    uint64_t inos[]; /* that the kernel may still keep something of */
+    uint32_t count, used_count, revoked_count, listed_count;
+    uint64_t *revoked; /* directories whose names may still be in use: dentries.c, DE4 */
+    uint64_t *listed;  /* directories whose pages have to be dropped: listings.c, LI3 */
+    uint64_t *used;    /* of them, those whose attributes it has kept */
+    uint64_t inos[];   /* that the kernel may still keep something of */
 };
 
 static struct recall *recall_of(struct env_wait *wait)
@@ -237,6 +244,18 @@ static void recall_work(struct env_wait *wait)
         if (wire_invalidate(recall->mount, recall->inos[i], -1) == ENOENT)
             recall->inos[left++] = recall->inos[i];
     recall->count = left;
+    for (uint32_t i = 0; i < recall->listed_count; i++)
+        wire_invalidate(recall->mount, recall->listed[i], 0);
+}
+
+static bool waits_for_directories(struct recall *recall)
+{
+    while (recall->listed_count)
+        listings_dropped(recall->mount, recall->listed[--recall->listed_count]);
+    while (recall->revoked_count &&
+           !dentries_delay_recall(recall->mount, recall->revoked[recall->revoked_count - 1]))
+        recall->revoked_count--;
+    return recall->revoked_count > 0;
 }
 
 static void recall_again(struct env_timer *timer)
@@ -257,9 +276,10 @@ static void recall_done(struct env_wait *wait)
     }
     recall->count = left;
     uint64_t now = mount->env->ops->mono_ns(mount->env);
-    if (left || (now < recall->names && !mount->severed)) {
+    bool polls = waits_for_directories(recall) || left;
+    if (polls || (now < recall->names && !mount->severed)) {
         mount->env->ops->timer_start(mount->env, &recall->timer,
-                                     left ? AGAIN_NS : recall->names - now);
+                                     polls ? AGAIN_NS : recall->names - now);
         return;
     }
     mount->recalls--;
@@ -273,7 +293,7 @@ static void recall_done(struct env_wait *wait)
 void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
 {
     struct recall *recall =
-        allocated(malloc(sizeof *recall + 2 * sizeof *recall->inos * recalled->count));
+        allocated(malloc(sizeof *recall + 4 * sizeof *recall->inos * recalled->count));
     *recall = (struct recall){.timer.fire = recall_again,
                               .wait = {.run = recall_work, .done = recall_done},
                               .mount = mount,
@@ -281,10 +301,16 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
                               .done = recalled->done,
                               .ctx = recalled->ctx};
     recall->used = recall->inos + recalled->count;
+    recall->revoked = recall->used + recalled->count;
+    recall->listed = recall->revoked + recalled->count;
     for (uint32_t i = 0; i < recalled->count && !mount->severed; i++) {
         struct ref_note *note = agent_note(mount->agent, recalled->inos[i]);
         uint64_t names = names_recall(mount, recalled->inos[i]);
         recall->names = names > recall->names ? names : recall->names;
+        if (dentries_revoke(mount, recalled->inos[i]))
+            recall->revoked[recall->revoked_count++] = recalled->inos[i];
+        if (listings_recall(mount, recalled->inos[i]))
+            recall->listed[recall->listed_count++] = recalled->inos[i];
         if (!note || note->number) /* places.c, D2 */
             continue;
         if (note->attributes)
@@ -294,7 +320,7 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
         ahead_doubt(mount->ahead, recalled->inos[i]);
         recall->inos[recall->count++] = recalled->inos[i];
     }
-    if (recall->count == 0 && !recall->names) {
+    if (recall->count == 0 && !recall->names && !recall->revoked_count && !recall->listed_count) {
         free(recall);
         recalled->done(recalled->ctx, recalled->token);
         return;

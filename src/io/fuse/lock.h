@@ -20,8 +20,9 @@ RB_HEAD(lock_users, lock_user);
 struct locks {
     struct lock_users users; /* who has locked through which open file */
     struct shm_guards guards;
-    uint64_t files; /* opened so far; each has its number */
-    bool used;      /* somebody has asked for a lock */
+    uint64_t files;   /* opened so far; each has its number */
+    uint64_t idle_ns; /* since when there has been no user */
+    bool used;        /* somebody has asked for a lock */
 };
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock,
@@ -32,6 +33,8 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /* Whoever writes through this open file has lost a lock on it: not before it knows. */
 bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info *fi);
+/* Does a file that is opened now, with these flags, need a FLUSH for each close(2)? */
+bool lock_needs_flush(const struct mount *mount, int flags);
 void lock_users_free(struct mount *mount);
 /* What is told of a file that is opened: how it is used, and its number. */
 void shared_opened(struct mount *mount, struct fuse_file_info *fi);

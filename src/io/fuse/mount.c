@@ -209,6 +209,8 @@ static void op_init(void *userdata, struct fuse_conn_info *conn)
                FUSE_CAP_READDIRPLUS;
     else if (!mount->options.no_writeback)
         want |= FUSE_CAP_WRITEBACK_CACHE;
+    if (mount->options.caches_links)
+        want |= FUSE_CAP_CACHE_SYMLINKS;
     if (mount->options.editions) /* else the kernel does not say through which open file */
         want |= FUSE_CAP_ATOMIC_O_TRUNC;
     if (mount->options.shared && !mount->options.read_only && agent_has_locks(mount->agent))
@@ -244,6 +246,7 @@ const struct fuse_lowlevel_ops mount_ops = {
     .fsyncdir = op_fsync,
     .open = op_open,
     .opendir = op_opendir,
+    .releasedir = op_releasedir,
     .readdir = op_readdir,
     .readdirplus = op_readdirplus,
     .statfs = op_statfs,

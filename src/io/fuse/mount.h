@@ -10,8 +10,8 @@
  * Answers that a change overtakes are the one thing it has to be told of: see change.c.
  *
  * In a `shared` one other machines change the volume too, so the kernel keeps attributes for as
- * long as the agent promises, and nothing else: see kept.c, and shared.c for what programs may rely
- * on.
+ * long as the agent promises, and nothing else unless mount_cache_pages says so: see kept.c, and
+ * shared.c for what programs may rely on.
  */
 #ifndef PACTFS_IO_FUSE_MOUNT_H
 #define PACTFS_IO_FUSE_MOUNT_H
@@ -48,6 +48,7 @@ struct mount_options {
     uint32_t expire_ms;    /* shared: so long the kernel may keep what it was told, whatever others
                               change; 0: as long as the agent promises */
     bool renews;           /* shared: what others have changed is asked for again at once */
+    bool caches_links;     /* shared: the kernel keeps the target of a symbolic link's inode */
     bool no_writeback;     /* every write(2) waits for this process: slower, for debugging */
     uint32_t readahead_kb; /* 0: 1024. Root only, others get the kernel's default */
     uint32_t spin_us;      /* after a request, look for the next one this long before sleeping;
@@ -116,8 +117,9 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled);
  * it stays the caller's. NULL: no more. Not with editions, which do that themselves. */
 void mount_number_closes(struct mount *mount, const char *machine);
 
-/* From now on, files that are opened may be read through the kernel's page cache (pages.h). Only
- * for a volume whose reads are linearisable, and leased. */
+/* From now on the kernel may cache whatever the agent answers under a promise: the pages of files
+ * (pages.h), names (dentries.h) and listings (listings.h). Only for a volume on which all open
+ * files of an inode show the same version. */
 void mount_cache_pages(struct mount *mount, bool on);
 
 struct mount_status {

@@ -131,7 +131,8 @@ static const struct named *find(struct mount *mount, uint64_t dir, struct bytes 
 uint64_t names_find(struct mount *mount, uint64_t dir, struct bytes name)
 {
     const struct named *named = find(mount, dir, name);
-    return named ? named->ino : 0;
+    const uint64_t cached = dentries_find(mount, dir, name);
+    return cached ? cached : named ? named->ino : 0;
 }
 
 static void note_kept(struct ref_note *note, uint64_t now, uint64_t until)
@@ -174,6 +175,9 @@ double names_keep(struct call *call, struct bytes name, const struct fs_attr *at
                                 !request->alone};
     if (!mount->ahead || mount->options.expire_ms)
         return shared_or(mount, FOREVER_S);
+    const double leased = dentries_keep(call, name, attr);
+    if (leased > 0)
+        return leased;
     if (request->keep_ns <= 2 * KEPT_MARGIN_NS || !call->who || is_wanted(mount, attr) ||
         (named.shared && now < mount->names.shared) || !may_keep(call, parent, now) ||
         !may_keep(call, attr->ino, now) || !note_name(mount, now, &named))

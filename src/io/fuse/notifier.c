@@ -89,8 +89,12 @@ static void fill_slots(struct notifier *notifier)
             continue;
         struct notifier_job *job = notifier->slots[slot] = STAILQ_FIRST(&notifier->queue);
         STAILQ_REMOVE_HEAD(&notifier->queue, link);
-        const struct notifier_message message = {.ino = job->ino, .task = job->task, .slot = slot};
-        if (send(notifier->channel->fd, &message, sizeof message, MSG_NOSIGNAL) < 0)
+        struct notifier_message message = {
+            .ino = job->ino, .task = job->task, .slot = slot, .length = (uint32_t)job->names.len};
+        struct iovec parts[2] = {{&message, sizeof message},
+                                 {(void *)(uintptr_t)job->names.data, job->names.len}};
+        const struct msghdr packet = {.msg_iov = parts, .msg_iovlen = 2};
+        if (sendmsg(notifier->channel->fd, &packet, MSG_NOSIGNAL) < 0)
             shutdown(notifier->channel->fd, SHUT_RDWR);
     }
 }
@@ -139,7 +143,7 @@ int notifier_start(struct notifier *notifier)
 
 void notifier_run(struct notifier *notifier, struct notifier_job *job)
 {
-    INVARIANT(job->done != NULL && job->ino != 0);
+    INVARIANT(job->done != NULL && job->ino != 0 && job->names.len <= NOTIFIER_NAMES_MAX);
     job->looked = false;
     STAILQ_INSERT_TAIL(&notifier->queue, job, link);
     fill_slots(notifier);

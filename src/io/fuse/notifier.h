@@ -15,6 +15,10 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "core/base/bytes.h"
+
+#define NOTIFIER_NAMES_MAX 4096u /* bytes */
+
 struct notifier;
 
 enum notifier_task {
@@ -23,12 +27,15 @@ enum notifier_task {
      * notifier_lookup), so the kernel takes its attributes from a reply that is not void. This
      * needs no privilege and no path of the file. */
     NOTIFIER_LOOK,
+    NOTIFIER_EXPIRE, /* names in the directory: their next use is a LOOKUP */
+    NOTIFIER_UNHASH, /* the same for a kernel without FUSE_EXPIRE_ONLY; it detaches mounts */
 };
 
 /* The caller's, until `done` runs. */
 struct notifier_job {
     enum notifier_task task;
     uint64_t ino;
+    struct bytes names;                     /* of the last two tasks: each ends with a NUL */
     void (*done)(struct notifier_job *job); /* once, on the loop, never within notifier_run */
     int error;     /* 0 or an errno; EPIPE: the notifier was killed, and the next job starts one */
     uint64_t size; /* NOTIFIER_LOOK: the file's size in the kernel afterwards */

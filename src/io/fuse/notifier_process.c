@@ -18,22 +18,27 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 #include "io/os/process.h"
+#include "io/whole_file.h"
 
 #define DRAIN_MS 5
+#define TITLE    "pactfs-notifier"
 
 struct process {
     int channel, device;
     const char *path;
+    pid_t mount;
     atomic_uint workers;
 };
 
@@ -54,13 +59,29 @@ static int look(const struct process *process, struct notifier_message *job)
     return 0;
 }
 
+static int expire(const struct process *process, const struct notifier_message *job,
+                  const char *names)
+{
+    INVARIANT(job->length > 0 && names[job->length - 1] == 0);
+    for (const char *name = names; name < names + job->length; name += strlen(name) + 1) {
+        const int error =
+            wire_invalidate_name(process->device, job->ino, name, job->task == NOTIFIER_EXPIRE);
+        if (error && error != ENOENT)
+            return error;
+    }
+    return 0;
+}
+
 static void *work(void *argument)
 {
     struct process *process = argument;
     struct notifier_message job;
-    while (recv(process->channel, &job, sizeof job, 0) == (ssize_t)sizeof job) {
-        job.error = job.task == NOTIFIER_DROP ? wire_invalidate_on(process->device, job.ino, 0)
-                                              : look(process, &job);
+    char names[NOTIFIER_NAMES_MAX];
+    const struct iovec parts[2] = {{&job, sizeof job}, {names, sizeof names}};
+    while (readv(process->channel, parts, 2) >= (ssize_t)sizeof job) {
+        job.error = job.task == NOTIFIER_DROP   ? wire_invalidate_on(process->device, job.ino, 0)
+                    : job.task == NOTIFIER_LOOK ? look(process, &job)
+                                                : expire(process, &job, names);
         (void)send(process->channel, &job, sizeof job, MSG_NOSIGNAL);
     }
     atomic_fetch_sub(&process->workers, 1);
@@ -84,6 +105,20 @@ static void refuse_requests(struct process *process)
     free(request);
 }
 
+/* Whoever looks for the mount's process by its command line, or kills it so, must not find this
+ * one. The kernel shows the memory of the arguments. */
+static void retitle(const struct process *process)
+{
+    size_t room = 0;
+    char *line = whole_file_read("/proc/self/cmdline", &room);
+    if (line && strcmp(line, program_invocation_name) == 0) {
+        memset(program_invocation_name, 0, room);
+        snprintf(program_invocation_name, room, TITLE " %d", (int)process->mount);
+    }
+    free(line);
+    prctl(PR_SET_NAME, TITLE);
+}
+
 /* NP1. A signal to the mount's group or service must not end this process before the mount's. */
 static void detach(struct process *process)
 {
@@ -91,7 +126,6 @@ static void detach(struct process *process)
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     setsid();
-    prctl(PR_SET_NAME, "pactfs-notifier");
     const unsigned channel = (unsigned)process->channel, device = (unsigned)process->device;
     const unsigned low = channel < device ? channel : device, high = channel + device - low;
     if (low > 0)
@@ -139,6 +173,7 @@ static int fork_away(struct process *process)
         return errno;
     if (child > 0)
         return process_wait(child) == 0 ? 0 : EAGAIN;
+    retitle(process);
     const pid_t grandchild = fork();
     if (grandchild == 0)
         serve(process);
@@ -147,7 +182,7 @@ static int fork_away(struct process *process)
 
 int notifier_process_start(int device, const char *path, int *channel)
 {
-    struct process process = {.path = path};
+    struct process process = {.path = path, .mount = getpid()};
     int ends[2];
     int error = clone_device(device, &process.device);
     if (error)

@@ -7,6 +7,8 @@
 
 #include <stdint.h>
 
+#include "io/fuse/notifier.h"
+
 /* Jobs at once: one slow file does not delay the others. A slot's number is one digit. */
 #define NOTIFIER_SLOTS 4u
 
@@ -14,11 +16,13 @@
 struct notifier_message {
     uint64_t ino, size;
     uint32_t task, slot;
-    int32_t error, unused;
+    int32_t error;
+    uint32_t length; /* of the names, which follow a job in the same packet */
 };
 
 /* Forks a process that serves the jobs from *channel, a SOCK_SEQPACKET socket, until the caller
- * closes that. It is not the caller's child. NOTIFIER_LOOK uses `path` followed by the slot's
+ * closes that. It is not the caller's child, and its command line is "pactfs-notifier" and the
+ * caller's process ID. NOTIFIER_LOOK uses `path` followed by the slot's
  * digit. Returns 0 or an errno. */
 int notifier_process_start(int device, const char *path, int *channel);
 

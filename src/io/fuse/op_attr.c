@@ -22,12 +22,16 @@ static void reply_lookup(struct call *call)
 {
     session_looked(call);
     kept_looked(call, call->request.err == OK ? &call->request.result.attr : NULL);
-    if (call->request.err != ERR_NOENT || call->mount->options.shared) {
+    /* Inode 0: the kernel remembers that the name is not there. */
+    struct fuse_entry_param none = {0};
+    if (call->request.err == ERR_NOENT)
+        none.entry_timeout = call->mount->options.shared
+                                 ? dentries_keep(call, call->request.op.name, NULL)
+                                 : FOREVER_S;
+    if (none.entry_timeout == 0) {
         reply_entry(call);
         return;
     }
-    /* Inode 0: the kernel remembers that the name is not there. */
-    struct fuse_entry_param none = {.entry_timeout = FOREVER_S};
     fuse_reply_entry(call->req, &none);
     call_end(call);
 }
@@ -61,12 +65,20 @@ static void run_getattr(struct call *call)
     call_run(call, reply_attr);
 }
 
+static void describe_by_name(struct call *call)
+{
+    shared_looks(call);
+    own_version_describe(call, NULL, run_getattr);
+}
+
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_GETATTR, ino);
     pages_getattr(call, fi);
-    shared_looks(call);
-    own_version_describe(call, fi, run_getattr);
+    if (fi) /* never a directory */
+        own_version_describe(call, fi, run_getattr);
+    else
+        dentries_pass(call, describe_by_name);
 }
 
 static const struct {

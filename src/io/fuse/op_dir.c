@@ -118,9 +118,11 @@ static void reply_readdirplus(struct call *call)
     change_accessed(call);
 }
 
-static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie)
+static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie,
+                            const struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_READDIR, ino);
+    call->file = fi->fh;
     const struct fuse_read_in *in = wire_arguments(call->mount);
     call->room = size < FS_IO_MAX ? size : FS_IO_MAX;
     call->request.op.offset = (uint64_t)cookie;
@@ -131,8 +133,7 @@ static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t c
 void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie,
                 struct fuse_file_info *fi)
 {
-    (void)fi;
-    struct call *call = listing(req, ino, size, cookie);
+    struct call *call = listing(req, ino, size, cookie, fi);
     /* Who lists a directory looks at what is in it next: with a lease the agent then knows it. */
     if (call->mount->promised)
         call->request.op.flags |= FS_READDIR_PLUS;
@@ -143,8 +144,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie,
 void op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie,
                     struct fuse_file_info *fi)
 {
-    (void)fi;
-    struct call *call = listing(req, ino, size, cookie);
+    struct call *call = listing(req, ino, size, cookie, fi);
     call->request.op.flags |= FS_READDIR_PLUS;
     call->request.op.length = call->room / FUSE_DIRENT_ALIGN(FUSE_NAME_OFFSET_DIRENTPLUS + 1) + 1;
     call_run(call, reply_readdirplus);

@@ -10,12 +10,14 @@
  *
  * FLUSH would cost each close(2) a question, also where nobody locks anything. So files are opened
  * without it until the first lock is asked for on the mount. Of a file that was open by then, the
- * locks of a process go when the last descriptor of that open file is closed, not the first.
+ * locks of a process go when the last descriptor of that open file is closed, not the first. The
+ * same holds for a file that is opened read-only when nothing has been locked for IDLE_NS.
  *
  * An owner's first lock on a file goes to the version that its open file uses (own_version.h). Its
  * further locks stay on that inode until it has unlocked the whole file.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
 
@@ -23,6 +25,8 @@
 #include "io/fuse/closing.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
+
+#define IDLE_NS UINT64_C(10000000000)
 
 struct lock_user {
     RB_ENTRY(lock_user) link;
@@ -71,6 +75,14 @@ static void user_remove(struct mount *mount, struct lock_user *user)
 {
     RB_REMOVE(lock_users, &mount->locks.users, user);
     free(user);
+    mount->locks.idle_ns = mount->now_ns;
+}
+
+bool lock_needs_flush(const struct mount *mount, int flags)
+{
+    const struct locks *locks = &mount->locks;
+    return locks->used && ((flags & O_ACCMODE) != O_RDONLY || !RB_EMPTY(&locks->users) ||
+                           mount->now_ns - locks->idle_ns < IDLE_NS);
 }
 
 /* The first that locked this inode. */

@@ -6,8 +6,8 @@
  * unchanged version revalidates the whole file. A changed version leads to a round (rounds.c).
  *
  * Invariants
- *   PG1  Only a read-only descriptor of a leased file that has rested for REST_NS is cached. All
- *        others use direct I/O.
+ *   PG1  Only a read-only descriptor of a leased file that has rested for PAGES_REST_NS is
+ *        cached. All others use direct I/O.
  *   PG2  While a file has cached descriptors, a reply with its size is held unless the last round
  *        covers its version, and a listing leaves the file out. So attributes that the kernel keeps
  *        agree with its pages.
@@ -31,7 +31,6 @@
 #include "io/fuse/rounds.h"
 #include "io/os/clock.h"
 
-#define REST_NS    INT64_C(2000000000)
 #define POLL_NS    UINT64_C(500000000)
 #define POLL_FILES 256u
 #define POLL_WAITS 8u /* rounds that may wait: without a primary they would fill the agent */
@@ -132,13 +131,22 @@ void pages_release(struct mount *mount, uint64_t ino, uint64_t file)
     free_if_unused(cached);
 }
 
+bool pages_are_on(const struct mount *mount)
+{
+    return mount->pages && mount->pages->on && !mount->rounds.broken && !mount->severed;
+}
+
+bool pages_has_rested(const struct ref_note *note)
+{
+    return note->version != NO_VERSION &&
+           note->version < (int64_t)(clock_ns(CLOCK_REALTIME_COARSE) - PAGES_REST_NS);
+}
+
 /* PG1. */
 static bool qualifies(const struct mount *mount, const struct ref_note *note, int flags)
 {
-    const int64_t rested = (int64_t)clock_ns(CLOCK_REALTIME_COARSE) - REST_NS;
-    return mount->pages && mount->pages->on && !mount->rounds.broken &&
-           (flags & (O_ACCMODE | O_DIRECT)) == O_RDONLY && note && note->attributes &&
-           !note->changes && note->version != NO_VERSION && note->version < rested;
+    return pages_are_on(mount) && mount->direct && (flags & (O_ACCMODE | O_DIRECT)) == O_RDONLY &&
+           note && note->attributes && !note->changes && pages_has_rested(note);
 }
 
 /* After a failed round the file is read with direct I/O, which reports the cause if it lasts. */
@@ -280,9 +288,9 @@ static void start(struct mount *mount)
 void mount_cache_pages(struct mount *mount, bool on)
 {
     const struct mount_options *options = &mount->options;
-    if (!mount->direct || options->editions || options->judged || mount->severed)
+    if (options->editions || options->judged || options->expire_ms || mount->severed)
         return;
-    INVARIANT(options->shared && options->expire_ms == 0);
+    INVARIANT(!on || options->shared);
     if (on && !mount->pages)
         start(mount);
     if (mount->pages)

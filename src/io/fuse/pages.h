@@ -15,6 +15,10 @@ struct fuse_file_info;
 struct fuse_req;
 struct mount;
 struct notifier;
+struct ref_note;
+
+/* The kernel caches only what has not changed for so long. */
+#define PAGES_REST_NS UINT64_C(2000000000)
 
 /* What the rounds of a mount share. */
 struct rounds {
@@ -22,6 +26,11 @@ struct rounds {
     uint32_t running;
     bool broken; /* it cannot start, or cannot reach the mount: no open is cached */
 };
+
+/* Is the key on, and is there a notifier? Before Linux 6.6 it concerns only dentries.h. */
+bool pages_are_on(const struct mount *mount);
+/* By the version that the kernel was told last: the inode's change time. */
+bool pages_has_rested(const struct ref_note *note);
 
 /* Answers an OPEN with a descriptor that reads through the page cache, now or later. False: the
  * file does not qualify, and the caller answers. */

@@ -47,8 +47,7 @@ uint64_t place_number(const struct mount *mount, const struct fs_attr *attr)
     return attr->ino | (note ? (uint64_t)note->number << PLACE_SHIFT : 0);
 }
 
-/* That which the request names, as the kernel does. */
-static uint64_t parent_of(const struct call *call)
+uint64_t parent_of(const struct call *call)
 {
     return ((const struct fuse_in_header *)(const void *)call->buffer->data)->nodeid;
 }
@@ -90,6 +89,8 @@ bool place_is_free(struct mount *mount, uint64_t number)
     if (!note || note->number == number >> PLACE_SHIFT)
         return true;
     /* Under a name that it keeps, the kernel would find the other one. */
+    if (dentries_revoke(mount, place_inode(note->place)))
+        return false;
     if (names_recall(mount, ino) || (note->attributes && wire_invalidate(mount, ino, -1) == ENOENT))
         return false;
     note->attributes = 0;

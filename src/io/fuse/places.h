@@ -46,4 +46,7 @@ void place_found(struct call *call);
 void place_renamed(struct call *call);
 void place_removed(struct call *call);
 
+/* The inode that the request names, by the kernel's number. */
+uint64_t parent_of(const struct call *call);
+
 #endif

@@ -15,9 +15,11 @@
 #include "io/fuse/accessed.h"
 #include "io/fuse/ahead.h"
 #include "io/fuse/buffers.h"
+#include "io/fuse/dentries.h"
 #include "io/fuse/ending.h"
 #include "io/fuse/judged.h"
 #include "io/fuse/kept.h"
+#include "io/fuse/listings.h"
 #include "io/fuse/lock.h"
 #include "io/fuse/making.h"
 #include "io/fuse/mount.h"
@@ -77,6 +79,7 @@ struct call {
     uint64_t changes[CHANGES_MAX];              /* inodes; 0: none */
     uint32_t began;                             /* in the mount's count of changes */
     bool reads_pages, opens_pages, writes_page; /* see pages.c */
+    bool closes_gates;                          /* see dentries.c */
     /* see session.c */
     struct publishing publishing;
     void (*published)(struct call *call);
@@ -128,6 +131,8 @@ struct mount {
     struct looked looked[LOSERS];
     struct session_looked session_looked[LOSERS];
     struct names names;
+    struct dentries dentries;
+    struct listings listings;
     struct accessed accessed;
     struct settlings settlings; /* see settled.c */
     struct ahead *ahead;        /* NULL: not shared */
@@ -192,6 +197,7 @@ void shared_init(struct mount *mount, const struct fuse_init_in *in, struct fuse
 uint32_t shared_open_flags(const struct mount *mount);
 void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /* A call has begun, has ended. */
 void shared_begun(struct call *call);
 void shared_ended(struct call *call);
@@ -222,6 +228,9 @@ ssize_t wire_read(int fd, void *buf, size_t len, void *userdata);
  * from there on: these it waits for. 0 or an errno; ENOENT: it does not know the inode. */
 int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset);
 int wire_invalidate_on(int device, uint64_t ino, int64_t offset);
+/* Makes it look up a name again; without `expire_only` it also unhashes the entry. This waits for
+ * the directory's lock. 0 or an errno; ENOENT: it has no such entry. */
+int wire_invalidate_name(int device, uint64_t dir, const char *name, bool expire_only);
 /* Tells the kernel that its copy of an inode's attributes is out of date, and that answers on their
  * way are void. It waits for an inode that is being evicted: only for one that a request of which
  * the answer is still due holds on to. */

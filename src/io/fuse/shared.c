@@ -2,6 +2,8 @@
  *
  * shared.c: a volume that other machines change too.
  *
+ * This describes page-cache = off; pages.h, dentries.h and listings.h say what `on` adds.
+ *
  * The kernel keeps no names, and attributes only for as long as the agent promises them: see
  * kept.c. Files are read and written past the kernel's pages (FOPEN_DIRECT_IO), so each read(2) and
  * write(2) is an operation of the volume, or several when it is longer than FS_IO_MAX, and what the
@@ -83,7 +85,7 @@ void shared_opened(struct mount *mount, struct fuse_file_info *fi)
 {
     fi->direct_io = mount->direct;
     fi->keep_cache = !mount->direct;
-    fi->noflush = !mount->locks.used;
+    fi->noflush = !lock_needs_flush(mount, fi->flags);
     fi->fh = opened_number(mount, fi->flags);
 }
 
@@ -127,15 +129,20 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     }
 }
 
-/* Likewise; a listing of a shared directory is not kept. */
+/* Likewise. */
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     const struct mount *mount = fuse_req_userdata(req);
-    (void)ino;
     if (mount->options.shared)
-        fuse_reply_open(req, fi);
+        listings_open(req, ino, fi);
     else
         fuse_reply_err(req, ENOSYS);
+}
+
+void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+    listings_release(fuse_req_userdata(req), ino, fi->fh);
+    fuse_reply_err(req, 0);
 }
 
 /* --- programs that are interrupted --- */

@@ -197,11 +197,15 @@ static void run_statx(struct call *call)
     call_run(call, reply_statx);
 }
 
-static void do_statx(struct mount *mount)
+static void describe_statx(struct call *call)
 {
-    struct call *call = call_new_raw(mount, FS_GETATTR);
     shared_looks(call);
     own_version_describe(call, NULL, run_statx);
+}
+
+static void do_statx(struct mount *mount)
+{
+    dentries_pass(call_new_raw(mount, FS_GETATTR), describe_statx);
 }
 
 static void reply_raw_status(struct call *call)
@@ -218,6 +222,18 @@ int wire_invalidate_on(int device, uint64_t ino, int64_t offset)
                                   .error = FUSE_NOTIFY_INVAL_INODE};
     struct iovec iov[2] = {{&out, sizeof out}, {&body, sizeof body}};
     return writev(device, iov, 2) < 0 ? errno : 0;
+}
+
+int wire_invalidate_name(int device, uint64_t dir, const char *name, bool expire_only)
+{
+    const size_t length = strlen(name);
+    struct fuse_notify_inval_entry_out body = {
+        .parent = dir, .namelen = (uint32_t)length, .flags = expire_only ? FUSE_EXPIRE_ONLY : 0};
+    struct fuse_out_header out = {.len = (uint32_t)(sizeof out + sizeof body + length + 1),
+                                  .error = FUSE_NOTIFY_INVAL_ENTRY};
+    struct iovec iov[3] = {
+        {&out, sizeof out}, {&body, sizeof body}, {(void *)(uintptr_t)name, length + 1}};
+    return writev(device, iov, 3) < 0 ? errno : 0;
 }
 
 int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset)

@@ -91,6 +91,7 @@ static void status(struct mounting *mounting, struct control_peer *peer)
         json_number(mount.renewed), "inodes", json_number(agent.inodes), "bytes_read",
         json_number(mount.bytes_read), "bytes_written", json_number(mount.bytes_written), "up_ms",
         json_number((now - mounting->started_ns) / 1000000), "trouble", trouble(mounting));
+    json_object_set_new(json, "kernel_requests", json_number(mount.messages));
     json_t *copy = copy_host_json(mounting);
     if (copy)
         json_object_set_new(json, "copy", copy);

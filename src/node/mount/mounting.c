@@ -476,6 +476,7 @@ static enum err open_mount(struct mounting *mounting)
     options.machine = sharing_closer(mounting);
     options.activity = &mounting->activity;
     options.expire_ms = expire_ms(mounting);
+    options.caches_links = mounting->connection.contract.page_cache;
     options.renews = mounting->connection.contract.cache == CACHE_UPDATE;
     options.spin_us = asks_always(mounting) ? UINT32_MAX : 0;
     options.allow_other |= mounting->options->allow_other;
