@@ -54,6 +54,11 @@ leaves the control group of its caller.
 *ro*, *rw*, *nosuid*, *nodev*, *noexec*, *noatime*, *sync*, *dirsync*
 	As for other file systems. *mount -o remount* changes only these. A guest's mounts are always nosuid and nodev.
 
+*nolock*
+	With *ro*: locks hold on this machine only. With _page-cache = on_ and Linux 6.6, the kernel then opens, reads and closes cached
+	files without a request to the mount. All files are read through the page cache, also those that are changing, and a mapping
+	sees a change only after the next *read*, *stat* or *open*. A remount changes none of this.
+
 Options for other programs are ignored, such as *\_netdev*, *nofail*, *noauto*, *user*, *comment=* and *x-systemd.automount*. Unknown
 options are refused unless *mount* has *-s*.
 

@@ -18,13 +18,15 @@
 static const struct flag {
     const char *name;
     unsigned long kernel;
-} flags[] = {{"ro", MS_RDONLY},      {"nosuid", MS_NOSUID},    {"nodev", MS_NODEV},
-             {"noexec", MS_NOEXEC},  {"sync", MS_SYNCHRONOUS}, {"dirsync", MS_DIRSYNC},
-             {"noatime", MS_NOATIME}};
+} flags[] = {{"ro", MS_RDONLY},        {"nosuid", MS_NOSUID},
+             {"nodev", MS_NODEV},      {"noexec", MS_NOEXEC},
+             {"sync", MS_SYNCHRONOUS}, {"dirsync", MS_DIRSYNC},
+             {"noatime", MS_NOATIME},  {"nolock", 0}};
 #define FLAGS (sizeof flags / sizeof *flags)
 
 /* And the words that take it back. */
-static const char *const opposites[FLAGS] = {"rw", "suid", "dev", "exec", "async", NULL, "atime"};
+static const char *const opposites[FLAGS] = {"rw",    "suid", "dev",   "exec",
+                                             "async", NULL,   "atime", "lock"};
 
 /* For others (systemd, mount(8), whoever reads fstab), or without a meaning here. */
 static const char *const passed_over[] = {
@@ -133,6 +135,14 @@ static bool has_remount(const char *texts)
     return false;
 }
 
+static bool has_flag(const struct asked *asked, const char *name)
+{
+    for (unsigned i = 0; i < FLAGS; i++)
+        if (strcmp(flags[i].name, name) == 0)
+            return asked->flags >> i & 1;
+    return false;
+}
+
 static int take_options(struct asked *asked)
 {
     asked->remount = has_remount(asked->texts);
@@ -146,6 +156,10 @@ static int take_options(struct asked *asked)
             asked->allow_other = true;
         else if (strcmp(word, "remount") != 0)
             code = take_value(asked, word);
+    }
+    if (code == EXIT_DONE && has_flag(asked, "nolock") && !has_flag(asked, "ro")) {
+        complain("the mount option nolock needs ro: writers must see the locks of other machines");
+        return EXIT_USAGE;
     }
     return code;
 }

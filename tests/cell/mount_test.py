@@ -22,11 +22,12 @@ def is_mounted(where):
 class Mount:
     """The process behind a mount; the test is its parent."""
 
-    def __init__(self, home, volume, where, program=PACTFS, at=None):
+    def __init__(self, home, volume, where, program=PACTFS, at=None, flags=None):
         os.makedirs(where, exist_ok=True)
         self.where, self.home = where, home
         ours, theirs = os.pipe()
-        self.process = subprocess.Popen([program, 'agent', '--home', home, '--ready-fd', str(theirs), *(['--at', at] if at else []), volume, where],
+        self.process = subprocess.Popen([program, 'agent', '--home', home, '--ready-fd', str(theirs), *(['--at', at] if at else []),
+                                         *(['--flags', flags] if flags else []), volume, where],
                                         pass_fds=[theirs], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         os.close(theirs)
         with os.fdopen(ours, encoding='utf-8') as ready:

@@ -9,6 +9,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 
 import cell
@@ -104,10 +105,15 @@ class PageCache(Mounting):
         files = [f'{folders[number % 4]}/m{number}.py' for number in range(FILES)]
 
         def unpack():
-            for path in files:
-                fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+            """The calls of tar."""
+            folder = os.open(tempfile.mkdtemp(dir=self.reader.where), os.O_PATH)
+            self.addCleanup(os.close, folder)
+            for number in range(FILES):
+                fd = os.open(str(number), os.O_WRONLY | os.O_CREAT | os.O_EXCL, dir_fd=folder)
+                os.fstat(fd)
                 os.write(fd, b'x = 1\n')
                 os.utime(fd, (1, 1))
+                os.fchown(fd, 0, 0)
                 os.fchmod(fd, 0o644)
                 os.close(fd)
 
@@ -120,28 +126,32 @@ class PageCache(Mounting):
         def read_all():
             self.assertEqual({read(path) for path in files}, {b'x = 1\n'})
 
+        def read_after_a_pause():
+            ended = time.monotonic() + LEASE_S
+            self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
+            read_all()
+
         for folder in folders:
             os.makedirs(folder)
         os.symlink('0', f'{top}/link')
-        count = self.requests(unpack)
-        print(f'unpacking: {count} requests')
-        self.assertLessEqual(count, 9 * FILES)
-        with open(self.read, 'rb') as locked:
-            fcntl.flock(locked, fcntl.LOCK_SH)
-        self.rest(top, *folders, *files)
+        for path in files:
+            write(path, b'x = 1\n', 'wb')
+        self.assert_requests('unpacking', unpack, 9 * FILES + 20)
+        self.rest(self.reader.where, top, *folders, *files)
         self.assert_requests('a tree', lambda: self.assertEqual(walk(top), FILES + 1), 2 * 5 + 2)
         self.assert_requests('a symbolic link', lambda: os.stat(f'{top}/link/m0.py'), 0)
         fd = self.open()
         with mmap.mmap(fd, SIZE, prot=mmap.PROT_READ) as mapping:
             self.assert_requests('a large file', lambda: (os.pread(fd, SIZE, 0), [os.pread(fd, 9, at * 40009) for at in range(99)], mapping[:]), 0)
-        # These include a FLUSH for each file until the lock is forgotten.
         self.assert_requests('small files', read_all, 2 * FILES + 2)
         self.assert_requests('imports', imports, 2 * FILES + 2)
-        ended = time.monotonic() + LEASE_S
-        self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
-        count = self.requests(read_all)
-        print(f'small files after a pause: {count} requests')
-        self.assertLessEqual(count, 3 * FILES + FILES // 4)
+        self.assert_requests('small files after a pause', read_after_a_pause, 3 * FILES + 20)
+
+    def test_flush_ends_after_the_last_lock(self):
+        with open(self.read, 'rb') as locked:
+            fcntl.flock(locked, fcntl.LOCK_SH)
+            self.assertGreaterEqual(self.requests(lambda: [os.close(os.open(self.read, os.O_RDONLY)) for _ in range(10)]), 29)
+        self.assert_requests('opening', lambda: [os.close(os.open(self.read, os.O_RDONLY)) for _ in range(10)], 21)
 
     def test_races(self):
         races = []
@@ -158,6 +168,18 @@ class PageCache(Mounting):
                 races.append(subprocess.Popen([os.environ['RACE'], change, str(CHANGES), *folders]))
                 self.addCleanup(races[-1].kill)
         self.assertEqual([race.args for race in races if race.wait() != 0], [])
+
+    def test_read_only_without_locks(self):
+        self.reader = self.mount(self.nodes[0], flags='ro,nolock')
+        os.mkdir(f'{self.writer.where}/rests')
+        for name in range(20):
+            write(f'{self.writer.where}/rests/{name}', b'x', 'wb')
+        races = [subprocess.Popen([os.environ['RACE'], change, str(CHANGES), self.writer.where, self.reader.where])
+                 for change in ('append', 'overwrite', 'truncate', 'rename')]
+        for race in races:
+            self.addCleanup(race.kill)
+        self.assertEqual([race.args for race in races if race.wait() != 0], [])
+        self.assert_requests('a read-only mount', lambda: self.assertEqual({read(f'{self.reader.where}/rests/{name}') for name in range(20)}, {b'x'}), 0)
 
     def test_life_of_a_descriptor(self):
         fd = self.open()
@@ -182,8 +204,10 @@ class PageCache(Mounting):
         self.assertEqual(os.pread(fd, 2, 0), b'ba')
 
     def test_names_behind_the_gate(self):
-        """A cached name is renamed into another directory; and a change goes on while the notifier cannot."""
+        """A cached name moves to another directory; a listing changes, but not its time; the notifier is stopped."""
         here, there = self.reader.where, self.writer.where
+        os.mkdir(f'{here}/empty')
+        os.utime(f'{here}/empty', (1, 1))
         for folder in ('from', 'to', 'stuck'):
             os.mkdir(f'{here}/{folder}')
             write(f'{here}/{folder}/{folder}', b'', 'wb')
@@ -193,6 +217,14 @@ class PageCache(Mounting):
         os.unlink(f'{there}/to/moved')
         self.assertFalse(os.path.exists(f'{here}/to/moved'))
 
+        empty = os.open(f'{here}/empty', os.O_RDONLY)
+        self.addCleanup(os.close, empty)
+        self.assert_requests('a listing', lambda: os.listdir(empty), 0)
+        os.mkdir(f'{there}/empty/new')
+        os.utime(f'{there}/empty', (1, 1))
+        self.assertEqual((os.listdir(empty), os.listdir(f'{here}/empty')), (['new'], ['new']))
+
+        self.assert_requests('a name', lambda: os.stat(f'{here}/stuck/stuck'), 0)
         (notifier,) = notifiers(self.reader)
         os.kill(notifier, signal.SIGSTOP)
         self.addCleanup(os.kill, notifier, signal.SIGCONT)

@@ -22,6 +22,9 @@
  *   K4  The loop sends word only about inodes that the request at hand holds on to, and only about
  *       attributes (change.c, N4). All else may wait for an answer of ours, and has a thread of its
  *       own (env_uv_wait).
+ *   K5  With page-cache = on, the attributes in the answer to a CREATE or SETATTR are kept, too.
+ *       The kernel takes them in even if it was told to drop them meanwhile, so a recall first
+ *       waits for the receipt (receipts.h).
  *
  * With page-cache = on the kernel keeps more: see dentries.c, listings.c and pages.c. Otherwise:
  *
@@ -56,6 +59,24 @@ bool kept_since(struct mount *mount, uint64_t ino, uint32_t began)
     return note && !note->changes && (!note->changed || (int32_t)(note->changed - began) <= 0);
 }
 
+static bool is_applied(struct mount *mount, struct unapplied *reply)
+{
+    if (reply->who && receipt_given(&mount->dentries.receipts, reply->who, reply->receipt))
+        reply->who = 0;
+    return reply->who == 0;
+}
+
+/* K5. */
+static bool may_keep_own(struct call *call, const struct fs_attr *attr)
+{
+    struct mount *mount = call->mount;
+    const struct fs_op *op = &call->request.op;
+    bool creates = op->code == FS_MKNOD && kept_since(mount, attr->ino, call->began);
+    bool sets = op->code == FS_SETATTR && !(op->set & FS_SET_SIZE) && call->undisturbed;
+    return (sets || creates) && !call->syncs && call->who && pages_are_on(mount) &&
+           is_applied(mount, &mount->unapplied[call->who & (LOSERS - 1)]);
+}
+
 double kept_attributes(struct call *call, const struct fs_attr *attr)
 {
     struct mount *mount = call->mount;
@@ -65,12 +86,16 @@ double kept_attributes(struct call *call, const struct fs_attr *attr)
         expires ? mount->options.expire_ms * UINT64_C(1000000) : call->request.keep_ns;
     bool told = code == FS_LOOKUP || code == FS_GETATTR || code == FS_READDIR;
     bool may = mount->direct || expires || (pages_are_on(mount) && !S_ISREG(attr->mode));
-    if (!may || keep_ns <= KEPT_MARGIN_NS || !told || !kept_since(mount, attr->ino, call->began) ||
+    if (!may || keep_ns <= KEPT_MARGIN_NS ||
+        !(told ? kept_since(mount, attr->ino, call->began) : may_keep_own(call, attr)) ||
         own_version_varies(mount, attr->ino) || dentries_are_changing(mount, attr->ino))
         return 0;
     struct ref_note *note = agent_note(mount->agent, attr->ino);
-    if (note->number || place_is_other(call)) /* places.c, D2 */
+    if (!note || note->number || place_is_other(call)) /* places.c, D2 */
         return 0;
+    if (!told)
+        mount->unapplied[call->who & (LOSERS - 1)] = (struct unapplied){
+            attr->ino, receipt_expect(&mount->dentries.receipts, call->who), call->who, false};
     note->attributes = true;
     mount->promised = true;
     return (double)(keep_ns - KEPT_MARGIN_NS) / 1e9;
@@ -202,6 +227,7 @@ static uint32_t next_time(struct mount *mount)
 
 void kept_end(struct call *call)
 {
+    call->undisturbed = false;
     for (uint32_t i = 0; i < CHANGES_MAX; i++) {
         uint64_t ino = call->changes[i];
         struct ref_note *note = ino ? agent_note(call->mount->agent, ino) : NULL;
@@ -210,6 +236,8 @@ void kept_end(struct call *call)
             continue;
         if (note->changes) /* 0: forgotten meanwhile, because a program was killed */
             note->changes--;
+        if (i == 0)
+            call->undisturbed = kept_since(call->mount, ino, call->began);
         note->changed = next_time(call->mount);
     }
 }
@@ -223,6 +251,7 @@ struct recall {
     uint64_t token;
     void (*done)(void *ctx, uint64_t token);
     void *ctx;
+    bool meets_own; /* it concerns one of mount->unapplied */
     uint64_t names; /* when the last name has run out */
     uint32_t count, used_count, revoked_count, listed_count;
     uint64_t *revoked; /* directories whose names may still be in use: dentries.c, DE4 */
@@ -261,7 +290,15 @@ static bool waits_for_directories(struct recall *recall)
 static void recall_again(struct env_timer *timer)
 {
     struct recall *recall = (struct recall *)(void *)timer;
-    env_uv_wait(recall->mount->env, &recall->wait);
+    struct mount *mount = recall->mount;
+    bool applied = true;
+    for (uint32_t i = 0; i < LOSERS && recall->meets_own && !mount->severed; i++)
+        if (mount->unapplied[i].recalled && !is_applied(mount, &mount->unapplied[i]))
+            applied = false;
+    if (applied)
+        env_uv_wait(mount->env, &recall->wait);
+    else
+        mount->env->ops->timer_start(mount->env, timer, AGAIN_NS); /* K5 */
 }
 
 static void recall_done(struct env_wait *wait)
@@ -290,6 +327,15 @@ static void recall_done(struct env_wait *wait)
     mount_ended_call(mount);
 }
 
+static bool recall_own(struct mount *mount, uint64_t ino)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < LOSERS; i++)
+        if (mount->unapplied[i].who && mount->unapplied[i].ino == ino)
+            any = mount->unapplied[i].recalled = true;
+    return any;
+}
+
 void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
 {
     struct recall *recall =
@@ -315,6 +361,7 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
             continue;
         if (note->attributes)
             recall->used[recall->used_count++] = recalled->inos[i];
+        recall->meets_own |= recall_own(mount, recalled->inos[i]);
         note->attributes = false;
         note->changed = next_time(mount);
         ahead_doubt(mount->ahead, recalled->inos[i]);

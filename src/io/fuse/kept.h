@@ -24,6 +24,13 @@ struct looked {
     bool fresh; /* the thread has not used the last yet */
 };
 
+/* The reply to a change whose attributes have a timeout, until the receipt for it: kept.c, K5. */
+struct unapplied {
+    uint64_t ino, receipt;
+    uint32_t who; /* 0: none */
+    bool recalled;
+};
+
 /* Before and after a request is with the agent. */
 void kept_begin(struct call *call);
 void kept_end(struct call *call);

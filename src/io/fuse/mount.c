@@ -320,6 +320,17 @@ static void add_source(struct text *text, const char *source)
         text_add(text, *source == ',' || *source == '\\' ? "\\%c" : "%c", *source);
 }
 
+/* The kernel does not know nolock. */
+static void add_flags(struct text *text, const char *flags)
+{
+    for (const char *word = flags; word && *word; word += *word == ',') {
+        const size_t length = strcspn(word, ",");
+        if (length != strlen(MOUNT_NOLOCK) || strncmp(word, MOUNT_NOLOCK, length) != 0)
+            text_add(text, ",%.*s", (int)length, word);
+        word += length;
+    }
+}
+
 static struct fuse_session *new_session(const struct mount_options *options, struct mount *mount)
 {
     struct text text = {0};
@@ -328,8 +339,7 @@ static struct fuse_session *new_session(const struct mount_options *options, str
     text_add(&text, ",subtype=pactfs,default_permissions,max_read=%u%s%s%s%s", FS_IO_MAX,
              options->shared ? ",noatime" : "", options->read_only ? ",ro" : "",
              options->allow_other ? ",allow_other" : "", root ? ",dev,suid" : "");
-    if (options->flags && options->flags[0])
-        text_add(&text, ",%s", options->flags);
+    add_flags(&text, options->flags);
     if (options->untrusted)
         text_add(&text, ",nosuid,nodev"); /* the last word counts */
     char *argv[] = {(char *)"pactfs", (char *)"-o", (char *)(uintptr_t)text_string(&text), NULL};

@@ -24,6 +24,9 @@ struct mount;
 struct editions;
 struct file_cache;
 
+/* Among `flags`, for a mount that is `read_only`: its locks are the kernel's alone. */
+#define MOUNT_NOLOCK "nolock"
+
 struct mount_options {
     const char *dir;    /* an existing, empty directory that is no mount point; copied */
     const char *fsname; /* shown by mount(8) and df(1); NULL: "pactfs" */

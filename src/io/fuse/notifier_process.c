@@ -59,13 +59,26 @@ static int look(const struct process *process, struct notifier_message *job)
     return 0;
 }
 
+/* Waits for the directory's lock. 0 or an errno; ENOENT: the kernel has no such entry. */
+static int invalidate_name(int device, uint64_t dir, const char *name, bool expire_only)
+{
+    const size_t length = strlen(name);
+    struct fuse_notify_inval_entry_out body = {
+        .parent = dir, .namelen = (uint32_t)length, .flags = expire_only ? FUSE_EXPIRE_ONLY : 0};
+    struct fuse_out_header out = {.len = (uint32_t)(sizeof out + sizeof body + length + 1),
+                                  .error = FUSE_NOTIFY_INVAL_ENTRY};
+    struct iovec iov[3] = {
+        {&out, sizeof out}, {&body, sizeof body}, {(void *)(uintptr_t)name, length + 1}};
+    return writev(device, iov, 3) < 0 ? errno : 0;
+}
+
 static int expire(const struct process *process, const struct notifier_message *job,
                   const char *names)
 {
     INVARIANT(job->length > 0 && names[job->length - 1] == 0);
     for (const char *name = names; name < names + job->length; name += strlen(name) + 1) {
         const int error =
-            wire_invalidate_name(process->device, job->ino, name, job->task == NOTIFIER_EXPIRE);
+            invalidate_name(process->device, job->ino, name, job->task == NOTIFIER_EXPIRE);
         if (error && error != ENOENT)
             return error;
     }

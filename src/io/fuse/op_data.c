@@ -63,7 +63,9 @@ static void reply_written(struct call *call)
 bool refuse_change(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
-    if (fi && lock_refuses(mount, ino, fi))
+    if (mount->rounds.all_open) /* it was remounted rw */
+        fuse_reply_err(req, EROFS);
+    else if (fi && lock_refuses(mount, ino, fi))
         fuse_reply_err(req, err_errno(ERR_LOCK_LOST));
     else if (making_refuses(mount, fi))
         fuse_reply_err(req, EPERM);

@@ -38,6 +38,8 @@ static void reply_create(struct call *call)
     agent_ref(mount->agent, ino);
     shm_named(mount, &call->request.result.attr, call->request.op.ino, call->request.op.name);
     pages_told(mount, &call->request.result.attr);
+    if (pages_are_on(mount))
+        e.attr_timeout = kept_attributes(call, &call->request.result.attr);
     making_begun(mount, fi.fh, ino);
     session_made(call, &fi);
     closing_begun(mount, &fi, ino, call->who);

@@ -15,6 +15,8 @@
  *        Then a cached OPEN waits for a round.
  *   PG4  Mappings and splice(2) do not check attributes. For them, files that stay open get a round
  *        every POLL_NS, POLL_FILES of them at a time.
+ *   PG5  A read-only mount without cluster locks needs no OPEN. Then PG2 holds for every file that
+ *        the kernel knows, and PG1 and PG4 for none.
  */
 #include "io/fuse/pages.h"
 
@@ -180,6 +182,11 @@ bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info 
 {
     struct mount *mount = fuse_req_userdata(req);
     const struct ref_note *note = agent_note(mount->agent, ino);
+    if (mount->options.read_only && mount->direct && pages_are_on(mount)) {
+        mount->rounds.all_open = true; /* PG5 */
+        fuse_reply_err(req, ENOSYS);
+        return true;
+    }
     if (!qualifies(mount, note, fi->flags))
         return false;
     struct cached_file *file = find_or_add(mount, ino, note);
@@ -201,7 +208,7 @@ bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info 
 
 void pages_getattr(struct call *call, const struct fuse_file_info *fi)
 {
-    call->reads_pages = fi && (fi->fh & OPENED_CACHED);
+    call->reads_pages = fi && ((fi->fh & OPENED_CACHED) || call->mount->rounds.all_open);
 }
 
 /* The attributes whose size the kernel takes, or computes, from the reply; NULL: none. Writing back
@@ -226,12 +233,24 @@ static const struct fs_attr *carried_by(const struct call *call)
     }
 }
 
+/* PG5. The note of a file that may have older pages than these attributes, or NULL. */
+static const struct ref_note *outdated(const struct mount *mount, const struct fs_attr *attr)
+{
+    const struct ref_note *note =
+        mount->rounds.all_open && S_ISREG(attr->mode) ? agent_note(mount->agent, attr->ino) : NULL;
+    const bool told = note && note->version != NO_VERSION;
+    return told && (note->mixed || note->version != attr->ctime) ? note : NULL;
+}
+
 bool pages_hold(struct call *call)
 {
-    const struct mount *mount = call->mount;
-    const bool any = mount->pages && mount->pages->files.count > 0 && !mount->severed;
-    const struct fs_attr *attr = any ? carried_by(call) : NULL;
-    struct cached_file *file = attr ? find(mount, attr->ino) : NULL;
+    struct mount *mount = call->mount;
+    const bool any = mount->pages && (mount->pages->files.count > 0 || mount->rounds.all_open);
+    const struct fs_attr *attr = any && !mount->severed ? carried_by(call) : NULL;
+    const struct ref_note *note = attr ? outdated(mount, attr) : NULL;
+    struct cached_file *file = note   ? find_or_add(mount, attr->ino, note)
+                               : attr ? find(mount, attr->ino)
+                                      : NULL;
     if (!file || round_covers(file, attr->ctime, call->reads_pages))
         return false;
     round_hold(file, call); /* PG2 */
@@ -241,7 +260,7 @@ bool pages_hold(struct call *call)
 bool pages_may_list(const struct mount *mount, const struct fs_attr *attr)
 {
     const struct cached_file *file = find(mount, attr->ino);
-    return !file || round_covers(file, attr->ctime, false); /* PG2 */
+    return file ? round_covers(file, attr->ctime, false) : !outdated(mount, attr); /* PG2 */
 }
 
 bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name)

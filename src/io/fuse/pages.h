@@ -24,7 +24,8 @@ struct ref_note;
 struct rounds {
     struct notifier *notifier; /* NULL: not needed so far, or the mount is severed */
     uint32_t running;
-    bool broken; /* it cannot start, or cannot reach the mount: no open is cached */
+    bool all_open; /* the kernel sends no OPEN, and reads every file through its pages */
+    bool broken;   /* it cannot start, or cannot reach the mount: no open is cached */
 };
 
 /* Is the key on, and is there a notifier? Before Linux 6.6 it concerns only dentries.h. */
@@ -32,7 +33,7 @@ bool pages_are_on(const struct mount *mount);
 /* By the version that the kernel was told last: the inode's change time. */
 bool pages_has_rested(const struct ref_note *note);
 
-/* Answers an OPEN with a descriptor that reads through the page cache, now or later. False: the
+/* Answers an OPEN so that the file is read through the page cache, now or later. False: the
  * file does not qualify, and the caller answers. */
 bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info *fi);
 /* RELEASE of any open file. */

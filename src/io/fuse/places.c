@@ -54,7 +54,8 @@ uint64_t parent_of(const struct call *call)
 
 bool place_is_other(const struct call *call)
 {
-    return call->request.op.code == FS_GETATTR && parent_of(call) >> PLACE_SHIFT;
+    enum fs_code code = call->request.op.code;
+    return (code == FS_GETATTR || code == FS_SETATTR) && parent_of(call) >> PLACE_SHIFT;
 }
 
 bool place_is_known(const struct call *call, const struct fs_attr *attr)

@@ -76,8 +76,9 @@ struct call {
     bool looks, syncs; /* at the attributes of the root; it only asks that all is on the disks */
     uint64_t parent2, victim; /* places.c: of a rename; the directory that loses its name */
     /* shared: see kept.c */
-    uint64_t changes[CHANGES_MAX];              /* inodes; 0: none */
-    uint32_t began;                             /* in the mount's count of changes */
+    uint64_t changes[CHANGES_MAX]; /* inodes; 0: none */
+    bool undisturbed;              /* no recall, and no other change, has met changes[0] */
+    uint32_t began;                /* in the mount's count of changes */
     bool reads_pages, opens_pages, writes_page; /* see pages.c */
     bool closes_gates;                          /* see dentries.c */
     /* see session.c */
@@ -129,6 +130,7 @@ struct mount {
     int work_error;       /* errno of umount */
     struct loser losers[LOSERS];
     struct looked looked[LOSERS];
+    struct unapplied unapplied[LOSERS];
     struct session_looked session_looked[LOSERS];
     struct names names;
     struct dentries dentries;
@@ -218,8 +220,7 @@ void mount_answers(struct mount *mount);
 
 /* --- wire.c --- */
 
-/* Gives the request in mount->current to libfuse, or handles it when libfuse 3.14 does not know it.
- */
+/* Gives the request in mount->current to libfuse, or handles it if libfuse 3.14 cannot. */
 void wire_dispatch(struct mount *mount, size_t size);
 /* The session's way to the device; adds to the answer to FUSE_INIT what libfuse 3.14 cannot say. */
 ssize_t wire_writev(int fd, struct iovec *iov, int count, void *userdata);
@@ -228,9 +229,6 @@ ssize_t wire_read(int fd, void *buf, size_t len, void *userdata);
  * from there on: these it waits for. 0 or an errno; ENOENT: it does not know the inode. */
 int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset);
 int wire_invalidate_on(int device, uint64_t ino, int64_t offset);
-/* Makes it look up a name again; without `expire_only` it also unhashes the entry. This waits for
- * the directory's lock. 0 or an errno; ENOENT: it has no such entry. */
-int wire_invalidate_name(int device, uint64_t dir, const char *name, bool expire_only);
 /* Tells the kernel that its copy of an inode's attributes is out of date, and that answers on their
  * way are void. It waits for an inode that is being evicted: only for one that a request of which
  * the answer is still due holds on to. */

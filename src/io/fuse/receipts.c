@@ -93,7 +93,10 @@ uint64_t receipt_expect(struct receipts *receipts, uint32_t who)
     INVARIANT(who != 0);
     if (receipts->threads.count >= receipts->sweep_at + SWEEP_LEAST)
         sweep(receipts);
-    struct receipt *receipt = hash_add(&receipts->threads, shape, &who, NULL); /* RC1 */
+    bool fresh = false;
+    struct receipt *receipt = hash_add(&receipts->threads, shape, &who, &fresh);
+    if (!fresh) /* RC1: it is for the same reply */
+        return receipt->number;
     *receipt = (struct receipt){.who = who, .number = ++receipts->last, .since_ns = monotonic_ns()};
     return receipt->number;
 }

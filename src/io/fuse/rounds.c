@@ -214,7 +214,7 @@ static void size(struct cached_file *file)
     INVARIANT(file->version == target_of(file)->ctime);
     const bool for_others = file->others.noted != NULL;
     release(take_all(&file->others.noted), target_of(file), OK); /* RO3 */
-    if (file->sized || (for_others && !file->readers.noted))
+    if (file->sized || (for_others && !file->readers.noted && !file->mount->rounds.all_open))
         finish(file, OK);
     else
         notify(file, NOTIFIER_LOOK, sized);

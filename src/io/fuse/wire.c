@@ -224,18 +224,6 @@ int wire_invalidate_on(int device, uint64_t ino, int64_t offset)
     return writev(device, iov, 2) < 0 ? errno : 0;
 }
 
-int wire_invalidate_name(int device, uint64_t dir, const char *name, bool expire_only)
-{
-    const size_t length = strlen(name);
-    struct fuse_notify_inval_entry_out body = {
-        .parent = dir, .namelen = (uint32_t)length, .flags = expire_only ? FUSE_EXPIRE_ONLY : 0};
-    struct fuse_out_header out = {.len = (uint32_t)(sizeof out + sizeof body + length + 1),
-                                  .error = FUSE_NOTIFY_INVAL_ENTRY};
-    struct iovec iov[3] = {
-        {&out, sizeof out}, {&body, sizeof body}, {(void *)(uintptr_t)name, length + 1}};
-    return writev(device, iov, 3) < 0 ? errno : 0;
-}
-
 int wire_invalidate(struct mount *mount, uint64_t ino, int64_t offset)
 {
     return wire_invalidate_on(mount->fd, ino, offset);

@@ -20,6 +20,7 @@
 #include "core/base/assert.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
+#include "io/os/mountinfo.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
 #include "node/metrics/volume.h"
@@ -300,10 +301,15 @@ static const char *lock_gap(void *ctx)
     return contract_lock_gap(&((const struct connection *)ctx)->contract);
 }
 
+static bool is_nolock(const struct mounting *mounting)
+{
+    return mounting->options->flags && mount_option(mounting->options->flags, MOUNT_NOLOCK);
+}
+
 static const char *lock_gap_here(void *ctx)
 {
     const struct mounting *mounting = OWNER(ctx, struct mounting, connection);
-    if (mounting->as_of || mounting->connection.guest)
+    if (mounting->as_of || mounting->connection.guest || is_nolock(mounting))
         return "this mount is read-only, and its locks hold on this machine alone";
     if (copy_host_alone(mounting))
         return "this machine is disconnected, so other machines do not see its locks. Reconnect it";
@@ -466,8 +472,8 @@ static enum err open_mount(struct mounting *mounting)
     options.shared = !is_settled(mounting);
     options.judged = mounting->connection.judged;
     options.no_writeback = options.judged; /* such a kernel may not set times: gate.h, A3 */
-    options.read_only =
-        mounting->as_of || mounting->connection.guest || mounting->options->committed;
+    options.read_only = mounting->as_of || mounting->connection.guest ||
+                        mounting->options->committed || is_nolock(mounting);
     options.over = mounting->transacting != NULL;
     if (!is_settled(mounting) && !mounting->options->committed)
         options.uuid = mounting->connection.uuid;
