@@ -101,7 +101,7 @@ All presets but *local* and *strong* are experimental.
 	The write policy and coherence of the clients' caches.
 
 *page-cache* = off, on
-	Whether the kernel caches the contents of files that are not changing.
+	Whether the kernel caches files and directories that are not changing.
 
 *failover* = a time, as 2s
 	The longest pause until another replica takes over. It is fixed when the volume is created.
@@ -250,11 +250,10 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 ## page-cache
 
-With *on*, the kernel caches the contents of files that are opened read-only and
-have not changed for 2s. No read that begins after a change returns an older
-state; one that overlaps it can mix both versions, or contain zeros. The default
-is *off*. It needs *replicate = primary*, *access = cache*, *share = unix*,
-*apart = no* and Linux 6.6.
+With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
+names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
+overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix*, *apart = no* and, for its full effect,
+Linux 6.6. The default is *off*.
 
 ## failover
 

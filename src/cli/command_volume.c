@@ -20,6 +20,7 @@
 #include "cli/volume_replace.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
+#include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "core/membership/view.h"
 #include "io/json.h"
@@ -149,7 +150,7 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
     if (!contract_traits(&contract)->replicated)
         return complain("preset = local keeps one replica on one machine and needs no cell: make "
                         "such a volume with pactfs up; a cell's volumes have preset = strong");
-    contract_print(&contract, text, CONTRACT_PRINT_MAX);
+    contract_print_portable(&contract, text, CONTRACT_PRINT_MAX);
     return EXIT_DONE;
 }
 
@@ -417,7 +418,7 @@ static int send_change(const struct arguments *arguments, const struct cell_home
 {
     char text[CONTRACT_PRINT_MAX];
     const char *name = arguments->words[1];
-    contract_print(after, text, sizeof text);
+    contract_print_portable(after, text, sizeof text);
     struct cell_work work = {.line = option_given(arguments, "--json") ? NULL : print_progress,
                              .timeout_ms = CREATE_MS};
     json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume", name,

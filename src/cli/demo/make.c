@@ -20,6 +20,7 @@
 #include "cli/demo/demo.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "core/contract/pages.h"
 #include "core/registry/membership.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
@@ -270,7 +271,7 @@ int demo_gather(const struct demo *demo)
 static int make_volume(const struct demo *demo, const struct contract *contract)
 {
     char text[CONTRACT_PRINT_MAX];
-    contract_print(contract, text, sizeof text);
+    contract_print_portable(contract, text, sizeof text);
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", DEMO_VOLUME,
                                 "contract", text);
     int code = volume_add_owner(demo->nodes[0].home, text, request);
@@ -415,7 +416,7 @@ static int make_alone(struct demo *demo, const struct contract *contract, uint64
     char text[CONTRACT_PRINT_MAX], path[HOME_PATH_MAX + 32];
     struct store_error error = {""};
     snprintf(path, sizeof path, "%s/contract", demo->nodes[0].home);
-    contract_print(contract, text, sizeof text);
+    contract_print_portable(contract, text, sizeof text);
     int code = make_mount_point(demo->mounts[0].dir, &demo->mounts[0].made);
     demo_save(demo);
     if (code == EXIT_DONE && mkdir(demo->nodes[0].home, 0700) != 0)

@@ -12,6 +12,7 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/pages.h"
 #include "core/contract/sessions.h"
 #include "core/membership/view.h"
 
@@ -136,6 +137,20 @@ static void say_transactions(struct speaker *s, const struct contract *c, const 
         say(s, "A transaction is also aborted when a replica fails or comes back.");
 }
 
+static void say_kernel_cache(struct speaker *s, const struct contract *c)
+{
+    if (c->page_cache)
+        say(s, "From Linux 6.6 on, the kernel caches directories, and files that are opened "
+               "read-only, once they have not changed for 2s (page-cache = on). No call that "
+               "begins after a change sees an older state because of that. A read that overlaps a "
+               "change can mix both versions, or contain zeros; splice and sendfile can lag behind "
+               "for a moment, like mappings.");
+    else if (!contract_pages_obstacle(c))
+        say(s,
+            "The kernel caches neither the contents of files nor listings (page-cache = off), so "
+            "each read is atomic, and reading again is slower than on a local volume.");
+}
+
 static void say_see(struct speaker *s, const struct contract *c, const struct times *t)
 {
     s->topic = EXPLAIN_SEE;
@@ -149,11 +164,7 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
             "another machine waits until these are called back (access = %s). A machine that "
             "does not answer is waited for until its lease has ended, for %s at most.",
             c->access == ACCESS_CACHE ? "cache" : "whole-file", t->recall);
-    if (c->page_cache)
-        say(s, "From Linux 6.6 on, the kernel caches the contents of files that are opened "
-               "read-only and have not changed for 2s (page-cache = on). No read that begins after "
-               "a change sees an older state. A read that overlaps a change can mix both versions, "
-               "or contain zeros; splice and sendfile can lag behind for a moment, like mappings.");
+    say_kernel_cache(s, c);
     if (c->access == ACCESS_WHOLE_FILE)
         explain_whole_file(s, c);
     if (c->access != ACCESS_REMOTE && c->cache == CACHE_UPDATE)

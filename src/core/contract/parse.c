@@ -15,6 +15,7 @@
 #include "core/contract/duration.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
+#include "core/contract/pages.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
 #include "core/contract/votes.h"
@@ -528,11 +529,21 @@ static enum err take_line(struct reading *r, const struct line *line)
     return take_value(r, key, line);
 }
 
+static bool begins_with_pages_line(struct bytes text)
+{
+    const size_t len = strlen(PAGES_LINE);
+    if (text.len < len || memcmp(text.data, PAGES_LINE, len) != 0)
+        return false;
+    struct bytes rest = {text.data + len, text.len - len};
+    return rest.len == 0 || next_line(&rest).len == 0;
+}
+
 static enum err read_lines(struct reading *r, struct bytes text)
 {
     struct line line;
     while (text.len) {
         r->number++;
+        r->wishes_pages = r->wishes_pages || begins_with_pages_line(text);
         struct bytes one = next_line(&text);
         if (one.len == 0)
             continue;
@@ -611,6 +622,19 @@ static enum err check_replace(struct reading *r)
     return OK;
 }
 
+static enum err check_pages(struct reading *r)
+{
+    const char *obstacle = contract_pages_obstacle(&r->contract);
+    if (!reading_named(r, KEY_PAGES))
+        r->contract.page_cache = r->wishes_pages && !obstacle;
+    if (!r->contract.page_cache || !obstacle)
+        return OK;
+    r->number = r->where[KEY_PAGES];
+    return contract_refuse(
+        r, "'page-cache = on' is not legal here: %s; the nearest legal line is 'page-cache = off'",
+        obstacle);
+}
+
 static enum err read_all(struct reading *r, struct bytes text, const char *const *words)
 {
     enum err err = read_text(r, text);
@@ -623,12 +647,12 @@ enum err contract_compose(struct bytes text, const char *const *words, struct co
     return contract_compose_for(PRESET_LOCAL, text, words, out, fault);
 }
 
-enum err contract_compose_for(enum contract_preset preset, struct bytes text,
-                              const char *const *words, struct contract *out,
-                              struct contract_fault *fault)
+static enum err compose(struct reading r, struct bytes text, const char *const *words,
+                        struct contract *out, struct contract_fault *fault)
 {
     struct contract_fault ignored;
-    struct reading first = {.contract = contract_of(preset), .fault = &ignored}, r = first;
+    struct reading first = r;
+    first.fault = &ignored;
     read_all(&first, text, words);
     r.fault = fault;
     r.scheme = scheme_of(&first.contract);
@@ -636,10 +660,27 @@ enum err contract_compose_for(enum contract_preset preset, struct bytes text,
     if (err == OK && r.scheme->together)
         err = r.scheme->together(&r);
     if (err == OK)
+        err = check_pages(&r);
+    if (err == OK)
         err = check_replace(&r);
     if (err == OK)
         *out = r.contract;
     return err;
+}
+
+enum err contract_compose_for(enum contract_preset preset, struct bytes text,
+                              const char *const *words, struct contract *out,
+                              struct contract_fault *fault)
+{
+    return compose((struct reading){.contract = contract_of(preset)}, text, words, out, fault);
+}
+
+enum err contract_compose_new(enum contract_preset preset, struct bytes text,
+                              const char *const *words, struct contract *out,
+                              struct contract_fault *fault)
+{
+    const struct reading r = {.contract = contract_of(preset), .wishes_pages = true};
+    return compose(r, text, words, out, fault);
 }
 
 enum err contract_parse(struct bytes text, struct contract *out, struct contract_fault *fault)

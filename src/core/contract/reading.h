@@ -54,6 +54,7 @@ struct reading {
     /* What keys may say depends on the scheme, and the line that chooses it may stand behind them:
      * everything is read twice. NULL: for the first time, for the scheme alone. */
     const struct scheme *scheme;
+    bool wishes_pages; /* see PAGES_LINE */
     struct contract contract;
     struct contract_fault *fault;
 };

@@ -63,7 +63,7 @@ const struct rule rules[RULES] = {
                    {"write-through+invalidate", "write-back", "write-through+update", "expire(5s)"},
                    {NULL}},
     [KEY_PAGES] = {"page-cache",
-                   "whether the kernel caches the contents of files that are not changing",
+                   "whether the kernel caches files and directories that are not changing",
                    RULE_WORD,
                    {"off", "on"},
                    {NULL}},

@@ -77,7 +77,7 @@ struct scheme {
 #define SYNCED_ALWAYS                                       \
     "others see a change without a lock; with replicate = " \
     "active they may see it at the next lock"
-#define PAGES_NEED_LEASES  "the page cache needs the leases of replicate = primary or quorum"
+#define PAGES_NEED_LEASES  "the page cache needs leases, and one order of all changes"
 #define DATA_NEEDS_PRIMARY "chunks need replicate = primary, and each replica has all data"
 #define GUESTS_READ_ONLY   "guests read a volume, or do not see that it is there"
 

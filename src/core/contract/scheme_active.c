@@ -102,7 +102,7 @@ const struct scheme scheme_active = {
                             "any replica takes any request, and none remembers the machines that "
                             "use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
+            [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {0, "the scheme has only optimistic concurrency control, which "
                                 "validates a transaction's reads in the total order"},

@@ -119,7 +119,7 @@ const struct scheme scheme_copies = {
             [KEY_SERVER] = {LEGAL(SERVER_STATEFUL),
                             "the replicas keep the sessions of the machines that use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
+            [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
                                         "its commit, or locked until it ends"},

@@ -204,25 +204,6 @@ static enum err check_whole_file(struct reading *r)
     return OK;
 }
 
-/* All programs of a machine share its pages, so they must all see the newest version of a file. */
-static enum err check_page_cache(struct reading *r)
-{
-    const struct contract *c = &r->contract;
-    const char *obstacle =
-        c->access == ACCESS_REMOTE    ? "clients have no leases (access = remote)"
-        : c->cache == CACHE_EXPIRE    ? "cache = expire uses the page cache by itself"
-        : c->share == SHARE_IMMUTABLE ? "finished files of share = immutable are always cached"
-        : c->share != SHARE_UNIX || c->apart
-            ? "an open file can keep an older version, unless share = unix and apart = no"
-            : NULL;
-    if (!c->page_cache || !obstacle)
-        return OK;
-    r->number = r->where[KEY_PAGES];
-    return contract_refuse(
-        r, "'page-cache = on' is not legal here: %s; the nearest legal line is 'page-cache = off'",
-        obstacle);
-}
-
 enum err scheme_check_clients(struct reading *r)
 {
     enum err err = check_whole_file(r);
@@ -236,7 +217,7 @@ enum err scheme_check_clients(struct reading *r)
         err = check_durable(r);
     if (err == OK)
         err = check_apart(r);
-    return err == OK ? check_page_cache(r) : err;
+    return err;
 }
 
 /* What several keys must be together. */

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/contract/pages.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/calls.h"
@@ -321,10 +322,10 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     if (contract_is_lazy(&plain)) /* release 0.2 has none there */
         memset(plain.snapshots, 0, sizeof plain.snapshots);
     plain.apart = false; /* "apart" says so */
-    contract_print(&plain, text, sizeof text);
+    contract_print_portable(&plain, text, sizeof text);
     if (contract_for_old_mount(&plain)) {
         json_object_set_new(line, "exact_contract", json_string(text));
-        contract_print(&plain, text, sizeof text);
+        contract_print_portable(&plain, text, sizeof text);
     }
     json_object_set_new(line, "contract", json_string(text));
 }

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "core/contract/keys.h"
+#include "core/contract/pages.h"
 #include "core/contract/rules.h"
 #include "core/contract/traits.h"
 
@@ -157,6 +158,26 @@ static void page_cache_needs_leases_and_one_version(void **state)
     }
 }
 
+static void page_cache_is_a_comment_to_older_programs(void **state)
+{
+    static const char *const presets[] = {"preset = strong", "preset = fast-read",
+                                          "preset = config"};
+    char text[CONTRACT_PRINT_MAX];
+    struct contract c;
+    (void)state;
+    for (size_t i = 0; i < sizeof presets / sizeof *presets; i++) {
+        assert_true(compose(presets[i], NULL, &c) && !c.page_cache); /* a stored contract */
+        assert_true(compose(presets[i], "page-cache=on", &c) && contract_portable_since(&c) <= 2);
+        contract_print_portable(&c, text, sizeof text);
+        assert_null(strstr(text, "\npage-cache"));
+        assert_true(compose(text, NULL, &c) && c.page_cache);
+        assert_true(compose(text, "page-cache=off", &c) && !c.page_cache);
+    }
+    assert_true(compose(PAGES_LINE, "apart=yes", &c) && !c.page_cache);
+    assert_true(compose("preset = edge\n" PAGES_LINE, NULL, &c) && !c.page_cache);
+    assert_true(compose("# page-cache = on\n" PAGES_LINE "e day", NULL, &c) && !c.page_cache);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +187,7 @@ int main(void)
         cmocka_unit_test(preset_vm),
         cmocka_unit_test(chunks_are_refused_where_they_would_be_wrong),
         cmocka_unit_test(page_cache_needs_leases_and_one_version),
+        cmocka_unit_test(page_cache_is_a_comment_to_older_programs),
         cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

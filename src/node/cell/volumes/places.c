@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/volumes/trusted.h"
@@ -29,7 +30,7 @@ static bool stays(const struct cell_volume *volume)
 
 bool places_speaks(const struct contract *contract, const struct record_node *node)
 {
-    return node->wire_version >= contract_since(contract);
+    return node->wire_version >= contract_portable_since(contract);
 }
 
 static const struct record_node *node_called(const struct cell *cell, const char *name)

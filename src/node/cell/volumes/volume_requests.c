@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -373,7 +374,9 @@ static bool take_contract(struct order *order, struct contract *contract)
                "(pactfs up).");
         return false;
     }
-    order->text = allocated(strdup(text));
+    char printed[CONTRACT_PRINT_MAX]; /* which nodes of release 0.2 can read: see PAGES_LINE */
+    contract_print_portable(contract, printed, sizeof printed);
+    order->text = allocated(strdup(contract->page_cache ? printed : text));
     return true;
 }
 

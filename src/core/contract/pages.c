@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * pages.c: see pages.h.
+ */
+#include "core/contract/pages.h"
+
+#include <stdio.h>
+
+#include "core/base/assert.h"
+#include "core/contract/rules.h"
+
+size_t contract_print_portable(const struct contract *contract, char *buf, size_t size)
+{
+    struct contract plain = *contract;
+    plain.page_cache = false;
+    const size_t used = contract_print(&plain, buf, size);
+    if (!contract->page_cache)
+        return used;
+    INVARIANT(size - used > sizeof PAGES_LINE);
+    return used + (size_t)snprintf(buf + used, size - used, "%s\n", PAGES_LINE);
+}
+
+uint32_t contract_portable_since(const struct contract *contract)
+{
+    struct contract plain = *contract;
+    plain.page_cache = false;
+    return contract_since(&plain);
+}
+
+/* All programs of a machine share its pages, so they must all see the newest version of a file. */
+const char *contract_pages_obstacle(const struct contract *c)
+{
+    const struct scheme *scheme = scheme_of(c);
+    if (!scheme->column[KEY_PAGES].legal)
+        return scheme->column[KEY_PAGES].reason;
+    if (contract_has_tokens(c))
+        return "a client sees its own changes before the replicas have ordered them";
+    if (c->access == ACCESS_REMOTE && !contract_reads_alone(c))
+        return "clients have no leases (access = remote)";
+    if (c->cache == CACHE_EXPIRE)
+        return "cache = expire uses the page cache by itself";
+    if (c->share == SHARE_IMMUTABLE)
+        return "finished files of share = immutable are always cached";
+    if (c->share != SHARE_UNIX || c->apart)
+        return "an open file can keep an older version, unless share = unix and apart = no";
+    return NULL;
+}
