@@ -253,7 +253,7 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
 names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
 overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix*, *apart = no* and, for its full effect,
-Linux 6.6. The default is *off*.
+Linux 6.6. New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
 
 ## failover
 

@@ -137,7 +137,10 @@ static bool take_contract(const struct arguments *arguments, struct contract *co
         if (strcmp(arguments->given[i].option->name, "--contract") == 0)
             o->contract_words[o->contract_count++] = arguments->given[i].value;
     o->contract = o->contract_count ? contract : NULL;
-    return !o->contract || contract_option(arguments, contract) == EXIT_DONE;
+    if (o->contract && contract_option(arguments, contract) != EXIT_DONE)
+        return false;
+    contract->page_cache = false; /* the simulator has no kernel */
+    return true;
 }
 
 /* --- one run, or the first failure --- */

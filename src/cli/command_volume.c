@@ -77,11 +77,12 @@ static int contract_text(const char *word, char **text, size_t *len)
     return EXIT_DONE;
 }
 
-static int compose(const char *from, struct bytes text, const char *const *words,
+static int compose(const char *from, struct bytes text, const char *const *words, bool is_new,
                    struct contract *out)
 {
     struct contract_fault fault = {.line = 0};
-    enum err err = contract_compose_for(PRESET_STRONG, text, words, out, &fault);
+    enum err err = is_new ? contract_compose_new(PRESET_STRONG, text, words, out, &fault)
+                          : contract_compose_for(PRESET_STRONG, text, words, out, &fault);
     if (err != OK && fault.line && from)
         return complain("%s, line %u: %s", from, fault.line, fault.text);
     if (err != OK)
@@ -95,7 +96,7 @@ int volume_wished(const char *from, const char *const *words, struct contract *o
     size_t len;
     int code = contract_text(from, &text, &len);
     if (code == EXIT_DONE)
-        code = compose(from, (struct bytes){(uint8_t *)text, len}, words, out);
+        code = compose(from, (struct bytes){(uint8_t *)text, len}, words, true, out);
     free(text);
     return code;
 }
@@ -494,7 +495,7 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     if (code == EXIT_DONE)
         code = keeps_scheme(&before, arguments->words + 2);
     if (code == EXIT_DONE)
-        code = compose(NULL, bytes_from(text), arguments->words + 2, &after);
+        code = compose(NULL, bytes_from(text), arguments->words + 2, false, &after);
     if (code == EXIT_DONE && contract_change_legal(&before, &after, &fault) != OK)
         code = complain("%s", fault.text);
     if (code == EXIT_DONE && contract_traits(&before)->byzantine && option_given(arguments, "--on"))
