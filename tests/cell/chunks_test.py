@@ -76,7 +76,7 @@ class Chunks(Mounting):
         self.bad(node, 'leave', says, node=4)
 
     def test_a_living_volume(self):
-        self.cell_on_disks(4, 256)
+        self.cell_on_disks(4, 512)
         self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT)
         self.wait_for('three members', lambda: len(self.members('v')) == 3)
         primary = self.primary(self.nodes[0])
@@ -85,22 +85,22 @@ class Chunks(Mounting):
         write(path, 0, 4)
         self.assertEqual(self.copies(), [])
         self.good(other, 'volume-set', volume='v', contract=CONTRACT + 'data = chunks\n')
-        self.wait_for('df counts four disks', lambda: os.statvfs(path).f_blocks * 4096 > 280 * MIB)
-        write(path, 4, 32)
+        self.wait_for('df counts four disks', lambda: os.statvfs(path).f_blocks * 4096 > 560 * MIB)
+        write(path, 4, 36)  # migration begins at a sixteenth of a disk
         self.wait_for('a chunk', lambda: sum(map(os.path.getsize, self.copies())) > 3 * 16 * MIB)
         self.refusals(other)
         self.backup('v', f'{self.top}/backup', '--home', other.home)
         self.backup('--restore', f'{self.top}/backup', f'{self.top}/restored')
-        self.assert_holds(f'{self.top}/restored/file', 36)
+        self.assert_holds(f'{self.top}/restored/file', 40)
 
         primary.end(signal.SIGKILL)
         second = os.path.join(self.mount(other, program=EARLIER).where, 'file')
-        self.assert_holds(second, 36)
+        self.assert_holds(second, 40)
         primary.start()
         for copy in self.copies():
             os.truncate(copy, 100)
         with self.assertRaises(OSError) as raised:
-            self.assert_holds(second, 36)
+            self.assert_holds(second, 40)
         self.assertEqual(raised.exception.errno, errno.EIO)
         os.truncate(path, 0)
         self.wait_for('the space returns', lambda: not self.copies())

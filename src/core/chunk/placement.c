@@ -81,13 +81,20 @@ static uint64_t promised(const struct chunk_keeper *k, uint32_t node)
     return pages * CHUNK_FRAME;
 }
 
+/* What waits for migration has its space in the log already. */
+static uint64_t kept_for_log(const struct chunk_keeper *k)
+{
+    uint64_t pages = LOG_BACKLOGS * k->backlog_pages;
+    return pages > k->queue.backlog ? (pages - k->queue.backlog) * PAGE_BYTES : 0;
+}
+
 static uint64_t usable(const struct chunk_keeper *k, const struct chunk_peer *peer)
 {
     uint64_t taken = promised(k, peer->node);
     if (!peer->eligible || !peer->answers)
         return 0;
     if (k->options.owner->is_member(k->options.ctx, peer->node))
-        taken += LOG_BACKLOGS * k->backlog_pages * PAGE_BYTES;
+        taken += kept_for_log(k);
     return peer->available > taken ? peer->available - taken : 0;
 }
 
