@@ -99,8 +99,9 @@ class Chunks(Mounting):
         primary.start()
         for copy in self.copies():
             os.truncate(copy, 100)
+        uncached = os.path.join(self.mount(other, program=EARLIER).where, 'file')
         with self.assertRaises(OSError) as raised:
-            self.assert_holds(second, 40)
+            self.assert_holds(uncached, 40)
         self.assertEqual(raised.exception.errno, errno.EIO)
         os.truncate(path, 0)
         self.wait_for('the space returns', lambda: not self.copies())
