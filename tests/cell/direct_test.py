@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""O_DIRECT writes to one file are in flight together, as a virtual machine's are."""
+"""O_DIRECT writes to one file are in flight together, as a virtual machine's are; so are O_DSYNC writes, which then share a sync."""
 import mmap
 import os
 import platform
@@ -23,6 +23,8 @@ def write_block(file, number):
 
 @cell.unittest.skipIf(KERNEL < (6, 6), 'needs Linux 6.6')
 class Direct(Mounting):
+    flags = os.O_DIRECT
+
     def test_writes_overlap(self):
         """While the node stands still, the mount receives them all."""
         node = self.first()
@@ -31,7 +33,7 @@ class Direct(Mounting):
         image = os.path.join(mount.where, 'image')
         with open(image, 'wb') as file:
             file.truncate(WRITES * BLOCK)
-        file = os.open(image, os.O_RDWR | os.O_DIRECT)
+        file = os.open(image, os.O_RDWR | self.flags)
         self.addCleanup(os.close, file)
         write_block(file, 0)
         before = mount.status()['bytes_written']
@@ -45,6 +47,10 @@ class Direct(Mounting):
             self.assertEqual(list(done), [BLOCK] * WRITES)
         with open(os.path.join(self.mount(node).where, 'image'), 'rb') as other:
             self.assertEqual(other.read(), b''.join(bytes([number]) * BLOCK for number in range(WRITES)))
+
+
+class Synchronous(Direct):
+    flags = os.O_DSYNC
 
 
 if __name__ == '__main__':

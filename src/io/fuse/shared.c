@@ -90,11 +90,12 @@ void shared_opened(struct mount *mount, struct fuse_file_info *fi)
 }
 
 /* Linux serialises the writes to a file unless it is told otherwise, for which libfuse 3.14 has no
- * field. Only O_DIRECT asks for that, as on ext4: other writes stay atomic on their machine. The
- * kernel still serialises appends and writes that extend the file. */
+ * field. O_DIRECT asks for that, as on ext4, and so does O_DSYNC, whose writers then share a sync.
+ * Other writes stay atomic on their machine, however long. The kernel still serialises appends,
+ * writes that extend the file, and fsync. */
 static int reply_opened(fuse_req_t req, const struct fuse_file_info *fi)
 {
-    if (!fi->direct_io || !(fi->flags & O_DIRECT))
+    if (!fi->direct_io || !(fi->flags & (O_DIRECT | O_DSYNC)))
         return fuse_reply_open(req, fi);
     const struct fuse_open_out out = {.fh = fi->fh,
                                       .open_flags = FOPEN_DIRECT_IO | FOPEN_PARALLEL_DIRECT_WRITES |
