@@ -4,8 +4,10 @@
 
 What was answered while {1,2} were there, then {1,W}, then {2,W}, is there in the end; no call gets an error, and nothing needs a person.
 """
+import fcntl
 import glob
 import os
+import pathlib
 import signal
 import subprocess
 import threading
@@ -15,6 +17,7 @@ import mount_test
 
 PACTFS = os.environ['PACTFS']
 CONTRACT = 'preset = mirror\nwitness = c\nfailover = 500ms\n'
+MOVE = 'a=$(cat "$1") && b=$(cat "$2") && echo $((a - 1)) > "$1" && echo $((b + 1)) > "$2"'
 
 
 class Quorum(mount_test.Mounting):
@@ -124,6 +127,78 @@ class Quorum(mount_test.Mounting):
         self.assertEqual(subprocess.run(['grep', '-rqa', self.written[150], home], check=False).returncode, 1)
         self.bad(self.nodes[0], 'volume-move', ['witness'], volume='v', to=self.nodes[2].number)
         self.assertEqual(self.good(self.nodes[0], 'scrub', volume='v')['witnesses'], [self.nodes[2].number])
+
+
+class Sessions(mount_test.Mounting):
+    """Caches, locks, transactions and write-back on two mounts. With PACTFS_RELEASED, the second runs that program."""
+
+    def setUp(self):
+        super().setUp()
+        self.cell_of(4)  # the mounts are on the fourth, which has no replica
+
+    def create(self, name, keys=''):
+        """Returns the volume's two mounts."""
+        self.good(self.nodes[0], 'volume-create', name=name, contract=f'preset = mirror\nwitness = c\nfailover = 1s\n{keys}',
+                  replicas=[node.number for node in self.nodes[:3]])
+        self.wait_whole(name)
+        return self.mount(self.nodes[3], name), self.mount(self.nodes[3], name, program=os.environ.get('PACTFS_RELEASED', PACTFS))
+
+    def wait_whole(self, name):
+        """Returns the node of each part."""
+        def whole():
+            shown = self.good(self.nodes[3], 'volume-show', volume=name)
+            parts = {row['part']: row['name'] for row in shown['replicas']}
+            level = all(row.get('last') == shown.get('last') for row in shown['replicas'] if row['part'] != 'primary')
+            return shown.get('writes') and level and set(parts) == {'primary', 'backup', 'witness'} and parts
+        found = []
+        self.wait_for(f'all replicas of {name} are there', lambda: found.append(whole()) or found[-1])
+        return {part: next(node for node in self.nodes if node.name == holder) for part, holder in found[-1].items()}
+
+    def test_caches_and_locks_outlive_each_replica(self):
+        first, second = self.create('v')
+        ours, theirs = pathlib.Path(first.where, 'file'), pathlib.Path(second.where, 'file')
+        ours.write_text('')
+        holder = self.enterContext(open(ours, 'rb'))
+        fcntl.flock(holder, fcntl.LOCK_EX)
+        for size, part in enumerate(('primary', 'witness', 'backup', 'primary'), 1):
+            victim = self.wait_whole('v')[part]
+            before = second.status()['requests']
+            for _ in range(200):
+                self.assertEqual(theirs.stat().st_size, size - 1)
+            self.assertLess(second.status()['requests'] - before, 100, 'the mount does not cache')
+            victim.end(signal.SIGKILL)
+            ours.write_text('x' * size)
+            self.assertEqual(theirs.stat().st_size, size)
+            with open(theirs, 'rb') as rival, self.assertRaises(BlockingIOError):
+                fcntl.flock(rival, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            victim.start()
+        fcntl.flock(holder, fcntl.LOCK_UN)
+        with open(theirs, 'rb') as rival:
+            fcntl.flock(rival, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+    def test_transactions_and_write_back(self):
+        through, back = self.create('through'), self.create('back', 'cache = write-back\n')
+        places = [through[0].where, back[0].where]
+        accounts = [os.path.join(place, 'account') for place in places]
+
+        def transfer(script):
+            done = subprocess.run([PACTFS, 'txn', '--retry', '20', *places, '--', 'sh', '-c', script, 'sh', *accounts], cwd='/',
+                                  timeout=cell.PATIENCE_S, capture_output=True, text=True, check=False)
+            return done.returncode, [int(pathlib.Path(mounts[1].where, 'account').read_text()) for mounts in (through, back)]
+
+        for account in accounts:
+            pathlib.Path(account).write_text('100')
+        self.assertEqual(transfer(MOVE), (0, [99, 101]))
+        self.assertEqual(transfer(MOVE + '; exit 3'), (3, [99, 101]))
+        # The primary dies with changes that the mount has answered, and that nobody has synced.
+        primary = self.wait_whole('back')['primary']
+        for number in range(200):
+            pathlib.Path(back[0].where, str(number)).write_text(str(number))
+            if number == 100:
+                primary.end(signal.SIGKILL)
+        for number in range(200):
+            self.assertEqual(pathlib.Path(back[1].where, str(number)).read_text(), str(number))
+        self.assertEqual(transfer(MOVE), (0, [98, 102]))
 
 
 if __name__ == '__main__':
