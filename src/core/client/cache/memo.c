@@ -21,6 +21,7 @@
  *        since, and none of its changes wrote an inode that the answer is about. The primary says
  *        behind which record each of them was made (primary_backup/active/aftermath.c).
  *   ME5  What an answer says of an inode's attributes is also the answer to a question for these.
+ *   ME6  An entry of a listing with attributes is also the answer to a lookup of its name.
  *
  * Where programs say when they want to see what others did (options.sync), acquired.c has the law.
  */
@@ -32,6 +33,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/remote_private.h"
+#include "core/fs/dir.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
@@ -255,6 +257,29 @@ static void remember_attributes(struct remote *remote, const struct slot *slot,
         remember(remote, &look, &of, state, slot->first_ns);
 }
 
+/* ME6. The right to list a directory is not the right to search it, so the kernel must judge. */
+static void remember_entries(struct remote *remote, const struct slot *slot,
+                             const struct message *answer)
+{
+    const struct fs_op *op = &slot->asked.request->op;
+    INVARIANT(op->code == FS_READDIR);
+    if (!(op->flags & FS_READDIR_PLUS) || !op->cred.checked || op->cred.walks ||
+        op->ino >= FS_VERSIONS_INO)
+        return;
+    for (uint32_t i = 0; i < answer->result.entry_count; i++) {
+        const struct fs_entry *entry = &answer->result.entries[i];
+        const struct fs_op look = {
+            .code = FS_LOOKUP, .ino = op->ino, .name = entry->name, .cred = op->cred};
+        const struct message of = {
+            .kind = answer->kind, .stamp = answer->stamp, .result.attr = entry->attr};
+        if (name_is_dot(entry->name) || name_is_up(entry->name) || !entry->attr.nlink ||
+            !may_be_kept(remote, &look))
+            continue;
+        remember(remote, &look, &of, answer->before, slot->first_ns);
+        remember_attributes(remote, slot, answer, &entry->attr, answer->before);
+    }
+}
+
 /* Changes of others may be between it and what was known. */
 static void learn(struct remote *remote, struct stamp state, uint64_t asked_ns)
 {
@@ -306,6 +331,8 @@ void memo_keep(struct remote *remote, const struct slot *slot, const struct mess
     remember(remote, op, answer, answer->before, slot->first_ns);
     if (op->code == FS_LOOKUP && !remote->options.tokens)
         remember_attributes(remote, slot, answer, &answer->result.attr, answer->before);
+    if (op->code == FS_READDIR && !remote->options.tokens)
+        remember_entries(remote, slot, answer);
     if (newest)
         promises_give(remote, slot->asked.request);
 }
