@@ -159,7 +159,9 @@ static bool is_stored(void *ctx, const struct ws_found *object)
 {
     const struct cached *cached = ctx;
     const struct object_version *here = &object->version;
-    bool back = cached->agent->cluster->contract.cache == CACHE_WRITE_BACK;
+    const struct cluster *cluster = cached->agent->cluster;
+    /* Replicas that answer alone have stamps of their own. */
+    bool back = cluster->contract.cache == CACHE_WRITE_BACK || cluster_is_lazy(cluster);
     struct object_version there;
     char key[64];
     enum err err = blocks_get(cached->store, object->key, STAMP_MAX, &there);

@@ -94,6 +94,7 @@ static void empty(struct cache *cache, struct cached *inode)
     inode->header_len = 0;
     inode->range_count = 0;
     inode->ours = false;
+    inode->token = STAMP_ZERO;
     cache->bytes -= inode->bytes - sizeof *inode;
     inode->bytes = sizeof *inode;
 }
@@ -176,6 +177,21 @@ bool cache_in_doubt(const struct cache *cache, uint64_t ino)
 {
     const struct cached *inode = find(cache, ino);
     return inode && inode->doubts > 0;
+}
+
+/* --- tokens of open files --- */
+
+struct stamp cache_token(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode ? inode->token : STAMP_ZERO;
+}
+
+void cache_set_token(struct cache *cache, uint64_t ino, struct stamp token)
+{
+    struct cached *inode = find(cache, ino);
+    if (inode && inode->inode)
+        inode->token = token;
 }
 
 /* --- taking --- */

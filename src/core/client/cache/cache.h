@@ -68,6 +68,7 @@ struct cached {
     bool ours;      /* nobody else has a lease on it */
     uint8_t *header;
     uint32_t header_len;
+    struct stamp token; /* of its open files, or ZERO: grantor.c, GR5 */
     size_t bytes;
 };
 
@@ -100,6 +101,10 @@ void cache_clear(struct cache *cache, uint64_t now);
 void cache_doubt(struct cache *cache, uint64_t ino);
 void cache_trust(struct cache *cache, uint64_t ino); /* takes one doubt back */
 bool cache_in_doubt(const struct cache *cache, uint64_t ino);
+
+/* A token is dropped with its inode's objects. ZERO: none is known. */
+struct stamp cache_token(const struct cache *cache, uint64_t ino);
+void cache_set_token(struct cache *cache, uint64_t ino, struct stamp token);
 
 /* --- changes that are answered here: write_back.c --- */
 

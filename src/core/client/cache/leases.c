@@ -64,6 +64,12 @@ enum err leases_apply(struct leases *leases, struct workspace *ws, const struct 
     return err;
 }
 
+bool leases_cannot_tell(const struct remote *remote, enum err err)
+{
+    return err == ERR_NEED || err == ERR_CORRUPT ||
+           (err == ERR_STALE && remote->options.lazy); /* grantor.c, GR4 */
+}
+
 /* Has nobody else a lease on what was found, and on where? */
 static bool found_alone(const struct cache *cache, const struct fs_op *op,
                         const struct fs_result *result)
@@ -87,7 +93,9 @@ bool leases_answer(struct remote *remote, struct request *request)
     struct leases *leases = &remote->leases;
     struct fs_op op = request->op;
     bool change = may_change_nothing(remote, &op);
-    if (!leases->until || (!change && !may_be_cached(&op)) || leases->unsure || leases->stray_count)
+    bool ends = grantor_may_end(remote, &op);
+    if (!leases->until || (!change && !ends && !may_be_cached(&op)) || leases->unsure ||
+        leases->stray_count || !grantor_may_read(remote, &op))
         return false;
     uint64_t now = remote_now(remote);
     if (!is_promised(leases, now))
@@ -95,11 +103,13 @@ bool leases_answer(struct remote *remote, struct request *request)
     if (change && op.now == 0)
         op.now = write_back_time(remote);
     enum err err = leases_apply(leases, &request->ws, &op, &request->result);
-    if (err == ERR_NEED || err == ERR_CORRUPT || ws_write_set(&request->ws).count > 0) {
+    if (leases_cannot_tell(remote, err) || ws_write_set(&request->ws).count > 0 ||
+        (ends && request->result.length)) {
         ws_reset(&request->ws);
         return false;
     }
     request->err = err;
+    grantor_answered(remote, request, 0);
     request->keep_ns = now < leases->until ? leases->until - now : 0;
     request->alone = err == OK && found_alone(&leases->cache, &op, &request->result);
     leases->used_ns = now;
@@ -219,8 +229,8 @@ static void take_epoch(struct remote *remote, uint64_t epoch)
 {
     struct leases *leases = &remote->leases;
     INVARIANT(epoch > leases->epoch);
-    if (!MUTANT(epoch_ignored))
-        cache_clear(&leases->cache, 0);
+    if (!MUTANT(epoch_ignored)) /* a grantor may be the same again, with the same epoch */
+        cache_clear(&leases->cache, remote->options.lazy ? remote->order : 0);
     leases->epoch = epoch;
     leases->until = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
@@ -237,7 +247,7 @@ void leases_promised(struct remote *remote, const struct message_lease *lease, u
         return;
     if (lease->epoch > leases->epoch)
         take_epoch(remote, lease->epoch);
-    if (lease->left_ns && sent_ns + lease->left_ns > leases->until)
+    if (lease->left_ns && grantor_may_promise(remote) && sent_ns + lease->left_ns > leases->until)
         leases->until = sent_ns + lease->left_ns;
 }
 
@@ -309,6 +319,7 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     for (uint32_t i = 0; i < message->ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->ino_count == 0;
+    grantor_supplied(remote, slot, all);
     leases->used_ns = now;
     struct request *request = slot->asked.request;
     if (all && now < leases->until && (message->err == OK || slot->read)) {
@@ -335,7 +346,7 @@ void leases_astray(struct remote *remote, struct slot *slot)
 /* The primary has taken a later request of the slot: it refuses earlier ones. */
 void leases_found(struct remote *remote, struct slot *slot)
 {
-    if (!slot->astray)
+    if (!slot->astray || (remote->options.stateless && slot->read)) /* reads leave no serial */
         return;
     INVARIANT(remote->leases.stray_count > 0);
     slot->astray = false;
@@ -422,6 +433,10 @@ static struct recall *recall_begin(struct remote *remote, uint32_t from,
 void leases_recall(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct leases *leases = &remote->leases;
+    if (!grantor_speaks(remote, from, message)) {
+        grantor_dismiss(remote, from, message);
+        return;
+    }
     if (!remote->options.caches || !remote->session || message->session != remote->session ||
         message->ino_count == 0 || message->lease.epoch < leases->epoch)
         return;

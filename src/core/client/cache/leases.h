@@ -7,6 +7,7 @@
 #define PACTFS_AGENT_LEASES_H
 
 #include "core/client/cache/cache.h"
+#include "core/client/cache/grantor.h"
 #include "core/client/session/remote.h"
 #include "core/fs/fs.h"
 #include "core/wire/message.h"
@@ -31,6 +32,7 @@ struct leases {
     struct cache cache;
     struct fs_volume volume;
     struct workspace ws; /* for questions of our own */
+    struct grantor grantor;
     uint64_t epoch;
     uint64_t until;    /* when the promise ends */
     uint64_t asked_ns; /* for its renewal, last */
@@ -96,6 +98,9 @@ void leases_followed(struct remote *remote);
 enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
                       struct fs_result *result);
 
+/* Must the replica be asked, when that has returned `err`? */
+bool leases_cannot_tell(const struct remote *remote, enum err err);
+
 /* --- write_back.c --- */
 
 /* True: the change has been answered, and is asked for. */
@@ -109,6 +114,9 @@ void write_back_hurry(struct remote *remote);
 bool write_back_holds(struct remote *remote, struct slot *slot);
 void write_back_send(struct remote *remote); /* those that were held */
 void write_back_begin(struct remote *remote, const struct message_behind *numbers);
+/* Where replicas give numbers in small lanes: is another needed? / Takes it, if so. */
+bool write_back_lacks_numbers(const struct remote *remote);
+void write_back_take_numbers(struct remote *remote, const struct message_behind *numbers);
 void write_back_free(struct remote *remote);
 /* All that is under way is about to end without an answer: an heir takes what was answered. */
 void write_back_lose(struct remote *remote);

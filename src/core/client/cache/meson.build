@@ -2,6 +2,7 @@ core_sources += files(
   'acquired.c',
   'cache.c',
   'leased_reads.c',
+  'grantor.c',
   'leases.c',
   'memo.c',
   'postponed.c',

@@ -45,6 +45,7 @@
 #define LOCK_NS    UINT64_C(50000000)
 #define JOINED_MAX (128u << 10)
 #define HEIR_STEP  4u
+#define FEW_LEFT   (UINT64_C(4096) * HEIR_STEP) /* numbers */
 
 /* A change that was answered: asked for on our own account. */
 struct owed {
@@ -289,7 +290,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
     uint64_t now = remote_now(remote);
     if (!back->able || now >= leases->until || leases->unsure || leases->stray_count ||
         !may_be_answered(back, &op) || !has_room(remote, &op) || !heir_is_ready(back, &op) ||
-        !promises_end_now(remote))
+        !grantor_may_change(remote, &op) || !promises_end_now(remote))
         return false;
     if (op.now == 0)
         op.now = write_back_time(remote);
@@ -299,7 +300,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
         ws_each_object(&request->ws, true, check_written, &check);
     if (err == OK && check.good && remote->space.limits)
         ws_each_object(&request->ws, true, check_limits, &check);
-    if (err == ERR_NEED || err == ERR_CORRUPT || !check.good || request->result.again) {
+    if (leases_cannot_tell(remote, err) || !check.good || request->result.again) {
         ws_reset(&request->ws);
         return false;
     }
@@ -307,7 +308,8 @@ bool write_back_answer(struct remote *remote, struct request *request)
     leases->used_ns = now;
     leases->answered++;
     if (err == OK && check.count > 0) {
-        numbers->next += !check.made ? 0 : back->heir.ready ? HEIR_STEP : 1;
+        bool merges = back->heir.ready || remote->options.lazy; /* a merge takes numbers between */
+        numbers->next += !check.made ? 0 : merges ? HEIR_STEP : 1;
         request->op.now = op.now;
         struct owed *last = last_held(remote, &op);
         leased_read_note_change(remote, &op);
@@ -318,6 +320,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
             ask_for(remote, &op, &check);
         request->keep_ns = leases->until - now;
     }
+    grantor_answered(remote, request, check.made);
     leases_wake(remote);
     return true;
 }
@@ -366,8 +369,8 @@ void write_back_hurry(struct remote *remote)
 {
     struct write_back *back = &remote->write_back;
     write_back_send(remote);
-    if (!back->count || back->hurried == back->last)
-        return;
+    if (!back->count || back->hurried == back->last || remote->options.lazy)
+        return; /* a replica that answers alone syncs at once anyway */
     back->hurried = back->last;
     struct message sync = remote_message(remote, MESSAGE_SYNC);
     sync.session = remote->session;
@@ -520,6 +523,19 @@ void write_back_begin(struct remote *remote, const struct message_behind *number
     struct write_back *back = &remote->write_back;
     back->able = remote->options.behind && numbers->to > numbers->from;
     back->given = (struct inode_numbers){numbers->from, numbers->to};
+}
+
+bool write_back_lacks_numbers(const struct remote *remote)
+{
+    const struct write_back *back = &remote->write_back;
+    return back->able && remote->options.lazy && back->given.next + FEW_LEFT > back->given.to;
+}
+
+void write_back_take_numbers(struct remote *remote, const struct message_behind *numbers)
+{
+    struct inode_numbers *given = &remote->write_back.given;
+    if (write_back_lacks_numbers(remote) && numbers->to > numbers->from && numbers->to != given->to)
+        *given = (struct inode_numbers){numbers->from, numbers->to};
 }
 
 void write_back_free(struct remote *remote)

@@ -12,11 +12,13 @@
  *        that replica also has all that the client has seen. So the client always has a replica to
  *        ask, and a wait that is under way or has failed delays no other request.
  *   CT3  A waiter takes no slot, and ends within a quarter of `failover`. The kernel locks the
- *        inode during setxattr(2), so callers that want to wait longer ask again.
+ *        inode during setxattr(2), so callers that want to wait longer ask again. One that has
+ *        found its changes at another replica also waits out the leases (GR3 of grantor.c).
  *   CT4  The client changes its replica for a token only in the second half of a wait, while no
  *        request is under way and no program holds a lock, which the other replica would not know.
  *   CT5  The client never forgets a token that it has awaited. If no reachable replica has its
  *        changes, requests wait as for an unreachable volume.
+ *   CT6  A token is told when the changes that were answered before have been written back.
  */
 #include "core/client/routing/causal_wait.h"
 
@@ -37,6 +39,7 @@ struct causal_waiter {
     struct arena arena;
     struct causal_token token;
     uint64_t serial, began_ns, due_ns;
+    bool found; /* the client has seen its changes */
 };
 
 static uint64_t wait_ns(const struct remote *remote)
@@ -112,6 +115,8 @@ static void probe(struct remote *remote, struct causal_waiter *waiter, uint64_t 
     struct message message = remote_message(remote, MESSAGE_REQUEST);
     message.session = remote->session;
     message.slot = PROBE_SLOT;
+    message.caches = remote->options.caches; /* the reply shows a restart by its epoch */
+    message.behind.able = remote->write_back.able;
     message.serial = waiter->serial;
     message.body = (struct bytes){body, sizeof body - cursor_left(&cursor)};
     message.op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
@@ -155,6 +160,7 @@ static void adopt(struct remote *remote, const struct causal_waiter *waiter, uin
     if (!cursor.bad && past_covers(&has, &waiter->token.past) &&
         past_covers(&has, &remote->sight->past)) {
         seen_add(remote->sight, clock);
+        grantor_bypassed(remote, from);
         if (moves)
             route_near_move(remote, from);
     }
@@ -170,7 +176,8 @@ void causal_wait_reply(struct remote *remote, uint32_t from, const struct messag
         !reply->body.len)
         return;
     adopt(remote, *link, from, reply->body);
-    if (past_covers(&remote->sight->past, &(*link)->token.past))
+    (*link)->found = past_covers(&remote->sight->past, &(*link)->token.past);
+    if ((*link)->found && !grantor_lags(remote))
         finish(remote, link, OK);
 }
 
@@ -179,9 +186,12 @@ void causal_wait_tick(struct remote *remote, uint64_t now)
     struct causal_waiter **link = &remote->route.causal_waits.first;
     while (*link) {
         struct causal_waiter *waiter = *link;
-        if (remote->given_up != OK || now >= waiter->began_ns + wait_ns(remote)) { /* CT3 */
+        bool lags = waiter->found && grantor_lags(remote);
+        if (remote->given_up != OK ||
+            (!lags && (waiter->found || now >= waiter->began_ns + wait_ns(remote)))) { /* CT3 */
             /* Not AGAIN, which Linux reports from setxattr(2) as EOPNOTSUPP. */
-            finish(remote, link, remote->given_up != OK ? remote->given_up : ERR_TIMEOUT);
+            enum err err = waiter->found ? OK : ERR_TIMEOUT;
+            finish(remote, link, remote->given_up != OK ? remote->given_up : err);
             link = &remote->route.causal_waits.first;
             continue;
         }
@@ -213,6 +223,31 @@ static void tell_token(const struct remote *remote, struct request *request)
     arena_free(&arena);
 }
 
+/* CT6. The next fsync reports a lost change, too. */
+static void tell_synced(struct remote *remote, struct request *request)
+{
+    if (request->err == OK)
+        tell_token(remote, request);
+    else if (!remote->given_up)
+        remote->write_back.err = request->err;
+}
+
+static void synced(struct request *request)
+{
+    tell_synced(request_pop(request), request);
+    request->done(request);
+}
+
+static bool tell_when_synced(struct remote *remote, struct request *request)
+{
+    INVARIANT(!remote->options.synced); /* else the sync would replace the operation */
+    request_push(request, remote, synced);
+    if (!syncs_begin(&remote->executor, request))
+        return false;
+    tell_synced(request_pop(request), request);
+    return true;
+}
+
 /* AGAIN: the replicas must be asked. */
 static enum err read_token(const struct remote *remote, struct causal_waiter *waiter)
 {
@@ -228,7 +263,8 @@ static enum err read_token(const struct remote *remote, struct causal_waiter *wa
         return ERR_INVAL;
     if (waiter->token.volume != causal_token_volume(remote->options.volume))
         return ERR_XDEV;
-    if (waiter->token.past.floor <= seen->floor && past_covers(seen, &waiter->token.past))
+    if (waiter->token.past.floor <= seen->floor && past_covers(seen, &waiter->token.past) &&
+        !grantor_lags(remote))
         return OK;
     return remote->route.causal_waits.count < WAITERS_MAX ? ERR_AGAIN : ERR_BUSY;
 }
@@ -242,6 +278,8 @@ bool causal_wait_execute(struct remote *remote, struct request *request)
     }
     causal_wait_restore(remote);
     if (request->op.code == FS_GETXATTR && names_token(&request->op)) {
+        if (remote_owes(remote))
+            return tell_when_synced(remote, request);
         tell_token(remote, request);
         return true;
     }

@@ -186,7 +186,7 @@ void delegation_request(struct remote *remote, struct fs_op *op, bool alone, uin
         give_back_all(remote);
     else if (file && file->state == DELEGATION_HELD)
         give_back(remote, file); /* DC2 */
-    if (!remote->options.caches)
+    if (!remote->options.caches || remote->options.stateless)
         return;
     op->offset2 = ++remote->locks.delegations.number;
     if (crowded || op->lock.type == LOCK_NONE || !is_delegable(remote, op))

@@ -80,6 +80,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
 {
     if (remote->postponed)
         postponed_go_on(remote);
+    grantor_hear(remote, from, message);
     if (remote->route.ops->speaks(remote, from)) {
         remote->route.heard_ns = remote_now(remote);
         if (message->kind == MESSAGE_OPENED || message->kind == MESSAGE_RENEWED ||
@@ -188,7 +189,7 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
 {
     uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
     INVARIANT(slot_count <= REMOTE_SLOTS_MAX && options->node_count > 0);
-    INVARIANT(!options->caches || !options->stateless);
+    INVARIANT(!options->caches || !options->stateless || options->lazy);
     INVARIANT(!options->tokens || (options->behind && options->read_one));
     INVARIANT(!options->lazy || options->stateless);
     struct remote *remote = calloc(1, sizeof *remote);

@@ -64,6 +64,8 @@ void session_use(struct remote *remote, uint64_t now)
     renew.behind = (struct message_behind){.able = remote->write_back.able,
                                            .sequence = remote->write_back.last,
                                            .first = slots_first_unmade(remote)};
+    if (remote->options.lazy && !write_back_lacks_numbers(remote))
+        renew.behind.to = remote->write_back.given.to;
     renew.visit.fence = agent_locks_fence(remote);
     remote->renewed_ns = now;
     remote->route.ops->ask(remote, &renew);
@@ -133,7 +135,8 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     if (message->space.total)
         remote->space = message->space;
     agent_locks_renewed(remote, message);
-    if (message->err == OK && message->serial <= now)
+    write_back_take_numbers(remote, &message->behind);
+    if (message->err == OK && message->serial <= now && grantor_speaks(remote, from, message))
         leases_promised(remote, &message->lease, message->serial);
     if (message->err == ERR_SESSION)
         session_lost(remote);
@@ -170,8 +173,9 @@ void session_close(struct remote *remote)
 {
     struct message close = remote_message(remote, MESSAGE_CLOSE);
     close.session = remote->session;
+    uint32_t grantor = remote->leases.grantor.node;
     if (remote->session)
-        remote_say(remote, locate_primary(remote), &close);
+        remote_say(remote, grantor ? grantor : locate_primary(remote), &close);
 }
 
 /* Whoever holds locks, or is in the middle of a commit, and is silent is soon taken for dead. */

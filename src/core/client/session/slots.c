@@ -111,7 +111,7 @@ static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
         return;
     tokens_choose(remote, slot);
     uint32_t to = remote->route.ops->whom(remote, slot);
-    if (to != 0)
+    if (to != 0 && grantor_may_ask(remote, to))
         send_to(remote, slot, to, now);
 }
 
@@ -450,7 +450,7 @@ static bool is_in_doubt(const struct remote *remote, const struct slot *slot,
 void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
                     const struct message *message)
 {
-    if (!remote->route.ops->counts(remote, slot, message))
+    if (!remote->route.ops->counts(remote, slot, message) || !grantor_speaks(remote, from, message))
         return;
     if (not_now(message->err)) {
         put_off(remote, slot, from);

@@ -113,7 +113,7 @@ void client_leases_asked(struct clients *c)
 
 void client_leases_returned(struct clients *c, uint32_t from, const struct message *m)
 {
-    struct session *session = session_find(c, m->session);
+    struct session *session = lessee_find(c, m->session);
     if (!leads(c) || !session || m->lease.epoch != session->epoch)
         return;
     session_heard(c, session, from, m);
@@ -169,10 +169,17 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
            !write_back_is_stuck(c, session, grant->since);
 }
 
+/* lessees.c, LE6 */
+static bool is_unforeseen(const struct call *call, const struct session *session)
+{
+    return call->irregular || (call->clients->lessees.soft && call->moves < session->moves);
+}
+
 /* What a transaction changes, the kernel of its session's other mounts does not know. */
 static bool is_own(const struct call *call, const struct grant *grant)
 {
-    return grant->session->id == call->session && !call->transaction;
+    return grant->session->id == call->session && !call->transaction &&
+           (call->sequence || !call->change || !is_unforeseen(call, grant->session));
 }
 
 static bool write_of(void *ctx, const struct ws_found *object)
@@ -186,8 +193,12 @@ static bool write_of(void *ctx, const struct ws_found *object)
     struct granted *inode = grants_find(&c->leases.grants, ino);
     bool waits = false;
     for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
-        if (is_own(w->call, grant))
+        if (is_own(w->call, grant)) {
+            /* It cannot return the lease before this change is made. */
+            if (w->call->sequence && w->call->irregular && !grant->number)
+                ask_back(c, grant);
             continue;
+        }
         if (w->asks && !grant->number)
             ask_back(c, grant);
         bool lasts = may_answer_from(c, grant);
@@ -247,6 +258,20 @@ void client_leases_ask_ahead(struct clients *c, const struct session *session, u
             ask_back(c, grant);
 }
 
+bool client_leases_recall(struct clients *c, uint64_t ino)
+{
+    const struct granted *inode = grants_find(&c->leases.grants, ino);
+    bool waits = false;
+    for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
+        if (!grant->number)
+            ask_back(c, grant);
+        bool lasts = may_answer_from(c, grant);
+        grant->session->passed_over |= !lasts;
+        waits |= lasts;
+    }
+    return waits;
+}
+
 bool client_leases_delay_read(struct call *call)
 {
     struct clients *c = call->clients;
@@ -258,9 +283,8 @@ bool client_leases_delay_read(struct call *call)
 }
 
 /* write_back.c, J6: the exclusive leases of a session. */
-static void gather_from(struct writing *w, struct session *session)
+static void gather_from(struct clients *c, struct writing *w, struct session *session)
 {
-    struct clients *c = w->call->clients;
     struct grant *grant = session->held_grants.oldest, *newer;
     for (uint32_t asked = 0; grant && asked < RECALL_MAX; grant = newer) {
         newer = grant->newer;
@@ -272,7 +296,8 @@ static void gather_from(struct writing *w, struct session *session)
     for (grant = session->recalled_grants.oldest; grant; grant = grant->newer) {
         if (!grant->exclusive)
             continue;
-        bool own = session->id == w->call->session, lasts = own || may_answer_from(c, grant);
+        bool own = w->call && session->id == w->call->session;
+        bool lasts = own || may_answer_from(c, grant);
         w->waits |= lasts;
         session->passed_over |= !lasts;
         if (!lasts && session->write_back.ahead)
@@ -280,20 +305,29 @@ static void gather_from(struct writing *w, struct session *session)
     }
 }
 
-bool client_leases_gather(struct call *call)
+static bool gather(struct clients *c, struct call *call)
 {
-    struct clients *c = call->clients;
     struct writing w = {.call = call};
     struct session *session;
     if (c->leases.grants.exclusive)
-        RB_FOREACH(session, sessions, &c->sessions)
-    gather_from(&w, session);
+        RB_FOREACH(session, sessions, lessees_of(c))
+    gather_from(c, &w, session);
     client_leases_asked(c);
     if (w.lost) {
         (void)write_back_end(c, w.lost);
         return true; /* there may be others: it is tried again */
     }
     return w.waits;
+}
+
+bool client_leases_gather(struct call *call)
+{
+    return gather(call->clients, call);
+}
+
+bool client_leases_gather_all(struct clients *c)
+{
+    return gather(c, NULL);
 }
 
 /* H3. What was answered under exclusive leases nobody else can have been promised. */
@@ -418,7 +452,7 @@ void client_leases_tick(struct clients *c)
     bool crowded = c->leases.crowded;
     c->leases.crowded = false;
     if (c->leases.grants.recalled || c->leases.grants.count >= c->leases.most)
-        RB_FOREACH(session, sessions, &c->sessions)
+        RB_FOREACH(session, sessions, lessees_of(c))
         {
             if (session->recalled_grants.oldest && now >= session->remind_at) {
                 session->reminded++;

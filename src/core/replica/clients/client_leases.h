@@ -51,6 +51,10 @@ void client_leases_asked(struct clients *c);
 
 /* Asks all sessions for their exclusive leases: true while some stand. */
 bool client_leases_gather(struct call *call);
+bool client_leases_gather_all(struct clients *c); /* the same, for no call */
+/* Everybody is asked for its lease on the inode; client_leases_asked follows. True while one may
+ * still answer from it. */
+bool client_leases_recall(struct clients *c, uint64_t ino);
 /* lease_supply.c: when the answer is fixed (H6): what its sender may keep. */
 void client_leases_supply(struct call *call, struct session *session);
 /* lease_ahead.c: after the call's change: inodes that its session is likely to change next, of

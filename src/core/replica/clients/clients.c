@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
 
 /* --- making and ending --- */
@@ -51,6 +52,7 @@ struct clients *clients_new(const struct clients_options *options)
     c->served = manager->served;
     c->served_ctx = manager->ctx;
     RB_INIT(&c->sessions);
+    c->lessees.soft = contract_traits(&c->contract)->independent;
     c->answers.most = manager->answers ? manager->answers : ANSWERS_MAX;
     c->leases.most = manager->leases ? manager->leases : GRANTS_MAX;
     answers_free(c);
@@ -63,6 +65,7 @@ struct clients *clients_new(const struct clients_options *options)
 static void forget_all(struct clients *c)
 {
     session_forget_all(c);
+    lessees_forget_all(c);
     snapshot_reads_end(c, 0);
     clients_let_go(c);
     INVARIANT(!c->away_count && !c->leases.due && !c->leases.grants.count); /* J4, H1 */
@@ -105,6 +108,7 @@ enum err clients_found(struct clients *c)
 
 void clients_reign(struct clients *c)
 {
+    lessees_forget_all(c);
     c->server->load(c);
     locks_begin(c);
 }
@@ -133,6 +137,7 @@ void clients_tick(struct clients *c)
     schedule_tick(c);
     prepared_tick(c);
     deadlock_tick(c);
+    lessees_tick(c);
     client_leases_tick(c);
     c->server->tick(c);
     orphans_tick(c);
@@ -177,6 +182,7 @@ static void closes(struct clients *c, uint32_t from, const struct message *m)
 {
     (void)from;
     session_end(c, m->session);
+    lessees_close(c, m->session);
 }
 
 static void (*const handlers[])(struct clients *c, uint32_t from, const struct message *m) = {

@@ -37,7 +37,7 @@ static bool may_grant(struct clients *c, const struct granted *inode, struct ses
         return false;
     if (leases->resting[place].ino == inode->ino && now_ns(c) < leases->resting[place].until)
         return false;
-    return !session->crowded && !leases->crowded;
+    return !session->crowded && !leases->crowded && !c->lessees.withheld;
 }
 
 /* When there are too many, those that were not used for longest are asked back, from time to time:
@@ -97,6 +97,12 @@ static bool is_small(uint8_t kind)
     return kind == OBJECT_INODE || kind == OBJECT_DIRENT || kind == OBJECT_XATTR;
 }
 
+/* Updates and traces are kept under numbers that no inode has. */
+static bool is_journal(const struct supply *s, const struct ws_found *object)
+{
+    return s->clients->lessees.soft && object->key.ino > FS_SNAPSHOTS_INO;
+}
+
 static void add(struct supply *s, const struct ws_found *object)
 {
     s->bytes += sizeof *object + object->version.value.len;
@@ -117,7 +123,7 @@ static bool supply_written(void *ctx, const struct ws_found *object)
 {
     struct supply *s = ctx;
     uint8_t kind = object->key.kind;
-    if (kind == OBJECT_SESSION || kind == OBJECT_ORPHAN)
+    if (kind == OBJECT_SESSION || kind == OBJECT_ORPHAN || is_journal(s, object))
         return true;
     if (!is_leased(s, object->key.ino) || !is_small(kind))
         return true;
@@ -140,8 +146,8 @@ static bool supply_read(void *ctx, const struct ws_found *object)
 {
     struct supply *s = ctx;
     uint8_t kind = object->key.kind;
-    if (object->key.ino && kind != OBJECT_SESSION && is_leased(s, object->key.ino) &&
-        is_small(kind) && !in_range(s, &object->key))
+    if (object->key.ino && kind != OBJECT_SESSION && !is_journal(s, object) &&
+        is_leased(s, object->key.ino) && is_small(kind) && !in_range(s, &object->key))
         add(s, object);
     return !s->full;
 }
@@ -166,6 +172,7 @@ static struct grant *only_lease(const struct supply *s, uint64_t ino)
     const struct granted *inode = grants_find(&s->clients->leases.grants, ino);
     struct grant *grant = inode ? inode->first : NULL;
     bool alone = grant && !grant->next && grant->session == s->session && !grant->number;
+    alone = alone && (grant->exclusive || lessees_may_exclude(s->clients, ino));
     return alone && (!inode->wanted || s->call->sequence) ? grant : NULL;
 }
 
@@ -178,7 +185,8 @@ static bool make_exclusive(struct supply *s)
     for (uint32_t i = 0; i < s->object_count; i++)
         all = all && only_lease(s, s->objects[i].key.ino);
     if (!s->call->able || (!all && !s->call->sequence) ||
-        (transactions_gather(c) && !s->call->sequence) || !write_back_record(c, s->session))
+        ((transactions_gather(c) || c->lessees.withheld) && !s->call->sequence) ||
+        !write_back_record(c, s->session))
         return false;
     s->call->recorded = store_last_stamp(c->store);
     for (uint32_t i = 0; i < s->object_count; i++) {
@@ -282,7 +290,7 @@ static void supply(struct supply *s, bool committed)
 /* It has answered the change, and so has all that this wrote: write_back.c, J1. */
 static bool is_known_there(const struct supply *s)
 {
-    return s->call->sequence && s->ino_count == 0 && !s->others;
+    return s->call->sequence && s->ino_count == 0 && !s->others && !s->call->irregular;
 }
 
 void client_leases_supply(struct call *call, struct session *session)

@@ -14,6 +14,7 @@ core_sources += files(
   'keeping.c',
   'lease_ahead.c',
   'lease_supply.c',
+  'lessees.c',
   'locks.c',
   'name_hints.c',
   'orphans.c',

@@ -8,7 +8,8 @@
  *   guests             guests.c: machines of which nothing is remembered, and that only read
  *   bound clients      paths.c: the directories above an inode; name_hints.c
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
- *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c
+ *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
+ *                      lessees.c: where each replica answers alone
  *   locks, open files  locks.c, orphans.c
  *   limits             counting.c
  *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
@@ -29,6 +30,7 @@
 #include "core/replica/clients/elsewhere.h"
 #include "core/replica/clients/extension.h"
 #include "core/replica/clients/guests.h"
+#include "core/replica/clients/lessees.h"
 #include "core/replica/clients/locks.h"
 #include "core/replica/clients/paths.h"
 #include "core/replica/clients/prepared.h"
@@ -64,6 +66,7 @@ struct clients {
     struct orphans orphans;
     struct counting counting;
     struct client_leases leases;
+    struct lessees lessees;
     struct locks locks;
     struct answers answers;
     struct sealing sealing;

@@ -83,7 +83,7 @@ static void response(struct call *call)
     if (c->group->ops->past)
         m.body = c->group->ops->past(c->group);
     m.parted = may_be_undone(call);
-    struct session *session = call->caches ? session_find(c, call->session) : NULL;
+    struct session *session = call->caches ? lessee_find(c, call->session) : NULL;
     if (session) {
         m.lease = call->lease;
         m.inos = call->inos;
@@ -434,8 +434,9 @@ static void agreed(struct request *request)
     bool wrote = stamp_less(STAMP_ZERO, request->stamp);
     call->delayed = !wrote && !call->finished && !call->transaction &&
                     (prepared_delays(call) || client_leases_delay_read(call));
-    struct session *session = session_find(c, call->session);
-    if (!call->delayed && call->caches && session && !call->stepped)
+    struct session *session = lessee_find(c, call->session);
+    if (!call->delayed && call->caches && session && !call->stepped &&
+        (!call->irregular || call->sequence))
         client_leases_supply(call, session);
 }
 
@@ -533,11 +534,11 @@ void call_executed(struct call *call)
         need = locks_execute(call, need);
     }
     uint64_t sequence = call->sequence, id = call->session;
-    struct session *session = sequence ? session_find(c, id) : NULL;
+    struct session *session = sequence ? lessee_find(c, id) : NULL;
     if (session)
         write_back_failed(session, call, err);
     call_wait(call, need); /* it may be gone then */
-    session = sequence ? session_find(c, id) : NULL;
+    session = sequence ? lessee_find(c, id) : NULL;
     if (session)
         write_back_done(c, session, sequence);
 }

@@ -123,6 +123,8 @@ struct call {
     struct transaction *transaction; /* that it is an operation of; or NULL */
     struct answer *answer;           /* answers.c: who asked, or NULL */
     uint64_t fence;                  /* stateless.c */
+    uint64_t moves;                  /* lessees.c, LE6: of its client, when that sent it */
+    bool irregular;                  /* likewise */
     uint32_t asker;                  /* relay.c */
     struct stamp before;             /* cache hints: the record before its own, */
     struct fs_attr directory;        /* and where it has made or removed a name */

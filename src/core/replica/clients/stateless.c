@@ -105,6 +105,7 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
     }
     struct message answer = session_answer(c, MESSAGE_OPENED, id, m->serial);
     seal(c, &(struct sealing_of){.kind = SEALED_SESSION, .session = id}, answer.visit.seal);
+    lessees_answer(c, from, m, &answer);
     send_message(c->group, from, &answer);
 }
 
@@ -389,25 +390,29 @@ static void load(struct clients *c)
 static void request(struct clients *c, uint32_t from, const struct message *m)
 {
     bool once = !serve_only_reads(&m->op) || m->op.code == FS_LOCK;
-    struct answer *answer = once ? answers_find(c, m) : NULL;
-    if (m->op.new_ino || m->slot >= SLOTS_MAX) {
+    if (m->slot >= SLOTS_MAX || !lessees_hear(c, from, m)) {
         c->refused++;
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
+    struct answer *answer = once ? answers_find(c, m) : NULL;
     if (once && !answer && !answers_know(c, m)) {
         MARK(answer_forgotten);
         serve_refuse(c, from, m, ERR_UNSURE);
         return;
     }
-    if (answer &&
-        serve_asked_before(c, &answer->slot, answers_key(answer), from, m) != BEFORE_NEVER)
+    enum before before =
+        answer ? serve_asked_before(c, &answer->slot, answers_key(answer), from, m) : BEFORE_NEVER;
+    if (before == BEFORE_DONE)
+        lessees_repeated(c, m);
+    if (before != BEFORE_NEVER)
         return;
     if (m->op.code != FS_LOCK && may_claim_yet(c, m)) {
         serve_refuse(c, from, m, ERR_AGAIN);
         return;
     }
     struct call *call = call_of(c, from, m);
+    lessees_begin_call(call, m);
     call->fence = m->visit.fence;
     call->answer = once ? answers_take(c, m) : NULL;
     call->transaction = fs_settles(m->op.code) ? hosted(c, m) : NULL;
@@ -433,6 +438,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         else if (visitor->claimed)
             answer.visit.fence = visitor->era;
     }
+    lessees_answer(c, from, m, &answer);
     send_message(c->group, from, &answer);
     orphans_ask(c, from, m->session, m->visit.asker);
 }

@@ -74,6 +74,10 @@ bool write_back_record(struct clients *c, struct session *session)
 bool write_back_end(struct clients *c, struct session *session)
 {
     uint64_t id = session->id;
+    if (c->lessees.soft) {
+        lessee_revoke(c, session);
+        return true;
+    }
     if (!session->write_back.cut_off)
         tell(c->group,
              "the session of a client that was silent for %" PRIu64
@@ -123,7 +127,7 @@ bool write_back_waits(const struct call *call)
     struct clients *c = call->clients;
     if (c->away_count && !call->sequence && !MUTANT(reign_waits_for_nobody))
         return true;
-    const struct session *session = call->finished ? NULL : session_find(c, call->session);
+    const struct session *session = call->finished ? NULL : lessee_find(c, call->session);
     return session && session->write_back.able && call->after >= session->write_back.turn &&
            !MUTANT(changes_out_of_turn);
 }
@@ -131,7 +135,7 @@ bool write_back_waits(const struct call *call)
 enum err write_back_refuses(const struct call *call)
 {
     const struct session *session =
-        call->sequence ? session_find(call->clients, call->session) : NULL;
+        call->sequence ? lessee_find(call->clients, call->session) : NULL;
     const struct write_back *w = session ? &session->write_back : NULL;
     if (!w || !w->able)
         return OK;
@@ -189,7 +193,7 @@ static void note_link(struct clients *c, struct session *session)
 static void note_calls(struct clients *c, const struct call_list *list)
 {
     for (const struct call *call = list->first; call; call = call->wait_next) {
-        struct session *session = call->sequence ? session_find(c, call->session) : NULL;
+        struct session *session = call->sequence ? lessee_find(c, call->session) : NULL;
         if (session)
             session->write_back.progressed = now_ns(c);
     }
@@ -200,7 +204,7 @@ static void note_progress(struct clients *c)
     struct session *session;
     if (!c->away_count && !c->leases.grants.recalled)
         return; /* nobody is waited for */
-    RB_FOREACH(session, sessions, &c->sessions)
+    RB_FOREACH(session, sessions, lessees_of(c))
     if (session->write_back.owes || (session->write_back.ahead && session->recalled_grants.oldest))
         note_link(c, session);
     note_calls(c, &c->held);

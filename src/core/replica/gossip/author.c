@@ -5,6 +5,7 @@
  */
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/clients/lessees.h"
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/optimistic/transact.h"
@@ -16,8 +17,8 @@
 
 #define CUT_BLOCKS  8u /* of a file, in one step: they have to be kept for a while */
 #define SCAN_BLOCKS 256u
-#define LANE_BITS   27u
-#define LANE        (UINT64_C(1) << 16)
+#define LANE_BITS   INODE_LANE_BITS
+#define LANE        INODE_LANE
 #define NUMBERS     4u /* that an update may use */
 #define LOOKED_MOST 2000u
 #define KEEP_SIZE   1u /* FALLOC_FL_KEEP_SIZE, _PUNCH_HOLE, _ZERO_RANGE */
@@ -85,6 +86,7 @@ static enum err run_known(struct journal *j, struct workspace *ws, struct fs_op 
             err = find_again(j, ws, &op->ino2, &found);
         if (err != OK || !found)
             return err ? err : ERR_STALE;
+        j->deviated = true;
         err = run(j, ws, op, result);
     }
     return err;
@@ -464,6 +466,34 @@ static enum err apply_rule(struct journal *j, struct workspace *ws, const struct
     return err != OK || result->offset ? err : make_known(j, ws, &change, call, result);
 }
 
+static bool add_checksum(void *ctx, const struct ws_found *object)
+{
+    const struct object_key *key = &object->key;
+    const struct bytes value = object->version.present ? object->version.value : (struct bytes){0};
+    const uint64_t place[] = {key->kind, key->ino, key->sub};
+    if (key->kind == OBJECT_INODE || key->kind == OBJECT_DIRENT || key->kind == OBJECT_XATTR)
+        *(uint64_t *)ctx += checksum64(value.data, value.len, checksum64(place, sizeof place, 0));
+    return true;
+}
+
+/* Of the written objects that clients cache. */
+static uint64_t written_checksum(struct workspace *ws)
+{
+    uint64_t sum = 0;
+    ws_each_object(ws, true, add_checksum, &sum);
+    return sum;
+}
+
+/* A client that has answered the change has chosen the number. */
+static enum err take_number(struct journal *j, struct workspace *ws, uint64_t *number)
+{
+    struct object_version version;
+    if (*number < APART_INO)
+        return draw_number(j, ws, number);
+    enum err err = look(j, ws, key_inode(*number), &version);
+    return err == OK && version.present ? ERR_EXIST : err;
+}
+
 /* What others see, too. */
 static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op,
                        const struct update_call *call, struct fs_result *result)
@@ -475,7 +505,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     level_take(j, op);
     enum err err = plan_begin(j, ws);
     if (err == OK && fs_takes_number(op))
-        err = draw_number(j, ws, &op->new_ino);
+        err = take_number(j, ws, &op->new_ino);
     if (err == OK)
         err = shorten(j, ws, op, &again);
     uint64_t mark = ws_mark(ws);
@@ -484,6 +514,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     if (err != OK || ws_mark(ws) == mark)
         return err;
     bool told = describe(j, ws, op, result, &change);
+    uint64_t foreseen = written_checksum(ws);
     result->again |= again;
     ws_rollback(ws, mark);
     if (!told)
@@ -492,6 +523,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     err = describes_versions(j) ? describe_versions(j, ws, &change) : OK;
     if (err == OK)
         err = make_known(j, ws, &change, again ? NULL : call, result);
+    j->deviated |= err == OK && written_checksum(ws) != foreseen;
     return err == OK ? describe_token(j, ws, op, result) : err;
 }
 
@@ -550,6 +582,7 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
     enum err err = describe_open(j, ws, &op, call ? update_client(call) : 0);
     if (err != OK)
         return err;
+    j->deviated = op.ino != asked->ino || rule_is_asked(&op);
     if (fs_only_reads(&op)) {
         fs_forget_atime(&op);
         err = run_known(j, ws, &op, result);
@@ -569,11 +602,17 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
     return is_forgetting(&op) ? forget(j, ws, &op, call, result) : change(j, ws, &op, call, result);
 }
 
+bool journal_deviated(const struct journal *j)
+{
+    return j->deviated;
+}
+
 enum err journal_apply(struct journal *j, struct workspace *ws, const struct fs_op *op,
                        const struct update_call *call, struct fs_result *result)
 {
     uint64_t mark = ws_mark(ws);
     plan_forget(j); /* some commit without a plan of their own, and would make that one count */
+    j->deviated = false;
     enum err err = apply(j, ws, op, call, result);
     if (err != OK)
         ws_rollback(ws, mark);

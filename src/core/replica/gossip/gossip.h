@@ -75,6 +75,7 @@ struct work {
     enum err (*apply)(struct work *work); /* as replica_rules.apply, for work_run */
     void (*over)(struct work *work);
     bool busy;
+    bool delayed, withholds;    /* it waits for leases; it has had to (LE3 of clients/lessees.c) */
     uint32_t node;              /* whom it is about */
     struct journal_floor floor; /* trim */
     struct bytes bytes;         /* take: updates; the work's */
@@ -176,6 +177,8 @@ void work_settle(struct lazy *l);
 void work_take(struct lazy *l, uint32_t from, struct bytes updates);
 void work_give(struct lazy *l, struct neighbour *to);
 void work_trim(struct lazy *l, const struct journal_floor *floor);
+/* Leases may have been returned, or have expired. */
+void work_go_on(struct lazy *l);
 bool work_busy(const struct lazy *l);
 void work_abandon(struct lazy *l);
 

@@ -734,6 +734,19 @@ bool journal_is_settled(const struct journal *j)
     return !j->unapplied;
 }
 
+bool journal_will_settle(const struct journal *j)
+{
+    for (uint32_t i = 0; i < j->planned_count; i++)
+        if (!j->planned[i]->plan.applied)
+            return false;
+    return true;
+}
+
+void journal_withdraw(struct journal *j)
+{
+    plan_forget(j);
+}
+
 bool journal_touches(const struct journal *j, uint64_t ino)
 {
     struct object_key key = key_inode(ino);

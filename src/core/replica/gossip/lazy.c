@@ -246,6 +246,7 @@ static void tick(struct env_timer *timer)
     struct lazy *l = OWNER(timer, struct lazy, tick);
     l->env->ops->timer_start(l->env, &l->tick, l->timing.heartbeat / 4);
     begin_serving(l);
+    work_go_on(l);
     if (l->loaded && l->group.whole && !journal_is_settled(l->journal))
         work_settle(l);
     orderer_tick(l->orderer);
@@ -323,6 +324,8 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
         clients_moved(l->clients, from, m);
     else
         clients_deliver(l->clients, from, m);
+    if (m->kind == MESSAGE_RECALLED || m->kind == MESSAGE_CLOSE)
+        work_go_on(l);
 }
 
 static void lost(struct replica_manager *rm, uint32_t node)

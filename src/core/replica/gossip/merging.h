@@ -22,6 +22,14 @@ void journal_set_minority(struct journal *j, bool minority);
  * comes in many messages then has this replica's own updates undone once, not for each message. */
 void journal_defer(struct journal *j, bool defers);
 
+/* Has the last journal_apply used other inodes than its operation names, or left them otherwise
+ * than fs_apply would? */
+bool journal_deviated(const struct journal *j);
+/* Will everything have taken effect when the workspace that was filled last is committed? */
+bool journal_will_settle(const struct journal *j);
+/* That workspace will not be committed. */
+void journal_withdraw(struct journal *j);
+
 /* By what the replica manager decides that. Times are of the monotonic clock. */
 struct backlog {
     uint64_t began, undone; /* of the take that is under way */

@@ -106,7 +106,7 @@ struct journal {
     struct bytes made; /* the last update that was made here, while its workspace has it */
     struct journal_status status;
     char machine[APART_MACHINE_MAX + 1];
-    bool defers;
+    bool defers, deviated;
     struct backlog backlog;
     struct {
         uint32_t reruns; /* since the last commit, for want of objects */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/fs/snapshots.h"
+#include "core/replica/clients/lessees.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/transaction.h"
 #include "core/replica/gossip/gossip.h"
@@ -39,7 +40,11 @@ static enum err apply_asked(struct lazy *l, struct request *request)
         return ERR_MOVED;
     if (op.ino == FS_SNAPSHOTS_INO && !l->orderer)
         return lazy_snapshots_apply(l, request, &id);
+    if (!call || !id.session || !call->sequence)
+        op.new_ino = 0; /* the journal draws one */
     enum err err = journal_apply(l->journal, &request->ws, &op, &id, &request->result);
+    if (id.session && call->caches)
+        call->irregular |= journal_deviated(l->journal);
     if (err != ERR_BUSY || !journal_waits(l->journal) || !id.session)
         return err;
     call->delayed = true;
@@ -49,9 +54,8 @@ static enum err apply_asked(struct lazy *l, struct request *request)
 
 static void ended(struct request *request);
 
-static enum err apply(void *ctx, struct request *request)
+static enum err apply_own(struct lazy *l, struct request *request)
 {
-    struct lazy *l = ctx;
     struct workspace *ws = &request->ws;
     struct fs_result *result = &request->result;
     if (request == &l->load.request)
@@ -62,9 +66,35 @@ static enum err apply(void *ctx, struct request *request)
         return journal_give(l->journal, ws, &l->give.has, GIVE_MOST, result);
     if (request == &l->trim.request)
         return journal_trim(l->journal, ws, &l->trim.floor, result);
-    if (request->done == ended)
-        return ((struct work *)(void *)request)->apply((struct work *)(void *)request);
-    return l->loaded ? apply_asked(l, request) : ERR_MOVED;
+    return ((struct work *)(void *)request)->apply((struct work *)(void *)request);
+}
+
+/* LE2 of clients/lessees.c. The commit follows in this turn of the loop. */
+static enum err apply_unleased(struct lazy *l, struct work *work)
+{
+    enum err err = apply_own(l, &work->request);
+    if (err != OK || (work != &l->take && work != &l->trim && work != &l->cutting) ||
+        !lessees_delay_update(l->clients, &work->request.ws, !journal_will_settle(l->journal)))
+        return err;
+    journal_withdraw(l->journal);
+    ws_rollback(&work->request.ws, 0);
+    if (!work->withholds)
+        lessees_withhold(l->clients, true);
+    work->delayed = work->withholds = true;
+    return ERR_BUSY;
+}
+
+static enum err apply(void *ctx, struct request *request)
+{
+    struct lazy *l = ctx;
+    if (request->done == ended) {
+        ((struct work *)(void *)request)->delayed = false;
+        return apply_unleased(l, (struct work *)(void *)request);
+    }
+    if (!l->loaded)
+        return ERR_MOVED;
+    journal_withdraw(l->journal); /* that of a call which was parked must not count with this one */
+    return apply_asked(l, request);
 }
 
 static void committed(void *ctx, struct request *request)
@@ -82,6 +112,11 @@ static void committed(void *ctx, struct request *request)
 
 static void end(struct work *work)
 {
+    if (work->delayed)
+        return; /* it stays busy */
+    if (work->withholds)
+        lessees_withhold(work->l->clients, false);
+    work->withholds = false;
     if (work->request.err == ERR_FAILED)
         lazy_broke(work->l, work->request.err);
     work->busy = false;
@@ -105,6 +140,24 @@ static void run(struct work *work, const struct fs_op *op)
     work->busy = true;
     if (replica_execute(work->l->replica, &work->request))
         end(work);
+}
+
+static void run_again(struct work *work)
+{
+    if (!work->delayed || work->request.stage || lessees_block_update(work->l->clients))
+        return;
+    INVARIANT(work->busy && work->withholds);
+    work->delayed = false;
+    request_again(&work->request);
+    if (replica_execute(work->l->replica, &work->request))
+        end(work);
+}
+
+void work_go_on(struct lazy *l)
+{
+    run_again(&l->take);
+    run_again(&l->cutting);
+    run_again(&l->trim);
 }
 
 /* --- backlogs --- */
