@@ -62,6 +62,8 @@ def make_templates(top):
 
 
 class BothSides:
+    keys = ()
+
     def setUp(self):
         self.top = tempfile.mkdtemp(prefix='pactfs-both-sides-')
         self.addCleanup(shutil.rmtree, self.top)
@@ -131,7 +133,7 @@ class BothSides:
     def test_both_versions_are_intact(self):
         os.mkdir(f'{self.top}/work')
         make_templates(f'{self.top}/work')
-        with two_sides.running(self.scheme) as cell:
+        with two_sides.running(self.scheme, self.keys) as cell:
             shell.sh(self.top, f'cp -a work {cell.users[0].mount}; rm -r work')
             shell.sh(cell.users[0].mount, f'for view in {" ".join(VIEWS)}; do mkdir -p held/$view; echo > held/$view/0; echo > held/$view/1; done')
             cell.barrier()
@@ -161,7 +163,7 @@ class BothSides:
                 self.assertTrue(any(path.startswith(f'/work/{name}/') for path in listed), listed)
 
     def test_an_idle_connection_overwrites_no_commit(self):
-        with two_sides.running(self.scheme) as cell:
+        with two_sides.running(self.scheme, self.keys) as cell:
             mounts = [user.mount for user in cell.users[:2]]
             for side in 0, 1:
                 shell.sh(mounts[0], f'mkdir -p idle/{side}')
@@ -214,6 +216,10 @@ class Offline(BothSides, unittest.TestCase):
 
 class Edge(BothSides, unittest.TestCase):
     scheme = 'edge'
+
+
+class EdgeWriteBack(Edge):
+    keys = ('cache=write-back',)
 
 
 class Calendar(BothSides, unittest.TestCase):

@@ -42,7 +42,8 @@ static void set_caching(struct remote_options *client, const struct contract *co
                         enum client_use use)
 {
     bool files = use == CLIENT_FILES;
-    client->caches = files && contract->access != ACCESS_REMOTE && contract->cache != CACHE_EXPIRE;
+    bool leases = contract->access != ACCESS_REMOTE || contract_traits(contract)->independent;
+    client->caches = files && leases && contract->cache != CACHE_EXPIRE;
     client->behind = files && contract->cache == CACHE_WRITE_BACK;
     client->tokens = client->behind && contract_has_tokens(contract);
     client->total = client->tokens && contract_has_total_tokens(contract);

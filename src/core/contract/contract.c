@@ -128,6 +128,8 @@ uint32_t contract_since(const struct contract *contract)
     if (contract->replicate == REPLICATE_QUORUM &&
         (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
         return 3;
+    if (contract_is_lazy(contract) && contract->cache == CACHE_WRITE_BACK)
+        return 3;
     return new ? 2 : 1;
 }
 
@@ -329,7 +331,9 @@ static bool has_value(const struct contract *c, enum rule_key key)
     if (contract_has_tokens(c) && (key == KEY_ACCESS || key == KEY_SERVER))
         return false; /* they follow */
     if (key == KEY_CACHE && c->replicate == REPLICATE_ACTIVE)
-        return contract_has_total_tokens(c); /* else it follows, too */
+        return contract_has_total_tokens(c);     /* else it follows, too */
+    if (key == KEY_CACHE && contract_is_lazy(c)) /* release 0.2 refuses the key there */
+        return c->cache == CACHE_WRITE_BACK;
     if (key == KEY_CACHE)
         return c->access != ACCESS_REMOTE;
     if (key == KEY_ISOLATE || key == KEY_COMMIT)

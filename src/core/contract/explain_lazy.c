@@ -5,6 +5,22 @@
  */
 #include "core/contract/explain_private.h"
 
+/* replica/clients/lessees.c, client/cache/grantor.c */
+static void say_cache(struct speaker *s, const struct contract *c)
+{
+    char lease[DURATION_TEXT_MAX];
+    say(s,
+        "A mount caches names, attributes and small files under leases, which its replica recalls "
+        "before it applies a change. So it answers what that replica would. When it has to ask "
+        "another replica, calls wait until the leases have expired, %s at most.",
+        rounded(contract_timing(c).lease, lease));
+    if (c->cache == CACHE_WRITE_BACK)
+        say(s, "A mount answers changes by itself while no other mount of its replica uses the "
+               "files, and writes them back in order (cache = write-back). If it loses its leases "
+               "first, the changes are applied to what others have made of the files meanwhile; "
+               "one that is no longer possible is lost, and the next fsync fails.");
+}
+
 static void say_see(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_SEE;
@@ -25,6 +41,7 @@ static void say_see(struct speaker *s, const struct contract *c)
             "its place; then it is committed, and nothing comes before it any more. "
             "getfattr -n system.pactfs.state FILE says which it is, and pactfs mount "
             "--committed shows only what is committed.");
+    say_cache(s, c);
     explain_operations(s, c);
     say(s, "Locks (flock, fcntl) hold among the programs that use one replica. Programs elsewhere "
            "may have the same lock: use a volume with a primary where that matters.");
@@ -38,9 +55,13 @@ static void say_see(struct speaker *s, const struct contract *c)
 static void say_durable(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_DURABLE;
-    say(s,
-        "When a call that changes something returns, the change is on the disk of the replica that "
-        "answered it. The other %u %s it a moment later.",
+    say(s, "%s The other %u %s it a moment later.",
+        c->cache == CACHE_WRITE_BACK
+            ? "When fsync returns, every earlier change of the mount is on the disk of its "
+              "replica. "
+              "Until then it may be in the mount's memory alone, and is lost with that."
+            : "When a call that changes something returns, the change is on the disk of the "
+              "replica that answered it.",
         c->replicas - 1, plural(c->replicas - 1, "replica gets", "replicas get"));
     say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync on.");
     explain_size(s, c);
@@ -95,9 +116,8 @@ void explain_lazy_brief(struct speaker *s, const struct contract *contract,
     say(s, "A machine sees its own changes at once, and those of others a moment later, in causal "
            "order.");
     s->topic = EXPLAIN_DURABLE;
-    say(s,
-        "What was answered is on the disk of one replica, and a moment later on those of all %u.",
-        contract->replicas);
+    say(s, "What was %s is on the disk of one replica, and a moment later on those of all %u.",
+        contract->cache == CACHE_WRITE_BACK ? "synced" : "answered", contract->replicas);
     s->topic = EXPLAIN_LOSS;
     say(s, "Partitioned machines continue, and conflicts make copies; a lost disk "
            "takes with it the changes that only its replica had.");

@@ -24,7 +24,10 @@ static enum err check_together(struct reading *r)
     struct contract *c = &r->contract;
     c->read = READ_ONE;
     c->write = WRITE_GOSSIP;
+    bool back = c->cache == CACHE_WRITE_BACK && reading_meant(r, KEY_CACHE, KEY_REPLICATE);
     scheme_each_goes_on(c);
+    if (back)
+        c->cache = CACHE_WRITE_BACK;
     return OK;
 }
 
@@ -41,9 +44,11 @@ const struct scheme scheme_lazy = {
             [KEY_WRITE] = {LEGAL(WRITE_GOSSIP), ALONE "a write returns when that replica has it"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX),
                            ALONE "no replica knows which files are open elsewhere"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), "the scheme grants no leases for a cache, so a "
-                                                  "client asks the nearest replica each time"},
-            [KEY_CACHE] = {0, "a client has no cache (access = remote), because a replica is near"},
+            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), "a client asks the nearest replica, and caches "
+                                                  "its answers under that replica's leases"},
+            [KEY_CACHE] = {LEGAL(CACHE_INVALIDATE) | LEGAL(CACHE_WRITE_BACK),
+                           "a replica recalls its clients' leases before it applies a change; a "
+                           "client writes through, or buffers its writes"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {0,
                              "an unreachable replica continues, and may have changes that no other "

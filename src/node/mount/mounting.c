@@ -446,7 +446,8 @@ static uint32_t expire_ms(const struct mounting *mounting)
 static bool asks_always(const struct mounting *mounting)
 {
     const struct contract *contract = &mounting->connection.contract;
-    bool remembers = contract_reads_alone(contract); /* core/client/cache/memo.c */
+    bool remembers = contract_reads_alone(contract) ||       /* core/client/cache/memo.c */
+                     contract_traits(contract)->independent; /* grantor.c */
     return (contract->access == ACCESS_REMOTE && !remembers) || mounting->connection.isolated;
 }
 

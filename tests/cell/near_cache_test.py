@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Mounts beside their replicas: how many requests they send, and that their caches stay coherent."""
+import errno
+import os
+import pathlib
+import signal
+
+import cell
+from mount_test import Mounting
+
+FILES = 60
+TOKEN = 'system.pactfs.token'
+
+
+def fill(folder):
+    folder.mkdir()
+    for number in range(FILES):
+        (folder / f'f{number}').write_text(f'file {number}')
+
+
+def read_all(folder):
+    return {path.name: (path.stat().st_mode, path.stat().st_mtime_ns, path.read_text()) for path in folder.iterdir()}
+
+
+def sync(folder):
+    fd = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+class Near(Mounting):
+    def sites(self, name, contract):
+        """A mount at each node."""
+        self.good(self.nodes[0], 'volume-create', name=name, contract=f'{contract}\nreplicas = 2\n')
+        self.wait_for('two replicas', lambda: all(row['part'] != 'joining' for row in self.good(self.nodes[0], 'volume-show', volume=name)['replicas']))
+        return [self.mount(node, name) for node in self.nodes]
+
+    def count(self, mount, work, key='requests'):
+        before = mount.status()[key]
+        work()
+        return mount.status()[key] - before
+
+    def catch_up(self, reader, writer):
+        token = os.getxattr(writer, TOKEN)
+
+        def has_it():
+            try:
+                os.setxattr(reader, TOKEN, token)
+            except OSError as error:
+                self.assertEqual(error.errno, errno.ETIMEDOUT)
+                return False
+            return True
+        self.wait_for('the token', has_it)
+
+    def check_rereading(self, mount, folder, most):
+        """A lease that expires while this process waits for a processor costs requests; so the best pass counts."""
+        self.assertEqual(len(read_all(folder)), FILES)
+        self.wait_for(f'a pass with {most} requests at most', lambda: self.count(mount, lambda: read_all(folder)) <= most)
+
+    def check_gossip(self, name, contract):
+        writer, reader = self.sites(name, contract)
+        here, there = (pathlib.Path(mount.where) for mount in (writer, reader))
+        fill(here / 'd')
+        written = read_all(here / 'd')
+        self.catch_up(there, here)
+        self.assertEqual(read_all(there / 'd'), written)
+        self.check_rereading(reader, there / 'd', 0)
+
+        neighbour = pathlib.Path(self.mount(self.nodes[0], name).where)
+        for number in range(5):
+            (here / 'd' / 'f0').write_text('changed' * number)
+            (here / 'd' / f'f{number + 1}').rename(here / 'd' / f'g{number}')
+            self.assertEqual(read_all(neighbour / 'd'), read_all(here / 'd'))  # at once: it has the same replica
+            self.catch_up(there, here)
+            self.assertEqual(read_all(there / 'd'), read_all(here / 'd'))
+        return writer, here, there
+
+    def test_gossip(self):
+        self.cell_of(2)
+        self.check_gossip('edge', 'preset = edge')
+        writer, here, there = self.check_gossip('calendar', 'preset = calendar\ncache = write-back')
+
+        def fills_without_waiting():
+            """Each file is looked up, made and written; of these only the changes are sent."""
+            folder = here / f'new{len(os.listdir(here))}'
+            return self.count(writer, lambda: fill(folder)) <= 2 * FILES + 10
+        self.wait_for('two requests for each file', fills_without_waiting)
+
+        # Changes that a stopped replica has not taken are made at the other.
+        with open(here / 'log', 'wb', buffering=0) as log:
+            log.write(b'a')
+            sync(here)
+            self.catch_up(there, here)
+            self.nodes[0].process.send_signal(signal.SIGSTOP)
+            log.write(b'b')
+            (here / 'log').rename(here / 'moved')
+            os.fsync(log.fileno())
+        self.assertEqual((there / 'moved').read_text(), 'ab')
+        self.nodes[0].process.send_signal(signal.SIGCONT)
+
+    def test_ordered(self):
+        self.cell_of(2)
+        # config asks its replica for its position every 20 ms.
+        for preset, most in (('fast-read', 0), ('config', FILES // 2)):
+            writer, reader = self.sites(preset, f'preset = {preset}')
+            fill(pathlib.Path(writer.where) / 'd')
+            folder = pathlib.Path(reader.where) / 'd'
+            self.wait_for('all files', lambda folder=folder: folder.exists() and [len(row[2]) > 0 for row in read_all(folder).values()] == [True] * FILES)
+            self.check_rereading(reader, folder, most)
+
+
+if __name__ == '__main__':
+    cell.unittest.main()
