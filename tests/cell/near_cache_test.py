@@ -81,7 +81,7 @@ class Near(Mounting):
     def test_gossip(self):
         self.cell_of(2)
         self.check_gossip('edge', 'preset = edge')
-        writer, here, there = self.check_gossip('calendar', 'preset = calendar\ncache = write-back')
+        writer, here, there = self.check_gossip('calendar', 'preset = calendar\ncache = write-back\nfailover = 1s')
 
         def fills_without_waiting():
             """Each file is looked up, made and written; of these only the changes are sent."""
@@ -89,7 +89,7 @@ class Near(Mounting):
             return self.count(writer, lambda: fill(folder)) <= 2 * FILES + 10
         self.wait_for('two requests for each file', fills_without_waiting)
 
-        # Changes that a stopped replica has not taken are made at the other.
+        # Changes that a stopped replica has not taken are made at the other, after five times `failover`.
         with open(here / 'log', 'wb', buffering=0) as log:
             log.write(b'a')
             sync(here)

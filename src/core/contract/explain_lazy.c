@@ -18,7 +18,9 @@ static void say_cache(struct speaker *s, const struct contract *c)
         say(s, "A mount answers changes by itself while no other mount of its replica uses the "
                "files, and writes them back in order (cache = write-back). If it loses its leases "
                "first, the changes are applied to what others have made of the files meanwhile; "
-               "one that is no longer possible is lost, and the next fsync fails.");
+               "one that is no longer possible is lost, and the next fsync fails. It waits "
+               "five times failover for a silent replica before it sends them to another; they "
+               "may then become conflict copies.");
 }
 
 static void say_see(struct speaker *s, const struct contract *c)
@@ -58,8 +60,7 @@ static void say_durable(struct speaker *s, const struct contract *c)
     say(s, "%s The other %u %s it a moment later.",
         c->cache == CACHE_WRITE_BACK
             ? "When fsync returns, every earlier change of the mount is on the disk of its "
-              "replica. "
-              "Until then it may be in the mount's memory alone, and is lost with that."
+              "replica. Until then it may be in the mount's memory alone, and is lost with that."
             : "When a call that changes something returns, the change is on the disk of the "
               "replica that answered it.",
         c->replicas - 1, plural(c->replicas - 1, "replica gets", "replicas get"));

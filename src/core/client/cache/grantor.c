@@ -26,6 +26,9 @@
  *        as one does while another descriptor writes.
  *   GR6  A change of a file that is locked here is not written back: the replica must be able to
  *        refuse it when the lock is lost.
+ *   GR7  Changes that were answered here go to their grantor, until it has answered nothing for
+ *        options.forgets_ns. If two replicas each made some of them, a merge could take them for
+ *        the work of two sides.
  */
 #include "core/client/cache/grantor.h"
 
@@ -66,10 +69,8 @@ static bool awaits_reply(const struct remote *remote)
     return false;
 }
 
-bool grantor_may_ask(struct remote *remote, uint32_t node)
+static bool may_switch(struct remote *remote, uint32_t node)
 {
-    if (!applies(remote) || node == remote->leases.grantor.node)
-        return true;
     if (lasts(remote)) {
         remote_wake(remote, remote->leases.until);
         return false;
@@ -78,6 +79,32 @@ bool grantor_may_ask(struct remote *remote, uint32_t node)
         return false;
     begin(remote, node);
     return true;
+}
+
+/* GR7 */
+static bool keeps_changes(const struct remote *remote)
+{
+    uint64_t since = remote_now(remote);
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        const struct asked *asked = &remote->slots[i].asked;
+        if (asked->request && asked->sequence && asked->at_ns < since)
+            since = asked->at_ns;
+    }
+    since = since > remote->replied_ns ? since : remote->replied_ns;
+    return remote_now(remote) - since < remote->options.forgets_ns;
+}
+
+uint32_t grantor_choose(struct remote *remote, const struct slot *slot, uint32_t node)
+{
+    uint32_t grantor = remote->leases.grantor.node;
+    if (!applies(remote) || !node || node == grantor)
+        return node;
+    if (remote_owes(remote) && grantor) {
+        if (keeps_changes(remote))
+            return slot->asked.sequence ? grantor : 0;
+        slots_unsend(remote, grantor);
+    }
+    return may_switch(remote, node) ? node : 0;
 }
 
 static bool is_other_epoch(const struct remote *remote, const struct message *message)

@@ -23,8 +23,9 @@ struct grantor {
 
 /* --- one replica at a time --- */
 
-/* May a request go to this replica now? If so, it is the grantor. */
-bool grantor_may_ask(struct remote *remote, uint32_t node);
+/* The route has chosen `node` for what is in the slot. Returns the replica to ask, which is the
+ * grantor then; 0: none now. */
+uint32_t grantor_choose(struct remote *remote, const struct slot *slot, uint32_t node);
 /* For every message that arrives, before anything else. */
 void grantor_hear(struct remote *remote, uint32_t from, const struct message *message);
 /* Is this reply, renewal or recall about the leases that the client holds? */

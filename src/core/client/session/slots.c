@@ -111,7 +111,8 @@ static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
         return;
     tokens_choose(remote, slot);
     uint32_t to = remote->route.ops->whom(remote, slot);
-    if (to != 0 && grantor_may_ask(remote, to))
+    to = grantor_choose(remote, slot, to);
+    if (to != 0)
         send_to(remote, slot, to, now);
 }
 
