@@ -22,8 +22,9 @@ class PageCache(unittest.TestCase):
             raise unittest.SkipTest(str(why)) from why
         cls.guest.put(os.path.join(BUILD, TOOL), '/usr/local/bin/race_names')
         cls.guest.good('chmod +x /usr/local/bin/race_names && pactfs init --listen 10.0.2.15 --cell lab && '
-                       'pactfs volume create v replicas=2 failover=10s page-cache=on && '
-                       'for side in a b; do mkdir /srv/$side && pactfs mount v /srv/$side; done')
+                       'pactfs volume create v replicas=2 failover=10s page-cache=on')
+        for side in 'ab':
+            print(cls.guest.good(f'mkdir /srv/{side} && pactfs mount v /srv/{side} && grep " /srv/{side} " /proc/self/mounts'), end='')
 
     def test_1_races(self):
         for writer in 'ab':
