@@ -248,7 +248,7 @@ static void give_value(struct fs_op *op, struct cursor *in)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct cursor in = cursor_over(data, size);
-    const struct fs_volume volume = {42};
+    const struct fs_volume volume = {.salt = 42};
     struct workspace ws;
     struct fs_result result = {0};
     struct fs_op op;
