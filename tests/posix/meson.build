@@ -12,7 +12,8 @@ if is_variable('pactfs')
   # O_TMPFILE: nor has it the request for that.
   foreach topic : ['open', 'dirs', 'links', 'special', 'perms', 'times', 'xattr', 'acl', 'sparse', 'io', 'rename',
                    'bigdir', 'locks', 'mmap', 'limits', 'stale']
-    test('posix ' + topic, volume_py, suite: ['posix', 'quick'], timeout: 300, depends: [pactfs, posix_exe],
+    # The races of `stale` keep a processor busy for a minute.
+    test('posix ' + topic, volume_py, suite: topic == 'stale' ? 'posix' : ['posix', 'quick'], timeout: 300, depends: [pactfs, posix_exe],
       args: [pactfs, posix_exe, '--may-skip', 'times/birth time',
              '--may-skip', 'open/O_TMPFILE and linkat', '--may-skip', 'open/O_TMPFILE with O_EXCL',
              '{}', topic + '/'])
