@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Both sides of a partition change git repositories and SQLite databases. Afterwards each side's version opens, passes the program's own
 check, and is exactly what that side had. With PACTFS_SOAK=1 each has 50 MB. A file that stays open meanwhile stays with its side's
-version in every system call. Arguments: Offline, Edge, Calendar, Optimistic (default: Offline, and one case of Edge).
+version in every system call. Arguments: Offline, Edge, EdgeWriteBack, Calendar, Optimistic (default: Offline, and one case of Edge).
 """
 import contextlib
 import os

@@ -3,7 +3,7 @@
 pactfs_instrumented = executable('pactfs-instrumented', cli_variant_sources, objects: pactfs.extract_objects(cli_sources),
   build_by_default: false, c_args: cli_args, dependencies: [sim_instrumented_dep] + cli_io_deps)
 
-# Deliberate bugs have to be noticed, rare branches reached. PACTFS_SOAK=1: 10,000 seeds.
+# Deliberate bugs have to be noticed, rare branches reached.
 catchers = ['--cut', cut_instrumented, '--replica', replica_cut_instrumented, '--sim', pactfs_instrumented, '--scenarios']
 foreach name : ['power-cuts', 'lists', 'registers', 'clocks', 'disk-errors', 'disk-full', 'rot', 'everything', 'cast-sequencer', 'cast-agreed',
     'cast-causal']

@@ -24,8 +24,6 @@ from catcher import Sim, Trouble, catchers_of
 SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
 NEARBY, NEARBY_S = 1000, 15  # seeds of the scenario that caught it last; after so long no more batches of them
-# These need more seeds than a test can afford: tried under PACTFS_SOAK=1 only. Name: seeds, as measured.
-SOAK_ONLY = {}
 # Of the store of a replica: power cuts under it alone.
 REPLICA = (
     'note_not_logged',
@@ -479,7 +477,7 @@ def clean_run(catchers, count):
     return good
 
 
-def choose(catchers, wanted, soak):
+def choose(catchers, wanted):
     table = {}
     for catcher in catchers:
         table.update(catcher.table('--list-mutants'))
@@ -498,12 +496,11 @@ def choose(catchers, wanted, soak):
     if set(given) == {'byzantine'}:
         return list(BYZANTINE)
     if given[0] == 'primary':
-        names = PRIMARY + (BY_HAND if 'manager' in given else ())
-        return [name for name in names if soak or name not in SOAK_ONLY]
+        return list(PRIMARY + (BY_HAND if 'manager' in given else ()))
     left_out = [name for name in table if ONLY.get(name, given[0]) not in given]
     if left_out:
         print(f'left out, for want of their catcher: {", ".join(left_out)}')
-    return [name for name in table if (soak or name not in SOAK_ONLY) and name not in left_out]
+    return [name for name in table if name not in left_out]
 
 
 def parse(arguments):
@@ -552,7 +549,7 @@ def main(arguments):
         print('mutants.py: nothing to catch them with: give --sim, --cut or --replica')
         return 2
     try:
-        names = choose(catchers, options.mutants, soak)
+        names = choose(catchers, options.mutants)
         good = clean_run(catchers, options.clean)
     except Trouble as trouble:
         print(f'mutants.py: {trouble}')

@@ -84,7 +84,7 @@ class Case:
 def unknown_names(program):
     """Names that the scripts' tables hold, but not the program."""
     found = []
-    for option, tables in (('--list-mutants', (mutants.SOAK_ONLY, mutants.ONLY)),
+    for option, tables in (('--list-mutants', (mutants.ONLY,)),
                            ('--list-marks', (marks.RARE, marks.ONLY))):
         out = subprocess.run([program, option], check=True, stdout=subprocess.PIPE, text=True).stdout
         known = {row['name'] for row in json.loads(out)}
