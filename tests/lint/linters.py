@@ -23,6 +23,8 @@ EXEMPT = 'tests/lint/exempt.txt'
 PROGRAMS = {'clang-tidy': ['clang-tidy-14'], 'shellcheck': ['shellcheck'], 'pyflakes': ['pyflakes3', 'pyflakes'], 'mypy': ['mypy']}
 # With its default budget for each function, the path-sensitive analysis takes minutes.
 TIDY_ARGUMENTS = [f'--extra-arg={word}' for word in '-Wno-unknown-warning-option -Xclang -analyzer-config -Xclang max-nodes=15000'.split()]
+# The analysis fills memory quickly. Huge pages save a third of its time.
+ENVIRONMENT = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864', **os.environ}
 
 
 def language(top, path):
@@ -83,7 +85,7 @@ def findings_of(line, top, stamp):
     """What the command says if it fails, or None."""
     if stamp and stamp.exists():
         return None
-    done = subprocess.run(line, cwd=top, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(line, cwd=top, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if stamp and not done.returncode:
         stamp.touch()
     return done.stdout if done.returncode else None
