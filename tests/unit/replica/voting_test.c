@@ -542,9 +542,44 @@ static void witness_is_spared_until_the_backup_is_silent(void **state)
     assert_int_equal(told, 18);
 }
 
+/* VW5: a record that is lost with the primary must not bar the backup. */
+static void witness_does_not_overtake_a_backup_that_keeps_up(void **state)
+{
+    struct manager *m = *state;
+    manager_pass(m, FAILOVER);
+    struct stamp both_have = last_of(m);
+    m->takes[2] = false;
+    manager_forget(m);
+    manager_ask(m, &(struct asked){.serial = 1, .op = make});
+    manager_pass(m, FAILOVER / 80 - MS);
+    assert_true(stamp_less(both_have, last_of(m)));
+    assert_null(manager_got(m, 3, MESSAGE_VOTING));
+    manager_pass(m, FAILOVER / 20);
+    assert_non_null(manager_got(m, 3, MESSAGE_VOTING));
+}
+
+/* VW5: node 2 has handed over, and its first answer in the new view is still on its way. */
+static void witness_waits_for_the_former_primary(void **state)
+{
+    struct manager *m = *state;
+    struct rm_status status;
+    beat(m, 2, 5, 9);
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN, .serial = 10});
+    vote_for_it(m, true, 0);
+    vote_for_it(m, false, 0);
+    m->alive[3] = true;
+    manager_pass(m, FAILOVER / 40);
+    rm_status(m->manager, &status);
+    assert_int_equal(status.view.primary, SELF);
+    assert_null(manager_got(m, 3, MESSAGE_VOTING));
+    manager_pass(m, FAILOVER / 10);
+    assert_non_null(manager_got(m, 3, MESSAGE_VOTING));
+}
+
 int voting_run(void)
 {
 #define LEASING(name) cmocka_unit_test_setup_teardown(name, set_up_leasing, tear_down)
+#define WITNESS(name) cmocka_unit_test_setup_teardown(name, set_up_witness, tear_down)
 #define TEST(name)    cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(one_disk_of_three_is_not_enough),
@@ -569,8 +604,9 @@ int voting_run(void)
         LEASING(unconfirmed_primary_informs_nobody),
         LEASING(deposed_primary_ends_no_session),
         LEASING(renewals_keep_the_primary_awake),
-        cmocka_unit_test_setup_teardown(witness_is_spared_until_the_backup_is_silent,
-                                        set_up_witness, tear_down),
+        WITNESS(witness_is_spared_until_the_backup_is_silent),
+        WITNESS(witness_does_not_overtake_a_backup_that_keeps_up),
+        WITNESS(witness_waits_for_the_former_primary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

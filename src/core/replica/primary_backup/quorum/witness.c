@@ -13,6 +13,8 @@
  *
  *   VW4  It is told of nothing that no copy has on its disk: its vote would be for something that
  *        is nowhere.
+ *   VW5  While the replicas with data have enough votes and keep up, it is told only what they have
+ *        committed. A witness that is ahead of the backup keeps it from succeeding the primary.
  *
  * It is told only the latest place, one at a time: what is before that is the primary's, too. While
  * the replicas with data have enough votes and keep up, it is told once in a heartbeat's time.
@@ -87,31 +89,47 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
 
 /* --- the primary --- */
 
+/* At the start of a view, a replica needs a round trip to say where its log ends. */
+static bool is_awaited(const struct primary *p, const struct peer *peer)
+{
+    return now_ns(p) - p->reign_began < p->timing.heartbeat &&
+           (!peer || (!peer->disconnected && peer->node != p->votes->replaced));
+}
+
 /* Everything, if it has data, and no record has waited for its disk for longer than a tick. */
 static struct stamp will_hold(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
-    if (seat->witness || stamp_equal(votes_holds(p, seat), STAMP_ZERO) ||
-        (peer && peer->stream->mode != STREAM_WINDOW))
+    if (seat->witness)
         return STAMP_ZERO;
+    if (stamp_equal(votes_holds(p, seat), STAMP_ZERO) ||
+        (peer && peer->stream->mode != STREAM_WINDOW))
+        return is_awaited(p, peer) ? STAMP_MAX : STAMP_ZERO;
     const struct record *oldest = peer ? peer->stream->unacked : p->own_unacked;
     return !oldest || now_ns(p) - oldest->at < p->timing.heartbeat / 4 ? STAMP_MAX : STAMP_ZERO;
 }
 
+static struct stamp data_held(const struct primary *p, const struct seat *seat)
+{
+    return seat->witness ? STAMP_ZERO : votes_holds(p, seat);
+}
+
 /* Its sync would come after one of theirs, and decide nothing. */
-static bool can_wait(const struct primary *p, const struct peer *peer)
+static bool is_spare(const struct primary *p, const struct peer *peer)
 {
     INVARIANT(peer->witness);
-    return !peer->joining && now_ns(p) - peer->told < p->timing.heartbeat &&
-           stamp_less(STAMP_ZERO, poll_reach(p, will_hold, seats_write));
+    return !peer->joining && stamp_less(STAMP_ZERO, poll_reach(p, will_hold, seats_write));
 }
 
 void witness_tell(struct primary *p, struct peer *peer)
 {
-    struct stamp last = poll_copies(p, votes_holds, 1); /* VW4 */
+    bool spare = is_spare(p, peer);
+    struct stamp last = spare ? poll_reach(p, data_held, seats_write) /* VW5 */
+                              : poll_copies(p, votes_holds, 1);       /* VW4 */
     uint64_t now = now_ns(p);
     bool under_way = stamp_less(peer->durable, peer->last) && now - peer->told < p->timing.retry;
-    if (under_way || !stamp_less(peer->durable, last) || can_wait(p, peer))
+    if (under_way || !stamp_less(peer->durable, last) ||
+        (spare && now - peer->told < p->timing.heartbeat))
         return;
     struct message m = message_new(&p->group, MESSAGE_VOTING);
     uint8_t bytes[POLL_BYTES] = {0};
