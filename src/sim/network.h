@@ -21,7 +21,7 @@
 #include "core/env/net.h"
 #include "sim/sim.h"
 
-#define SIM_NET_NODES     128u                /* numbers are below */
+#define SIM_NET_NODES     384u                /* numbers are below */
 #define SIM_NET_DELAY_MAX (UINT64_C(1) << 50) /* nanoseconds: 13 days */
 
 /* Times at most SIM_NET_DELAY_MAX, shares at most a million. */

@@ -82,9 +82,16 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
                                         .length = 8192,
                                         .live = 1,
                                         .copy_count = 2,
-                                        .copies = {{5, 1, 0, 0}, {9, 2, 1, 1}}};
-    const struct chunk_packet packet = {
-        .op = CHUNK_DELETE, .page = 3, .pages = 2, .names = names, .name_count = 2, .total = 9};
+                                        .copies = {{5, 1, 0, 0, 1}, {9, 2, 1, 1, 0}}};
+    const struct chunk_packet packet = {.op = CHUNK_DELETE,
+                                        .page = 3,
+                                        .pages = 2,
+                                        .names = names,
+                                        .name_count = 2,
+                                        .total = 9,
+                                        .source = {4, 2, 1, 0, 0},
+                                        .disks = (const uint32_t[]){7},
+                                        .disk_count = 1};
     struct arena arena;
     uint8_t *at = out;
     arena_init(&arena);

@@ -5,20 +5,28 @@
 #ifndef PACTFS_BASE_MUTANTS_CHUNK_H
 #define PACTFS_BASE_MUTANTS_CHUNK_H
 
-#define MUTANT_TABLE_CHUNK(X)                                                               \
-    X(chunk_keeps_log_pages, "migration leaves the pages in the log, too")                  \
-    X(chunk_cut_forgotten, "a file that is cut and grown again shows its old extents")      \
-    X(chunk_not_synced, "a chunk server answers an append before the sync")                 \
-    X(chunk_name_not_synced, "a chunk server does not sync the directory of a new copy")    \
-    X(chunk_one_copy_suffices, "extents are committed when the first copy is complete")     \
-    X(chunk_same_node, "two copies of a chunk may be on one node")                          \
-    X(chunk_split_counts_twice, "an extent that is split keeps all its pages live")         \
-    X(chunk_ids_restart, "each primary numbers its chunks from 1")                          \
-    X(chunk_deleted_early, "copies are deleted before the removal of the record is stable") \
-    X(chunk_judges_new_ids, "the inventory deletes copies whose ids it has not issued")     \
-    X(chunk_ignores_snapshots, "a dead chunk is collected though an earlier state has it")  \
-    X(chunk_overwrites_newer, "migration commits pages that were written again meanwhile")  \
-    X(chunk_missing_is_zeros, "a copy that is missing reads as zeros")                      \
-    X(chunk_sum_unseeded, "the checksum of a page does not depend on its place")
+#define MUTANT_TABLE_CHUNK(X)                                                                     \
+    X(chunk_keeps_log_pages, "migration leaves the pages in the log, too")                        \
+    X(chunk_cut_forgotten, "a file that is cut and grown again shows its old extents")            \
+    X(chunk_not_synced, "a chunk server answers an append before the sync")                       \
+    X(chunk_name_not_synced, "a chunk server does not sync the directory of a new copy")          \
+    X(chunk_one_copy_suffices, "extents are committed when the first copy is complete")           \
+    X(chunk_same_node, "two copies of a chunk may be on one node")                                \
+    X(chunk_split_counts_twice, "an extent that is split keeps all its pages live")               \
+    X(chunk_ids_restart, "each primary numbers its chunks from 1")                                \
+    X(chunk_deleted_early, "copies are deleted before the removal of the record is stable")       \
+    X(chunk_judges_new_ids, "the inventory deletes copies whose ids it has not issued")           \
+    X(chunk_ignores_snapshots, "a dead chunk is collected though an earlier state has it")        \
+    X(chunk_overwrites_newer, "migration commits pages that were written again meanwhile")        \
+    X(chunk_missing_is_zeros, "a copy that is missing reads as zeros")                            \
+    X(chunk_sum_unseeded, "the checksum of a page does not depend on its place")                  \
+    X(chunk_drops_while_pending, "the old copy is dropped while the new one is pending")          \
+    X(chunk_drops_when_short, "old copies are dropped though the rest are too few")               \
+    X(chunk_trims_unverified, "surplus copies are dropped before another is verified")            \
+    X(chunk_deletes_last_source, "a stray of a chunk that lacks copies is deleted")               \
+    X(chunk_unmounted_is_empty, "a disk that is not mounted answers that its copies are missing") \
+    X(chunk_same_rack, "two copies of a chunk may be in one rack")                                \
+    X(chunk_repairs_in_order, "chunks are repaired by their age, not by the copies left")         \
+    X(chunk_held_collects, "a rescued volume deletes copies")
 
 #endif

@@ -29,15 +29,29 @@ void chunk_client_free(struct chunk_client *client)
     arena_free(&client->out);
 }
 
-struct chunk_peer *chunk_peer(struct chunk_client *client, uint32_t node)
+struct chunk_peer *chunk_peer(struct chunk_client *client, uint32_t node, uint32_t disk)
 {
-    for (uint32_t i = 0; i < client->peer_count; i++)
-        if (client->peers[i].node == node)
-            return &client->peers[i];
+    uint32_t low = 0, high = client->peer_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        struct chunk_peer *peer = &client->peers[middle];
+        if (peer->node == node && peer->disk == disk)
+            return peer;
+        if (peer->node < node || (peer->node == node && peer->disk < disk))
+            low = middle + 1;
+        else
+            high = middle;
+    }
     client->peers =
         grow(client->peers, client->peer_count, &client->peer_room, sizeof *client->peers);
-    client->peers[client->peer_count] = (struct chunk_peer){.node = node, .answers = true};
-    return &client->peers[client->peer_count++];
+    struct chunk_peer *peer = &client->peers[low];
+    memmove(peer + 1, peer, (client->peer_count++ - low) * sizeof *peer);
+    *peer = (struct chunk_peer){.node = node, .disk = disk, .answers = true, .domain = node};
+    if (low && peer[-1].node == node) { /* until the keeper's next tick */
+        peer->domain = peer[-1].domain;
+        peer->eligible = peer[-1].eligible;
+    }
+    return peer;
 }
 
 void chunk_call(struct chunk_client *client, struct chunk_call *call,
@@ -46,15 +60,17 @@ void chunk_call(struct chunk_client *client, struct chunk_call *call,
     struct message message = {.kind = (enum message_kind)MESSAGE_CHUNK_REQUEST};
     INVARIANT(!call->active && call->timeout_ns > 0);
     if (!client->serial) /* an answer to an earlier process must match no call of this one */
-        client->serial = client->env->ops->random(client->env) >> 1;
+        client->serial = client->env->ops->random(client->env) >> 2 |
+                         (client->of_server ? CHUNK_SERVER_SERIAL : 0);
     message.serial = call->serial = ++client->serial;
     memcpy(message.volume, client->volume, sizeof message.volume);
     call->sent_ns = chunk_client_now(client);
+    call->disk = request->disk;
     call->active = true;
     call->expired = false;
     call->failed =
         chunk_packet_send(client->net, call->node, &message, request, &client->out) != OK;
-    chunk_peer(client, call->node)->calls++;
+    chunk_peer(client, call->node, call->disk)->calls++;
     TAILQ_INSERT_TAIL(&client->calls, call, link);
 }
 
@@ -62,7 +78,7 @@ void chunk_call_cancel(struct chunk_client *client, struct chunk_call *call)
 {
     if (!call->active)
         return;
-    struct chunk_peer *peer = chunk_peer(client, call->node);
+    struct chunk_peer *peer = chunk_peer(client, call->node, call->disk);
     INVARIANT(peer->calls > 0);
     peer->calls--;
     call->active = false;
@@ -81,9 +97,11 @@ void chunk_client_answered(struct chunk_client *client, uint32_t from,
         call = TAILQ_NEXT(call, link);
     if (!call)
         return;
-    struct chunk_peer *peer = chunk_peer(client, from);
+    struct chunk_peer *peer = chunk_peer(client, from, call->disk);
     peer->answers = true;
     peer->heard_ns = chunk_client_now(client);
+    peer->state = answer.disk_state;
+    peer->incarnation = answer.incarnation;
     if (answer.total) {
         peer->total = answer.total;
         peer->available = answer.available;
@@ -104,7 +122,7 @@ static bool is_late(struct chunk_client *client, const struct chunk_call *call, 
     if (call->failed || waited >= BUSY_FACTOR * call->timeout_ns)
         return true;
     return waited >= call->timeout_ns &&
-           now - chunk_peer(client, call->node)->heard_ns >= call->timeout_ns;
+           now - chunk_peer(client, call->node, call->disk)->heard_ns >= call->timeout_ns;
 }
 
 /* Marks first: `done` makes and cancels calls, and a new one that fails waits for the next tick. */
@@ -119,7 +137,7 @@ void chunk_client_tick(struct chunk_client *client)
             call = TAILQ_NEXT(call, link);
             continue;
         }
-        chunk_peer(client, call->node)->answers = false;
+        chunk_peer(client, call->node, call->disk)->answers = false;
         chunk_call_cancel(client, call);
         call->done(call, ERR_TIMEOUT, NULL);
         call = TAILQ_FIRST(&client->calls);

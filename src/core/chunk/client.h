@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * client.h: one volume's calls to chunk servers, and what it knows of each server. A call is one
+ * client.h: one volume's calls to chunk servers, and what it knows of each disk. A call is one
  * attempt; its caller decides about another.
  */
 #ifndef PACTFS_CHUNK_CLIENT_H
@@ -10,17 +10,41 @@
 
 #include "core/chunk/packet.h"
 
+/* By this bit a node tells the answers for its chunk server from those for its replicas. */
+#define CHUNK_SERVER_SERIAL (UINT64_C(1) << 63)
+
+enum disk_reach {
+    DISK_AWAY, /* it does not answer, or has not been asked yet */
+    DISK_UP,
+    DISK_LOST, /* away for longer than `replace`, or removed */
+};
+
+/* One disk of a server. */
 struct chunk_peer {
-    uint32_t node;
+    uint32_t node, disk;
     uint32_t calls;            /* under way */
     bool answers;              /* its last call did not time out */
     uint64_t heard_ns;         /* when it last answered; 0: never */
-    uint64_t total, available; /* as of that answer */
+    uint64_t total, available; /* as of the last answer that had them */
+    uint32_t state;            /* enum chunk_disk_state */
+    uint64_t incarnation;
     /* for the keeper */
-    bool eligible;         /* it may get new chunks */
-    uint64_t probe_ns;     /* when it is asked for its space again */
-    uint64_t avoid_ns;     /* an append has failed: it gets no chunk before */
-    uint64_t inventory_ns; /* when its copies are listed again */
+    enum disk_reach reach;
+    bool works;              /* its last probe was answered with the disk's size */
+    bool probed;             /* a probe is under way */
+    bool eligible;           /* it may get new copies; else those that it has move elsewhere */
+    uint64_t domain;         /* its failure domain */
+    uint64_t away_ns;        /* since when its probes fail; 0: they do not */
+    uint64_t probe_ns;       /* when it is asked for its space again */
+    uint64_t avoid_ns;       /* a write has failed: it gets no copy before */
+    uint64_t inventory_ns;   /* when its copies are listed again */
+    uint64_t inventoried;    /* the incarnation whose copies were listed last */
+    bool check_due, checked; /* the next pass of the audit looks for its copies; this one does */
+    uint32_t pulls, gives, sheds; /* clones that write to it; read from it; move a copy away */
+    uint64_t incoming;            /* bytes that those have yet to write */
+    struct disk_count {
+        uint64_t copies, bytes;
+    } counted, counting; /* by the last census; by the one under way */
 };
 
 /* The caller's memory, until `done` has run or the call is cancelled. */
@@ -28,8 +52,9 @@ struct chunk_call {
     uint32_t node;
     uint64_t timeout_ns; /* of the server's silence; four times that if it answers other calls */
     /* Runs once, never from inside chunk_call. TIMEOUT, or the server's answer; `answer` is valid
-     * during the call, and only with OK. */
+     * during the call, and NULL if none came. */
     void (*done)(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
+    uint32_t disk; /* of the request; set by chunk_call */
     /* private */
     TAILQ_ENTRY(chunk_call) link;
     uint64_t serial, sent_ns;
@@ -40,10 +65,11 @@ struct chunk_client {
     struct env *env;
     struct net *net;
     uint8_t volume[16];
-    struct chunk_peer *peers;
+    struct chunk_peer *peers; /* in the order of nodes and disks */
     uint32_t peer_count, peer_room;
     TAILQ_HEAD(, chunk_call) calls;
     uint64_t serial;
+    bool of_server; /* its serials have CHUNK_SERVER_SERIAL */
     struct arena in, out;
 };
 
@@ -53,7 +79,7 @@ void chunk_client_init(struct chunk_client *client, struct env *env, struct net 
 void chunk_client_free(struct chunk_client *client);
 
 /* Made when it is not known. Valid until another is made. */
-struct chunk_peer *chunk_peer(struct chunk_client *client, uint32_t node);
+struct chunk_peer *chunk_peer(struct chunk_client *client, uint32_t node, uint32_t disk);
 
 /* `call` has node, timeout_ns and done. */
 void chunk_call(struct chunk_client *client, struct chunk_call *call,

@@ -16,12 +16,23 @@
 #define DOOMED_AMPLE 4096u /* with so many waiting, no more are looked for */
 #define DELETE_MOST  1024u /* copies of one request */
 
-static void doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
+void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
 {
     struct collector *c = &k->collector;
+    if (k->holds) /* K7; it stays as a stray */
+        return;
     c->doomed = grow(c->doomed, c->count, &c->room, sizeof *c->doomed);
     c->doomed[c->count++] = (struct doomed){
         copy->node, copy->disk, {chunk, copy->id}, store_last_stamp(k->options.store)};
+}
+
+bool collect_frees(const struct chunk_keeper *k, const struct chunk_peer *peer)
+{
+    const struct collector *c = &k->collector;
+    for (uint32_t i = 0; i < c->count; i++)
+        if (c->doomed[i].node == peer->node && c->doomed[i].disk == peer->disk)
+            return true;
+    return c->deletion.active && c->deletion.node == peer->node && c->deletion.disk == peer->disk;
 }
 
 /* --- marks --- */
@@ -65,7 +76,7 @@ static struct stamp born(const struct chunk_record *record)
 /* K5. A chunk that was never closed has never had an extent. */
 static bool is_needed(struct chunk_keeper *k, const struct chunk_record *record, struct stamp died)
 {
-    if (record->live || migrate_uses(k, record->id) || chunk_reader_uses(&k->reader, record->id))
+    if (record->live || keeper_uses(k, record->id) || chunk_reader_uses(&k->reader, record->id))
         return true;
     return record->length && !MUTANT(chunk_ignores_snapshots) &&
            store_keeps(k->options.store, key_extent(0, 0).kind, born(record), died);
@@ -86,7 +97,7 @@ static void collect_dead(struct chunk_keeper *k)
         chunk_writes_delete(&writes, chunk_key(CHUNK_RECORD_INO, record.id));
         chunk_writes_delete(&writes, chunk_key(CHUNK_TOMBSTONE_INO, record.id));
         for (uint32_t i = 0; i < record.copy_count; i++)
-            doom(k, &record.copies[i], record.id);
+            collect_doom(k, &record.copies[i], record.id);
         dead++;
     }
     if (!dead || k->options.owner->commit(k->options.ctx, &writes.set) != OK) {
@@ -108,7 +119,7 @@ static bool is_worth_compacting(struct chunk_keeper *k, uint64_t chunk, struct c
     return store_get(store, chunk_key(CHUNK_RECORD_INO, chunk), STAMP_MAX, &version) == OK &&
            version.present && chunk_record_decode(chunk, version.value, record) == OK &&
            chunk_is_sparse(record) && keeper_has_rested(k, version.stamp) &&
-           !migrate_uses(k, chunk) &&
+           !keeper_uses(k, chunk) &&
            !snapshots_need(store, key_extent(0, 0).kind, born(record), STAMP_MAX);
 }
 
@@ -135,7 +146,7 @@ static void deleted(struct chunk_call *call, enum err err, const struct chunk_pa
     struct chunk_keeper *k = OWNER(call, struct chunk_keeper, collector.deletion);
     (void)answer;
     if (err != OK)
-        chunk_peer(&k->client, call->node)->inventory_ns = keeper_now(k) + k->options.failover_ns;
+        keeper_callee(k, call)->inventory_ns = keeper_now(k) + k->options.failover_ns;
     delete_next(k);
 }
 
@@ -167,10 +178,12 @@ static void delete_next(struct chunk_keeper *k)
 {
     struct collector *c = &k->collector;
     struct chunk_name names[DELETE_MOST];
+    if (k->holds) /* K7 */
+        c->count = 0;
     while (!c->deletion.active && c->count && keeper_acts(k) && may_delete(k, c->doomed)) {
         struct chunk_packet request = {
             .op = CHUNK_DELETE, .disk = c->doomed[0].disk, .names = names};
-        struct chunk_peer *peer = chunk_peer(&k->client, c->doomed[0].node);
+        struct chunk_peer *peer = chunk_peer(&k->client, c->doomed[0].node, c->doomed[0].disk);
         request.name_count = take_doomed(k, names);
         if (!peer->answers) { /* it would hold the others up */
             peer->inventory_ns = 0;
@@ -185,58 +198,67 @@ static void delete_next(struct chunk_keeper *k)
 /* --- the inventory --- */
 
 /* K6. A later id may be that of a primary that has replaced this one. */
-static bool is_stray(const struct chunk_keeper *k, uint32_t node, struct chunk_name name)
+static void judge_copy(struct chunk_keeper *k, uint64_t chunk, const struct chunk_copy *copy)
 {
     struct chunk_record record;
     uint64_t issued = k->options.owner->stable(k->options.ctx).time;
-    if ((name.chunk > issued || name.copy > issued) && !MUTANT(chunk_judges_new_ids))
-        return false;
-    enum err err = chunk_record_get(k->options.store, name.chunk, &record);
-    for (uint32_t i = 0; err == OK && i < record.copy_count; i++)
-        if (record.copies[i].node == node && record.copies[i].id == name.copy)
-            return false;
-    return err == OK || err == ERR_NOENT;
+    if ((chunk > issued || copy->id > issued) && !MUTANT(chunk_judges_new_ids))
+        return;
+    enum err err = chunk_record_get(k->options.store, chunk, &record);
+    if (err == OK ? health_bit(&record, copy) || audit_adopts(k, &record, copy) : err != ERR_NOENT)
+        return;
+    collect_doom(k, copy, chunk);
+    k->status.strays++;
 }
 
 static void listed(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
 {
     struct chunk_keeper *k = OWNER(call, struct chunk_keeper, collector.listing);
     struct collector *c = &k->collector;
-    if (err != OK || !keeper_acts(k)) {
-        chunk_peer(&k->client, call->node)->inventory_ns = keeper_now(k) + k->options.failover_ns;
-        c->shard = 0;
-        return;
+    for (uint32_t i = 0; err == OK && i < answer->name_count && keeper_acts(k); i++) {
+        struct chunk_copy copy = {
+            .id = answer->names[i].copy, .node = call->node, .disk = call->disk};
+        judge_copy(k, answer->names[i].chunk, &copy);
     }
-    for (uint32_t i = 0; i < answer->name_count; i++) {
-        struct chunk_name name = answer->names[i];
-        if (!is_stray(k, call->node, name))
-            continue;
-        doom(k, &(struct chunk_copy){.id = name.copy, .node = call->node}, name.chunk);
-        k->status.strays++;
-    }
-    c->shard = answer->shard;
+    c->shard = err == OK && keeper_acts(k) ? answer->shard : 0;
+    if (err != OK || !keeper_acts(k))
+        keeper_callee(k, call)->inventory_ns = keeper_now(k) + k->options.failover_ns;
 }
 
-/* One server at a time. */
+/* The disk that has waited longest. A server that has restarted may have lost copies, or got
+ * deleted ones back. */
+static struct chunk_peer *most_due(struct chunk_keeper *k)
+{
+    struct chunk_peer *due = NULL;
+    for (uint32_t i = 0; k->copies && i < k->client.peer_count; i++) {
+        struct chunk_peer *peer = &k->client.peers[i];
+        if (peer->inventoried != peer->incarnation)
+            peer->inventory_ns = 0;
+        if (peer->reach == DISK_UP && peer->answers && keeper_now(k) >= peer->inventory_ns &&
+            (!due || peer->inventory_ns < due->inventory_ns))
+            due = peer;
+    }
+    return due;
+}
+
+/* One disk at a time. The audit looks for what it lacks. */
 static void list_next(struct chunk_keeper *k)
 {
     struct collector *c = &k->collector;
-    uint32_t node = c->shard ? c->listing.node : 0;
     if (c->listing.active)
         return;
-    for (uint32_t i = 0; !node && i < k->client.peer_count; i++) {
-        struct chunk_peer *peer = &k->client.peers[i];
-        if (!peer->eligible || !peer->answers || keeper_now(k) < peer->inventory_ns)
-            continue;
+    struct chunk_peer *peer = c->shard ? keeper_callee(k, &c->listing) : most_due(k);
+    if (peer && !c->shard) {
         peer->inventory_ns = keeper_now(k) + k->options.site.limits.inventory_ns;
-        node = peer->node;
+        peer->inventoried = peer->incarnation;
+        peer->check_due = true;
     }
-    if (!node)
+    if (!peer)
         return;
-    c->listing =
-        (struct chunk_call){.node = node, .timeout_ns = 2 * k->options.failover_ns, .done = listed};
+    c->listing = (struct chunk_call){
+        .node = peer->node, .timeout_ns = 2 * k->options.failover_ns, .done = listed};
     chunk_call(&k->client, &c->listing,
-               &(struct chunk_packet){.op = CHUNK_LIST, .shard = c->shard});
+               &(struct chunk_packet){.op = CHUNK_LIST, .disk = peer->disk, .shard = c->shard});
 }
 
 void collect_tick(struct chunk_keeper *k)

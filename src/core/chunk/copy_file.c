@@ -58,6 +58,31 @@ bool copy_name_parse(const char *text, struct chunk_name *out)
     return true;
 }
 
+void copy_label_path(const struct copy_files *files, char out[COPY_PATH_MAX])
+{
+    size_t n = directory(files, DEPTH_ROOT, 0, out);
+    INVARIANT(files->number != 0);
+    snprintf(out + n, COPY_PATH_MAX - n, "/disk-%08" PRIx32, files->number);
+}
+
+static enum err opens(struct env *env, const char *path)
+{
+    struct env_file *file;
+    enum err err = env->ops->file_open(env, path, ENV_READ, &file);
+    if (err == OK)
+        env->ops->file_close(file);
+    return err;
+}
+
+enum err copy_disk_present(const struct copy_files *files)
+{
+    char path[COPY_PATH_MAX];
+    if (!files->number || MUTANT(chunk_unmounted_is_empty))
+        return OK;
+    copy_label_path(files, path);
+    return opens(files->env, path) == OK ? OK : ERR_IO;
+}
+
 /* --- writing --- */
 
 enum err copy_space(const struct copy_files *files, struct env_space *out)
@@ -178,6 +203,13 @@ enum err copy_read(const struct copy_files *files, const struct chunk_packet *re
     if (err != OK)
         return err;
     return got == len && chunk_frames_verify(&place, (struct bytes){into, len}) ? OK : ERR_CORRUPT;
+}
+
+enum err copy_exists(const struct copy_files *files, struct chunk_name name)
+{
+    char path[COPY_PATH_MAX];
+    copy_path(files, name, path);
+    return opens(files->env, path);
 }
 
 /* Not synced: a copy that a crash brings back is a stray, which the inventory finds. */

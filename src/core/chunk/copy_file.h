@@ -19,12 +19,18 @@ struct copy_files {
     struct env *env;
     const char *disk; /* exists; ROOT is its directory "chunks" */
     uint8_t volume[16];
+    uint32_t number; /* of the disk; 0: the node's home */
 };
 
 #define COPY_PATH_MAX (COPY_ROOT_MAX + 96u)
 void copy_path(const struct copy_files *files, struct chunk_name name, char out[COPY_PATH_MAX]);
 /* False: it is not the name of a copy's file. */
 bool copy_name_parse(const char *text, struct chunk_name *out);
+
+/* A disk other than the home has the file ROOT/disk-NUMBER. */
+void copy_label_path(const struct copy_files *files, char out[COPY_PATH_MAX]);
+/* IO: the label is not there, so the directory is not that disk; it may be unmounted. */
+enum err copy_disk_present(const struct copy_files *files);
 
 /* What the disk has for chunks. They leave a tenth of it free, but at most 2 GiB. */
 enum err copy_space(const struct copy_files *files, struct env_space *out);
@@ -34,6 +40,8 @@ enum err copy_append(const struct copy_files *files, const struct chunk_packet *
 /* Reads and verifies the request's frames. NOENT, CORRUPT, IO. */
 enum err copy_read(const struct copy_files *files, const struct chunk_packet *request,
                    uint8_t *into);
+/* OK, NOENT, IO. */
+enum err copy_exists(const struct copy_files *files, struct chunk_name name);
 enum err copy_delete(const struct copy_files *files, struct chunk_name name);
 
 struct copy_list {

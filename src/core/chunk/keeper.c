@@ -2,6 +2,8 @@
  *
  * keeper.c: the keeper's life and its reigns; see keeper.h.
  */
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/chunk/private.h"
@@ -18,7 +20,9 @@ struct chunk_limits chunk_limits_default(void)
                                  .first_block = 1,
                                  .backlog_bytes = UINT64_C(64) << 20,
                                  .rest_ns = 60 * SECOND,
-                                 .inventory_ns = 86400 * SECOND};
+                                 .inventory_ns = 86400 * SECOND,
+                                 .scrub_ns = 86400 * SECOND * 30,
+                                 .scrub_slices = 30 * 24};
 }
 
 /* --- for the parts --- */
@@ -51,6 +55,33 @@ bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp)
     return stamp_wall_ns(stamp) + k->options.site.limits.rest_ns <= env->ops->wall_ns(env);
 }
 
+bool keeper_uses(const struct chunk_keeper *k, uint64_t chunk)
+{
+    return migrate_uses(k, chunk) || clones_use(k, chunk);
+}
+
+enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record *before,
+                              const struct chunk_record *after)
+{
+    struct chunk_writes writes = keeper_writes(k);
+    chunk_writes_record(&writes, before, after);
+    enum err err = k->options.owner->commit(k->options.ctx, &writes.set);
+    for (uint32_t i = 0; err == OK && i < before->copy_count; i++)
+        if (!health_bit(after, &before->copies[i]))
+            collect_doom(k, &before->copies[i], before->id);
+    return err;
+}
+
+void keeper_say(const struct chunk_keeper *k, const char *format, ...)
+{
+    char line[256];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    k->options.owner->say(k->options.ctx, line);
+}
+
 /* --- time --- */
 
 /* K3: nothing that was begun in one reign goes on in another. */
@@ -60,6 +91,7 @@ static void follow_reign(struct chunk_keeper *k)
     if (reign == k->reign)
         return;
     migrate_give_up(k);
+    planner_end(k);
     collect_end(k);
     placement_end(k);
     queue_clear(&k->queue);
@@ -69,7 +101,8 @@ static void follow_reign(struct chunk_keeper *k)
 static void advance(struct env_timer *timer)
 {
     struct chunk_keeper *k = OWNER(timer, struct chunk_keeper, timer);
-    if (keeper_acts(k) && migrate_advance(k))
+    bool waits = keeper_acts(k) && migrate_advance(k);
+    if ((keeper_acts(k) && planner_advance(k)) || waits)
         k->options.env->ops->timer_start(k->options.env, &k->timer, POLL_NS);
 }
 
@@ -96,6 +129,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
     if (!keeper_acts(k))
         return;
     queue_sweep(k);
+    planner_tick(k);
     advance(&k->timer);
     collect_tick(k);
 }
@@ -187,12 +221,21 @@ static void say(void *ctx, const char *line)
     k->options.owner->say(k->options.ctx, line);
 }
 
+static void report(void *ctx, uint64_t chunk, const struct chunk_copy *copy, enum err err)
+{
+    struct chunk_keeper *k = ctx;
+    if (k->reign && audit_report(k, chunk, copy, err) && err == ERR_NOENT)
+        keeper_disk(k, copy)->check_due = true; /* others may be missing, too */
+}
+
 struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options)
 {
     const struct chunk_limits *limits = &options->site.limits;
     struct chunk_keeper *k = zalloc(sizeof *k);
     INVARIANT(limits->chunk_pages >= BLOCK_PAGES && limits->chunk_pages <= CHUNK_PAGES_MAX);
     INVARIANT(limits->append_pages > 0 && limits->append_pages <= CHUNK_IO_PAGES);
+    INVARIANT(!limits->scrub_ns ||
+              (limits->scrub_slices && limits->scrub_slices <= limits->scrub_ns));
     k->options = *options;
     k->timer.fire = advance;
     arena_init(&k->arena);
@@ -201,6 +244,7 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
                                       .failover_ns = options->failover_ns,
                                       .leads = leads,
                                       .say = say,
+                                      .report = report,
                                       .ctx = k};
     store_set_chunk_reader(options->store, &k->reader);
     return k;
@@ -212,6 +256,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     store_set_chunk_reader(k->options.store, NULL);
     chunk_reader_free(&k->reader);
     migrate_free(k);
+    planner_end(k);
     collect_end(k);
     placement_end(k);
     queue_clear(&k->queue);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * keeper.h: a replica's part in the chunks of its volume. Every replica can read them. The primary
- * also migrates pages from the log into new chunks, compacts sparse chunks, and collects dead ones.
+ * also migrates pages from the log into new chunks, compacts sparse chunks, collects dead ones, and
+ * repairs, drains and rebalances their copies (repair.h).
  *
  * Definitions
  *   stable   of a commit: on the disk of every member of the view, so every later view has it
@@ -11,7 +12,7 @@
  * Invariants
  *   K1  A chunk's id is stable before its first byte is written, and is never used again.
  *   K2  Extents are committed only when their bytes are durable on all copies of the chunk: as many
- *       as the volume has replicas, on different nodes. Until then the pages stay in the log.
+ *       as the volume has replicas, in different failure domains. Until then they stay in the log.
  *   K3  A chunk has one writer, in one reign. An append is repeated only with the same bytes.
  *   K4  Migration and compaction replace only what is unchanged since they read it. They change no
  *       inode and no block's contents, so they recall no lease.
@@ -19,6 +20,7 @@
  *       needs the chunk. That follows from stamps, not from the versions that this replica holds.
  *   K6  A copy is deleted only by its id, and only when a stable state has issued that id and does
  *       not list the copy. An error never counts as absence.
+ *   K7  While the volume is held, after a rescue, no copy is deleted.
  */
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H
@@ -36,14 +38,20 @@ struct chunk_limits {
     uint64_t backlog_bytes; /* migration begins at once beyond it, and writers wait beyond twice
                                that. At most a sixteenth of the primary's disk counts */
     uint64_t rest_ns;       /* else a file is migrated when it has not been written for so long */
-    uint64_t inventory_ns;  /* between two listings of a server */
+    uint64_t inventory_ns;  /* between two listings of a disk */
+    uint64_t scrub_ns;      /* every copy is verified once in this time; 0: only on request */
+    uint32_t scrub_slices;  /* in so many parts */
 };
 struct chunk_limits chunk_limits_default(void);
 
-/* Where new chunks may go. count 0: the volume keeps new data in its log. */
+/* Where chunks belong; copies on other nodes move. count 0: the volume keeps new data in its log,
+ * and its copies stay where they are. */
 struct chunk_servers {
     uint32_t copies;
-    uint32_t count, nodes[CHUNK_SERVERS_MAX];
+    uint32_t count, nodes[CHUNK_SERVERS_MAX]; /* ascending */
+    uint64_t racks[CHUNK_SERVERS_MAX]; /* any number for each rack; 0: the node is its own domain */
+    uint64_t replace_ns;               /* a disk that is away so long is lost; 0: never */
+    bool holds;                        /* K7 */
 };
 
 /* What the node contributes. */
@@ -106,6 +114,8 @@ struct chunk_status {
     uint32_t files, jobs;                    /* that wait for migration; that are under way */
     uint64_t migrated, compacted, collected; /* chunks, since the start */
     uint64_t strays;
+    uint64_t repaired, moved, damaged; /* copies, since the start: replaced; relocated; found bad */
+    uint64_t cloned_bytes;
 };
 void chunk_keeper_status(const struct chunk_keeper *keeper, struct chunk_status *out);
 

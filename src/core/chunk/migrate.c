@@ -19,7 +19,6 @@
 #define RUNS_MOST    1024u /* bounds the record that commits them */
 #define SPAN_CHUNKS  16u   /* bounds the scan of a compaction */
 #define APPEND_TRIES 3u
-#define AVOID_FOR    2u /* failover times without new chunks for a server whose append failed */
 
 static uint64_t block_of(const struct run *run)
 {
@@ -215,8 +214,7 @@ static void append_failed(struct upload *upload, enum err err)
              "chunk %016" PRIx64 " cannot be written to node %u: %s; its data stays where it is",
              upload->job->record.id, upload->call.node, err_text(err));
     k->options.owner->say(k->options.ctx, line);
-    chunk_peer(&k->client, upload->call.node)->avoid_ns =
-        keeper_now(k) + AVOID_FOR * k->options.failover_ns;
+    placement_avoid(k, &upload->call);
     job_end(upload->job, true);
 }
 
@@ -308,7 +306,8 @@ static void note_placement(struct chunk_keeper *k, bool placed)
         return;
     k->unplaced = !placed;
     snprintf(line, sizeof line,
-             "fewer than %u nodes answer and have space for a chunk: new data stays in the log",
+             "fewer than %u nodes (or racks) answer and have space for a chunk: new data stays in "
+             "the log",
              k->copies);
     k->options.owner->say(k->options.ctx, placed ? "chunks can be placed again" : line);
 }

@@ -13,7 +13,8 @@
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena)
 {
     Pactfs__Chunk__Packet m = PACTFS__CHUNK__PACKET__INIT;
-    INVARIANT(packet->name_count <= CHUNK_NAMES_MAX);
+    Pactfs__Chunk__Copy source = PACTFS__CHUNK__COPY__INIT;
+    INVARIANT(packet->name_count <= CHUNK_NAMES_MAX && packet->disk_count <= CHUNK_DISKS_MAX);
     m.op = packet->op;
     m.disk = packet->disk;
     m.chunk = packet->name.chunk;
@@ -24,6 +25,16 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     m.shard = packet->shard;
     m.total = packet->total;
     m.available = packet->available;
+    source.id = packet->source.id;
+    source.node = packet->source.node;
+    source.disk = packet->source.disk;
+    m.source = source.node ? &source : NULL;
+    m.wait_ms = packet->wait_ms;
+    m.source_failed = packet->source_failed;
+    m.disk_state = packet->disk_state;
+    m.incarnation = packet->incarnation;
+    m.disks = (uint32_t *)(uintptr_t)packet->disks;
+    m.n_disks = packet->disk_count;
     m.ids = arena_alloc(arena, sizeof *m.ids * 2 * packet->name_count);
     for (uint32_t i = 0; i < packet->name_count; i++) {
         m.ids[m.n_ids++] = packet->names[i].chunk;
@@ -37,7 +48,7 @@ static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
 {
     return m->pages <= CHUNK_IO_PAGES && m->page <= CHUNK_PAGES_MAX - m->pages &&
            m->shard < CHUNK_SHARDS && m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX &&
-           m->available <= m->total &&
+           m->available <= m->total && m->n_disks <= CHUNK_DISKS_MAX &&
            (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
 }
 
@@ -62,7 +73,16 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
                                  .name_count = (uint32_t)(m->n_ids / 2),
                                  .total = m->total,
                                  .available = m->available,
+                                 .wait_ms = m->wait_ms,
+                                 .source_failed = m->source_failed != 0,
+                                 .disk_state = m->disk_state,
+                                 .incarnation = m->incarnation,
+                                 .disks = m->disks,
+                                 .disk_count = (uint32_t)m->n_disks,
                                  .payload = payload};
+    if (m->source)
+        out->source = (struct chunk_copy){
+            .id = m->source->id, .node = m->source->node, .disk = m->source->disk};
     return OK;
 }
 

@@ -18,13 +18,23 @@
 #define CHUNK_IO_PAGES  257u   /* of one request: 1 MiB at any offset */
 #define CHUNK_SHARDS    256u   /* directories of a volume's copies on one disk */
 #define CHUNK_NAMES_MAX 32768u /* copies in one request or answer */
+#define CHUNK_DISKS_MAX 64u    /* of a node, beside its home */
 
 enum chunk_op {
-    CHUNK_SPACE = 1, /* nothing but the disk's size, which every answer has */
+    CHUNK_SPACE = 1, /* -> disks; and the disk's size and state, which every answer has */
     CHUNK_APPEND,    /* chunk, copy, ino, page, pages, payload; answered when it is durable */
     CHUNK_READ,      /* chunk, copy, page, pages -> payload. NOENT, CORRUPT, IO */
     CHUNK_DELETE,    /* names; OK also for those that are not there */
     CHUNK_LIST,      /* shard -> names of some shards from there on; shard: the next, 0: none */
+    CHUNK_PULL,      /* as APPEND, but the server reads the frames from `source` */
+    CHUNK_VERIFY,    /* as READ, without the payload */
+    CHUNK_CHECK,     /* names -> those that are missing */
+};
+
+enum chunk_disk_state {
+    CHUNK_DISK_IN_USE,
+    CHUNK_DISK_DRAINING, /* its copies shall move elsewhere */
+    CHUNK_DISK_UNKNOWN,  /* the node has no such disk */
 };
 
 struct chunk_name {
@@ -41,11 +51,18 @@ struct chunk_packet {
     const struct chunk_name *names;
     uint32_t name_count;
     uint64_t total, available; /* bytes that the disk has for chunks; total 0: not known */
-    struct bytes payload;      /* `pages` frames, or nothing */
+    struct chunk_copy source;
+    uint32_t wait_ms;      /* for the source */
+    bool source_failed;    /* the answer's error is the source's */
+    uint32_t disk_state;   /* enum chunk_disk_state */
+    uint64_t incarnation;  /* another number after each start of the server */
+    const uint32_t *disks; /* the node's, beside its home */
+    uint32_t disk_count;
+    struct bytes payload; /* `pages` frames, or nothing */
 };
 
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena);
-/* DECODE: no packet, or one that breaks a limit. The names lie in the arena. */
+/* DECODE: no packet, or one that breaks a limit. Names and disks lie in the arena. */
 enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct arena *arena,
                              struct chunk_packet *out);
 /* `message` has kind, volume, serial and err. Resets the arena. As net_ops.send. */

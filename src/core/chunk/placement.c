@@ -1,25 +1,42 @@
 /* SPDX-License-Identifier: MIT
  *
- * placement.c: which servers get a new chunk, and how much they can still take.
+ * placement.c: the state of the disks, which of them gets a new copy, and how much they can take.
  */
 #include <stdlib.h>
 
 #include "core/chunk/private.h"
 
 #define LOG_BACKLOGS 4u /* a member keeps room for so many backlogs: its log has to take them */
+#define AVOID_FOR    2u /* failover times */
+#define RACK_BIT     (UINT64_C(1) << 63) /* no node's number has it */
 
 struct probe {
     struct chunk_call call;
+    struct chunk_keeper *keeper;
     LIST_ENTRY(probe) link;
 };
 
-/* --- the servers --- */
+/* --- the disks --- */
 
 static void probed(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
 {
     struct probe *probe = OWNER(call, struct probe, call);
-    (void)err; /* the client has noted what the answer, or the silence, says */
-    (void)answer;
+    struct chunk_keeper *k = probe->keeper;
+    struct chunk_peer *peer = keeper_callee(k, call);
+    INVARIANT(peer->probed);
+    peer->probed = false;
+    peer->works = err == OK && answer->total;
+    if (peer->works && peer->away_ns)
+        peer->inventory_ns = 0;
+    if (peer->works)
+        peer->away_ns = 0;
+    else if (!peer->away_ns)
+        peer->away_ns = keeper_now(k);
+    for (uint32_t i = 0; answer && i < answer->disk_count; i++) {
+        struct chunk_peer *other = chunk_peer(&k->client, call->node, answer->disks[i]);
+        if (other->state == CHUNK_DISK_UNKNOWN)
+            other->state = CHUNK_DISK_IN_USE; /* it was added again: a probe will tell */
+    }
     LIST_REMOVE(probe, link);
     free(probe);
 }
@@ -27,32 +44,78 @@ static void probed(struct chunk_call *call, enum err err, const struct chunk_pac
 static void probe(struct chunk_keeper *k, struct chunk_peer *peer)
 {
     struct probe *probe = zalloc(sizeof *probe);
+    peer->probed = true;
     peer->probe_ns = keeper_now(k) + k->options.failover_ns;
+    probe->keeper = k;
     probe->call = (struct chunk_call){
         .node = peer->node, .timeout_ns = k->options.failover_ns, .done = probed};
     LIST_INSERT_HEAD(&k->probes, probe, link);
-    chunk_call(&k->client, &probe->call, &(struct chunk_packet){.op = CHUNK_SPACE});
+    chunk_call(&k->client, &probe->call,
+               &(struct chunk_packet){.op = CHUNK_SPACE, .disk = peer->disk});
+}
+
+/* Nobody waits for a disk that shall be emptied anyway. */
+static enum disk_reach reach_of(const struct chunk_keeper *k, const struct chunk_peer *peer)
+{
+    if (peer->works)
+        return DISK_UP;
+    bool overdue = k->replace_ns && keeper_now(k) - peer->away_ns >= k->replace_ns;
+    return peer->away_ns && (overdue || !peer->eligible) ? DISK_LOST : DISK_AWAY;
+}
+
+/* `at`: the node's place among the servers, or their count. True: the disk's state has changed. */
+static bool follow_disk(struct chunk_keeper *k, struct chunk_peer *peer,
+                        const struct chunk_servers *servers, uint32_t at)
+{
+    const struct chunk_peer was = *peer;
+    bool listed = at < servers->count && peer->state != CHUNK_DISK_UNKNOWN;
+    bool racked = listed && servers->racks[at] && !MUTANT(chunk_same_rack);
+    peer->eligible = listed && peer->state == CHUNK_DISK_IN_USE;
+    peer->domain = racked ? servers->racks[at] | RACK_BIT : peer->node;
+    peer->reach = reach_of(k, peer);
+    bool matters = listed || peer->counted.copies || peer->counting.copies;
+    if (matters && !peer->probed && keeper_now(k) >= peer->probe_ns)
+        probe(k, peer);
+    if (peer->reach == DISK_LOST && was.reach != DISK_LOST && peer->counted.copies)
+        keeper_say(k, "%s of node %u is lost: its copies of chunks are replaced",
+                   peer->disk ? "a disk" : "the home", peer->node);
+    return peer->eligible != was.eligible || peer->domain != was.domain || peer->reach != was.reach;
+}
+
+static void follow_hold(struct chunk_keeper *k, bool holds)
+{
+    for (uint32_t i = 0; k->holds && !holds && i < k->client.peer_count; i++)
+        k->client.peers[i].inventory_ns = 0;
+    k->holds = holds && !MUTANT(chunk_held_collects);
 }
 
 void placement_tick(struct chunk_keeper *k)
 {
-    struct chunk_servers servers;
-    servers.copies = servers.count = 0;
+    struct chunk_servers servers = {0};
     k->options.site.servers(k->options.site.ctx, &servers);
     INVARIANT(servers.count <= CHUNK_SERVERS_MAX && servers.copies <= CHUNK_COPIES_MAX);
     if (servers.count && !k->copies) {
         queue_sweep_again(&k->queue);
         k->probed_ns = keeper_now(k) + k->options.failover_ns / 8;
     }
-    k->copies = servers.count ? servers.copies : 0;
-    for (uint32_t i = 0; i < k->client.peer_count; i++)
-        k->client.peers[i].eligible = false;
+    uint32_t copies = servers.count ? servers.copies : 0;
+    bool changed = copies != k->copies;
+    k->copies = copies;
+    k->replace_ns = servers.replace_ns;
+    follow_hold(k, servers.holds);
     for (uint32_t i = 0; i < servers.count; i++) {
-        struct chunk_peer *peer = chunk_peer(&k->client, servers.nodes[i]);
-        peer->eligible = true;
-        if (keeper_now(k) >= peer->probe_ns)
-            probe(k, peer);
+        INVARIANT(i == 0 || servers.nodes[i - 1] < servers.nodes[i]);
+        chunk_peer(&k->client, servers.nodes[i], 0);
     }
+    for (uint32_t i = 0, at = 0; i < k->client.peer_count; i++) {
+        struct chunk_peer *peer = &k->client.peers[i];
+        while (at < servers.count && servers.nodes[at] < peer->node)
+            at++;
+        bool listed = at < servers.count && servers.nodes[at] == peer->node;
+        changed |= follow_disk(k, peer, &servers, listed ? at : servers.count);
+    }
+    if (changed)
+        census_again(k, true);
 }
 
 void placement_end(struct chunk_keeper *k)
@@ -63,22 +126,32 @@ void placement_end(struct chunk_keeper *k)
         free(probe);
     }
     LIST_INIT(&k->probes);
-    for (uint32_t i = 0; i < k->client.peer_count; i++)
-        k->client.peers[i].probe_ns = k->client.peers[i].inventory_ns = 0;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        struct chunk_peer *peer = &k->client.peers[i];
+        peer->probe_ns = peer->inventory_ns = peer->away_ns = 0;
+        peer->probed = peer->works = false;
+        peer->reach = DISK_AWAY;
+    }
     k->copies = 0;
+}
+
+void placement_avoid(struct chunk_keeper *k, const struct chunk_call *call)
+{
+    keeper_callee(k, call)->avoid_ns = keeper_now(k) + AVOID_FOR * k->options.failover_ns;
 }
 
 /* --- their space --- */
 
-/* Bytes that jobs have yet to write there. */
-static uint64_t promised(const struct chunk_keeper *k, uint32_t node)
+/* Bytes that jobs and clones have yet to write there. */
+static uint64_t promised(const struct chunk_keeper *k, const struct chunk_peer *peer)
 {
     uint64_t pages = 0;
     for (const struct job *job = k->jobs; job < k->jobs + JOBS; job++)
         for (uint32_t i = 0; job->state != JOB_FREE && i < job->record.copy_count; i++)
-            if (job->record.copies[i].node == node)
+            if (job->record.copies[i].node == peer->node &&
+                job->record.copies[i].disk == peer->disk)
                 pages += job->pages - job->uploads[i].done;
-    return pages * CHUNK_FRAME;
+    return pages * CHUNK_FRAME + peer->incoming;
 }
 
 /* What waits for migration has its space in the log already. */
@@ -90,42 +163,73 @@ static uint64_t kept_for_log(const struct chunk_keeper *k)
 
 static uint64_t usable(const struct chunk_keeper *k, const struct chunk_peer *peer)
 {
-    uint64_t taken = promised(k, peer->node);
-    if (!peer->eligible || !peer->answers)
+    if (!peer->eligible || !peer->answers || !peer->works || peer->state != CHUNK_DISK_IN_USE)
         return 0;
-    if (k->options.owner->is_member(k->options.ctx, peer->node))
+    uint64_t taken = promised(k, peer);
+    if (peer->disk == 0 && k->options.owner->is_member(k->options.ctx, peer->node))
         taken += kept_for_log(k);
     return peer->available > taken ? peer->available - taken : 0;
 }
 
+struct domains {
+    uint32_t count;
+    uint64_t taken[CHUNK_COPIES_MAX];
+};
+
 static uint64_t weight_of(const struct chunk_keeper *k, const struct chunk_peer *peer,
-                          uint64_t bytes, const struct chunk_record *record)
+                          const struct chunk_wish *wish, const struct domains *domains)
 {
-    for (uint32_t i = 0; i < record->copy_count && !MUTANT(chunk_same_node); i++)
-        if (record->copies[i].node == peer->node) /* K2 */
+    for (uint32_t i = 0; i < domains->count && !MUTANT(chunk_same_node); i++)
+        if (domains->taken[i] == peer->domain) /* K2 */
             return 0;
+    if (peer->pulls > wish->pulls_most || keeper_now(k) < peer->avoid_ns)
+        return 0;
     uint64_t room = usable(k, peer);
-    return room >= bytes && keeper_now(k) >= peer->avoid_ns ? room / PAGE_BYTES + 1 : 0;
+    return room && room >= wish->bytes ? room / PAGE_BYTES + 1 : 0;
 }
 
-/* At random, weighted by free space, so that disks of different sizes fill together. */
-bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
+/* The weights make disks of different sizes fill together. */
+struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wish *wish)
 {
     struct env *env = k->options.env;
-    INVARIANT(k->copies > 0 && record->copy_count == 0);
-    while (record->copy_count < k->copies) {
-        uint64_t sum = 0;
-        uint32_t chosen = 0;
-        for (uint32_t i = 0; i < k->client.peer_count; i++) {
-            uint64_t weight = weight_of(k, &k->client.peers[i], bytes, record);
-            sum += weight;
-            if (weight && env->ops->random(env) % sum < weight)
-                chosen = k->client.peers[i].node;
-        }
-        if (!sum)
-            return false;
-        record->copies[record->copy_count++] = (struct chunk_copy){.node = chosen};
+    struct domains domains = {0};
+    struct chunk_peer *chosen = NULL;
+    uint64_t sum = 0;
+    INVARIANT(wish->apart >> wish->record->copy_count == 0);
+    for (uint32_t i = 0; i < wish->record->copy_count; i++)
+        if (wish->apart >> i & 1)
+            domains.taken[domains.count++] = keeper_disk(k, &wish->record->copies[i])->domain;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        struct chunk_peer *peer = &k->client.peers[i];
+        uint64_t weight = weight_of(k, peer, wish, &domains);
+        sum += weight;
+        if (weight && (wish->emptiest ? !chosen || disk_fullness(peer, 0) < disk_fullness(chosen, 0)
+                                      : env->ops->random(env) % sum < weight))
+            chosen = peer;
     }
+    return chosen;
+}
+
+bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
+{
+    struct chunk_wish wish = {.bytes = bytes,
+                              .record = record,
+                              .apart = (1u << record->copy_count) - 1,
+                              .pulls_most = UINT32_MAX};
+    INVARIANT(record->copy_count < CHUNK_COPIES_MAX);
+    const struct chunk_peer *peer = placement_find(k, &wish);
+    if (peer)
+        record->copies[record->copy_count++] =
+            (struct chunk_copy){.node = peer->node, .disk = peer->disk};
+    return peer != NULL;
+}
+
+bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
+{
+    INVARIANT(k->copies > 0 && record->copy_count == 0);
+    while (record->copy_count < k->copies)
+        if (!placement_add(k, bytes, record))
+            return false;
     return true;
 }
 
@@ -135,7 +239,7 @@ static int descending(const void *a, const void *b)
     return x > y ? -1 : x < y;
 }
 
-/* A disk holds one copy of a byte, so what the largest ones have beyond that is of no use. */
+/* A domain holds one copy of a byte, so what the largest ones have beyond that is of no use. */
 static uint64_t placeable(uint64_t *sizes, uint32_t count, uint32_t copies)
 {
     uint64_t sum = 0, least = UINT64_MAX;
@@ -154,15 +258,22 @@ static uint64_t placeable(uint64_t *sizes, uint32_t count, uint32_t copies)
 
 struct env_space placement_space(struct chunk_keeper *k)
 {
-    uint64_t totals[CHUNK_SERVERS_MAX], rooms[CHUNK_SERVERS_MAX];
+    uint64_t domains[CHUNK_SERVERS_MAX], totals[CHUNK_SERVERS_MAX], rooms[CHUNK_SERVERS_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         const struct chunk_peer *peer = &k->client.peers[i];
-        if (!peer->eligible)
+        uint32_t at = 0;
+        if (!peer->eligible || peer->reach == DISK_LOST)
             continue;
-        INVARIANT(count < CHUNK_SERVERS_MAX);
-        totals[count] = peer->total;
-        rooms[count++] = usable(k, peer);
+        while (at < count && domains[at] != peer->domain)
+            at++;
+        if (at == count) {
+            INVARIANT(count < CHUNK_SERVERS_MAX);
+            domains[count++] = peer->domain;
+            totals[at] = rooms[at] = 0;
+        }
+        totals[at] += peer->total;
+        rooms[at] += usable(k, peer);
     }
     return (struct env_space){placeable(totals, count, k->copies),
                               placeable(rooms, count, k->copies)};

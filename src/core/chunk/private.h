@@ -10,6 +10,7 @@
 #include "core/chunk/account.h"
 #include "core/chunk/keeper.h"
 #include "core/chunk/reader.h"
+#include "core/chunk/repair.h"
 
 #define JOBS 4u
 
@@ -103,6 +104,9 @@ struct chunk_keeper {
     struct queue queue;
     struct job jobs[JOBS];
     struct collector collector;
+    struct chunk_repair repair;
+    uint64_t replace_ns; /* of chunk_servers */
+    bool holds;
     uint64_t backlog_pages; /* the limit, for the disk here */
     uint64_t progress_ns;   /* when migration last got on */
     uint64_t probed_ns;     /* when the first answers of the servers are due */
@@ -115,6 +119,18 @@ static inline uint64_t keeper_now(const struct chunk_keeper *k)
     return chunk_client_now(&k->client);
 }
 
+/* The disk of a copy. Valid until another becomes known. */
+static inline struct chunk_peer *keeper_disk(struct chunk_keeper *k, const struct chunk_copy *copy)
+{
+    return chunk_peer(&k->client, copy->node, copy->disk);
+}
+
+static inline struct chunk_peer *keeper_callee(struct chunk_keeper *k,
+                                               const struct chunk_call *call)
+{
+    return chunk_peer(&k->client, call->node, call->disk);
+}
+
 /* --- keeper.c --- */
 
 /* It leads, in the reign that its state belongs to, and may commit now. */
@@ -125,6 +141,13 @@ void keeper_wake(struct chunk_keeper *k);
 struct chunk_writes keeper_writes(struct chunk_keeper *k);
 /* Was this stamp given more than limits.rest_ns ago? */
 bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp);
+/* Does a job of any kind work on this chunk? Then no other begins, and it is not collected. */
+bool keeper_uses(const struct chunk_keeper *k, uint64_t chunk);
+/* Commits a changed record, and dooms the copies that it no longer lists. */
+enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record *before,
+                              const struct chunk_record *after);
+__attribute__((format(printf, 2, 3))) void keeper_say(const struct chunk_keeper *k,
+                                                      const char *format, ...);
 
 /* --- placement.c --- */
 
@@ -134,6 +157,21 @@ void placement_end(struct chunk_keeper *k);
 /* Gives the record its copies, without ids. False: too few servers have the room. */
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
 struct env_space placement_space(struct chunk_keeper *k);
+
+/* What one more copy of a chunk needs. */
+struct chunk_wish {
+    uint64_t bytes;
+    const struct chunk_record *record;
+    uint32_t apart;      /* bits of its copies, whose failure domains are taken */
+    uint32_t pulls_most; /* a disk that more clones write to is left out */
+    bool emptiest;       /* else at random, weighted by free space */
+};
+/* NULL: no disk qualifies. */
+struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wish *wish);
+/* Adds one copy, without an id, in a domain that none of the record's has. False: there is none. */
+bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
+/* A write to that disk has failed: it gets no new copy for a while. */
+void placement_avoid(struct chunk_keeper *k, const struct chunk_call *call);
 
 /* --- queue.c --- */
 
@@ -163,5 +201,9 @@ void migrate_free(struct chunk_keeper *k);
 
 void collect_tick(struct chunk_keeper *k);
 void collect_end(struct chunk_keeper *k);
+/* No record lists the copy now. It is deleted when the last commit is stable. */
+void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk);
+/* Is a copy on this disk about to be deleted? */
+bool collect_frees(const struct chunk_keeper *k, const struct chunk_peer *peer);
 
 #endif

@@ -30,6 +30,8 @@ struct part {
     uint8_t *into;
     uint32_t copy;           /* the one that is asked, by its place in the record */
     uint32_t tried, refused; /* bits of copies: in this round; for good */
+    uint64_t listed;         /* a digest of the copies that those places refer to */
+    struct chunk_copy asked;
     uint32_t round;
 };
 
@@ -175,12 +177,27 @@ static void say(struct chunk_reader *reader, const struct part *part, const char
     reader->say(reader->ctx, line);
 }
 
-/* Servers that answer come first; of those this node's own, then the least busy. */
-static uint64_t cost_of(struct chunk_client *client, uint32_t node)
+/* Servers that answer come first; of those undamaged copies, this node's own, the least busy. */
+static uint64_t cost_of(struct chunk_client *client, const struct chunk_copy *copy)
 {
-    const struct chunk_peer *peer = chunk_peer(client, node);
-    return (uint64_t)!peer->answers << 33 | (uint64_t)(node != client->net->self) << 32 |
-           peer->calls;
+    const struct chunk_peer *peer = chunk_peer(client, copy->node, copy->disk);
+    return (uint64_t)!peer->answers << 34 | (uint64_t)copy->damaged << 33 |
+           (uint64_t)(copy->node != client->net->self) << 32 | peer->calls;
+}
+
+/* Repair changes the record while a read waits. Then all copies are tried anew. */
+static void follow_record(struct part *part, const struct chunk_record *record)
+{
+    uint64_t listed = 0;
+    for (uint32_t i = 0; i < record->copy_count; i++) {
+        const struct chunk_copy *copy = &record->copies[i];
+        uint64_t words[] = {copy->id, copy->node, copy->disk};
+        if (!copy->pending)
+            listed = checksum64(words, sizeof words, listed + i);
+    }
+    if (listed != part->listed)
+        part->tried = part->refused = 0;
+    part->listed = listed;
 }
 
 /* False: every copy has been tried in this round. */
@@ -190,7 +207,7 @@ static bool choose(struct part *part, const struct chunk_record *record)
     for (uint32_t i = 0; i < record->copy_count; i++) {
         if (record->copies[i].pending || ((part->tried | part->refused) >> i & 1))
             continue;
-        uint64_t cost = cost_of(part->fetch->reader->client, record->copies[i].node);
+        uint64_t cost = cost_of(part->fetch->reader->client, &record->copies[i]);
         if (cost < best) {
             best = cost;
             part->copy = i;
@@ -214,6 +231,7 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
         return err;
     if (record->encoding != CHUNK_REPLICATED)
         return ERR_CHUNK;
+    follow_record(part, record);
     if (choose(part, record))
         return OK;
     if (!leads)
@@ -249,6 +267,7 @@ static void ask(struct part *part)
                                    .pages = pages_of(part)};
     INVARIANT(request.pages <= CHUNK_IO_PAGES);
     part->tried |= 1u << part->copy;
+    part->asked = *copy;
     part->call.node = copy->node;
     part->call.timeout_ns = reader->failover_ns / 4
                             << (part->round < DOUBLINGS ? part->round : DOUBLINGS);
@@ -328,6 +347,8 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
         if (err != ERR_TIMEOUT && err != ERR_AGAIN && !passes) {
             part->refused |= 1u << part->copy;
             say(f->reader, part, err_text(err));
+            if (answer->total) /* else the disk itself is not there */
+                f->reader->report(f->reader->ctx, part->chunk, &part->asked, err);
         }
         ask(part);
     }

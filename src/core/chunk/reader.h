@@ -23,6 +23,8 @@ struct chunk_reader {
     uint64_t failover_ns;
     bool (*leads)(void *ctx);
     void (*say)(void *ctx, const char *line); /* for the node's log */
+    /* A server has said that this copy is missing or corrupt. */
+    void (*report)(void *ctx, uint64_t chunk, const struct chunk_copy *copy, enum err err);
     void *ctx;
     /* private; zero at first */
     LIST_HEAD(, chunk_fetch) fetches;

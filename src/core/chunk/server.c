@@ -9,16 +9,21 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/chunk/client.h"
 #include "core/chunk/copy_file.h"
 
 #define HELD_MOST (UINT64_C(64) << 20)
-#define READERS   2u /* the node's stores need workers, too */
+#define MS        UINT64_C(1000000)
+#define TICK_NS   (50 * MS) /* while a pull waits for its source */
 
 struct work {
     struct env_job job;
     TAILQ_ENTRY(work) link;
     struct chunk_server *server;
+    struct disk *disk; /* NULL: the node has no such disk */
     struct lane *lane;
+    struct chunk_call call; /* of a pull, to its source */
+    bool source_failed;
     uint32_t from;
     uint64_t serial, held;
     struct copy_files files;
@@ -36,17 +41,46 @@ struct lane {
     uint32_t free; /* workers that it may still take */
 };
 
+struct disk {
+    LIST_ENTRY(disk) link;
+    uint32_t number;
+    enum chunk_disk_state state;
+    struct lane changes, reads;
+    struct works pulling;
+    uint64_t held;
+    char path[];
+};
+
 struct chunk_server {
     struct env *env;
     struct net *net;
-    struct lane changes, reads;
-    uint64_t held;
+    LIST_HEAD(, disk) disks; /* removed ones stay: a worker may still use them */
+    struct chunk_client client;
+    struct env_timer tick;
+    void (*submit)(void *ctx, uint32_t disk, struct env_job *job);
+    void *ctx;
+    uint64_t incarnation;
     bool stopped;
     struct arena arena;
-    char disk[];
 };
 
 /* --- on a worker --- */
+
+/* Leaves the missing names at the start of the request's. */
+static enum err find_missing(struct work *work)
+{
+    struct chunk_name *names = (struct chunk_name *)(void *)work->memory;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < work->request.name_count; i++) {
+        enum err err = copy_exists(&work->files, names[i]);
+        if (err == ERR_NOENT)
+            names[count++] = names[i];
+        else if (err != OK)
+            return err;
+    }
+    work->request.name_count = count;
+    return OK;
+}
 
 static enum err delete_all(const struct work *work)
 {
@@ -58,41 +92,81 @@ static enum err delete_all(const struct work *work)
     return err;
 }
 
+static enum err perform(struct work *work)
+{
+    const struct chunk_packet *request = &work->request;
+    switch (request->op) {
+    case CHUNK_APPEND:
+    case CHUNK_PULL:
+        return copy_append(&work->files, request);
+    case CHUNK_READ:
+    case CHUNK_VERIFY:
+        work->memory = allocated(malloc((size_t)request->pages * CHUNK_FRAME));
+        return copy_read(&work->files, request, work->memory);
+    case CHUNK_DELETE:
+        return delete_all(work);
+    case CHUNK_LIST:
+        work->list.shard = request->shard;
+        return copy_list(&work->files, &work->list);
+    case CHUNK_CHECK:
+        return find_missing(work);
+    default:
+        INVARIANT(request->op == CHUNK_SPACE);
+        return OK;
+    }
+}
+
+/* S5: the disk is there before and after. */
 static void run(struct env_job *job)
 {
     struct work *work = OWNER(job, struct work, job);
-    const struct chunk_packet *request = &work->request;
-    if (request->op == CHUNK_APPEND) {
-        work->err = copy_append(&work->files, request);
-    } else if (request->op == CHUNK_READ) {
-        work->memory = allocated(malloc((size_t)request->pages * CHUNK_FRAME));
-        work->err = copy_read(&work->files, request, work->memory);
-    } else if (request->op == CHUNK_DELETE) {
-        work->err = delete_all(work);
-    } else if (request->op == CHUNK_LIST) {
-        work->list.shard = request->shard;
-        work->err = copy_list(&work->files, &work->list);
-    }
-    if (copy_space(&work->files, &work->space) != OK)
+    bool present = copy_disk_present(&work->files) == OK;
+    if (present)
+        work->err = perform(work);
+    if (!present || copy_disk_present(&work->files) != OK)
+        work->err = ERR_IO;
+    else if (copy_space(&work->files, &work->space) != OK)
         work->space = (struct env_space){0, 0};
 }
 
 /* --- on the loop --- */
 
+static uint32_t list_disks(const struct chunk_server *server, uint32_t numbers[CHUNK_DISKS_MAX])
+{
+    uint32_t count = 0;
+    for (const struct disk *disk = LIST_FIRST(&server->disks); disk; disk = LIST_NEXT(disk, link))
+        if (disk->number && disk->state != CHUNK_DISK_UNKNOWN) {
+            INVARIANT(count < CHUNK_DISKS_MAX);
+            numbers[count++] = disk->number;
+        }
+    return count;
+}
+
 static void answer(const struct work *work)
 {
     struct chunk_server *server = work->server;
+    uint32_t disks[CHUNK_DISKS_MAX];
     struct message message = {
         .kind = (enum message_kind)MESSAGE_CHUNK_ANSWER, .serial = work->serial, .err = work->err};
-    struct chunk_packet packet = {
-        .op = work->request.op, .total = work->space.total, .available = work->space.available};
-    if (work->err == OK && packet.op == CHUNK_READ) {
+    struct chunk_packet packet = {.op = work->request.op,
+                                  .total = work->space.total,
+                                  .available = work->space.available,
+                                  .source_failed = work->source_failed,
+                                  .disk_state = work->disk ? work->disk->state : CHUNK_DISK_UNKNOWN,
+                                  .incarnation = server->incarnation};
+    if (packet.op == CHUNK_SPACE) {
+        packet.disks = disks;
+        packet.disk_count = list_disks(server, disks);
+    } else if (work->err == OK && packet.op == CHUNK_READ) {
         packet.pages = work->request.pages;
         packet.payload = (struct bytes){work->memory, (size_t)packet.pages * CHUNK_FRAME};
     } else if (work->err == OK && packet.op == CHUNK_LIST) {
         packet.names = work->list.names;
         packet.name_count = work->list.count;
         packet.shard = work->list.shard;
+    } else if (work->err == OK && packet.op == CHUNK_CHECK) {
+        packet.names = work->request.names;
+        packet.name_count = work->request.name_count;
     }
     memcpy(message.volume, work->files.volume, sizeof message.volume);
     if (!server->stopped) /* an answer that cannot be sent is asked for again */
@@ -101,8 +175,10 @@ static void answer(const struct work *work)
 
 static void work_free(struct work *work)
 {
-    INVARIANT(work->server->held >= work->held);
-    work->server->held -= work->held;
+    if (work->held) {
+        INVARIANT(work->disk->held >= work->held);
+        work->disk->held -= work->held;
+    }
     free(work->memory);
     free(work->list.names);
     free(work);
@@ -113,10 +189,13 @@ static void start(struct chunk_server *server, struct lane *lane)
     struct work *work;
     while (!server->stopped && lane->free && (work = TAILQ_FIRST(&lane->waiting))) {
         TAILQ_REMOVE(&lane->waiting, work, link);
-        INVARIANT(lane != &server->changes || TAILQ_EMPTY(&lane->running)); /* S2 */
+        INVARIANT(lane != &work->disk->changes || TAILQ_EMPTY(&lane->running)); /* S2 */
         TAILQ_INSERT_TAIL(&lane->running, work, link);
         lane->free--;
-        server->env->ops->submit(server->env, &work->job);
+        if (server->submit)
+            server->submit(server->ctx, work->disk->number, &work->job);
+        else
+            server->env->ops->submit(server->env, &work->job);
     }
 }
 
@@ -132,61 +211,151 @@ static void done(struct env_job *job)
     start(server, lane);
 }
 
-static enum err admit(const struct chunk_server *server, const struct chunk_packet *request)
+static void enqueue(struct work *work)
 {
-    bool moves_pages = request->op == CHUNK_APPEND || request->op == CHUNK_READ;
-    if (request->op < CHUNK_SPACE || request->op > CHUNK_LIST || request->disk != 0)
-        return ERR_NOTSUP;
-    if ((moves_pages && !request->pages) ||
-        (request->op == CHUNK_APPEND) != (request->payload.len > 0) ||
-        (request->op != CHUNK_DELETE && request->name_count))
-        return ERR_INVAL;
-    return server->held < HELD_MOST ? OK : ERR_AGAIN; /* S4 */
+    uint32_t op = work->request.op;
+    bool changes = op == CHUNK_APPEND || op == CHUNK_PULL || op == CHUNK_DELETE;
+    work->lane = changes ? &work->disk->changes : &work->disk->reads;
+    TAILQ_INSERT_TAIL(&work->lane->waiting, work, link);
+    start(work->server, work->lane);
 }
 
-/* The message's memory is not the server's to keep. */
+/* A message's memory is not the server's to keep. */
+static const void *keep(struct work *work, const void *data, size_t len)
+{
+    INVARIANT(!work->memory && len > 0);
+    work->memory = allocated(malloc(len));
+    return memcpy(work->memory, data, len);
+}
+
+/* --- pulls --- */
+
+static void tick(struct env_timer *timer)
+{
+    struct chunk_server *server = OWNER(timer, struct chunk_server, tick);
+    chunk_client_tick(&server->client);
+    if (!TAILQ_EMPTY(&server->client.calls))
+        server->env->ops->timer_start(server->env, timer, TICK_NS);
+}
+
+/* A source whose disk is not there has not said that the copy is bad. */
+static void pulled(struct chunk_call *call, enum err err, const struct chunk_packet *source)
+{
+    struct work *work = OWNER(call, struct work, call);
+    size_t len = (size_t)work->request.pages * CHUNK_FRAME;
+    TAILQ_REMOVE(&work->disk->pulling, work, link);
+    if (err == OK && source->payload.len == len) {
+        work->request.payload = (struct bytes){keep(work, source->payload.data, len), len};
+        enqueue(work);
+        return;
+    }
+    work->err = err != OK && source && source->total ? err : ERR_TIMEOUT;
+    work->source_failed = true;
+    answer(work);
+    work_free(work);
+}
+
+static void pull(struct work *work)
+{
+    struct chunk_server *server = work->server;
+    const struct chunk_packet *request = &work->request;
+    struct chunk_packet read = {.op = CHUNK_READ,
+                                .disk = request->source.disk,
+                                .name = {request->name.chunk, request->source.id},
+                                .page = request->page,
+                                .pages = request->pages};
+    if (TAILQ_EMPTY(&server->client.calls))
+        server->env->ops->timer_start(server->env, &server->tick, TICK_NS);
+    TAILQ_INSERT_TAIL(&work->disk->pulling, work, link);
+    work->call = (struct chunk_call){
+        .node = request->source.node, .timeout_ns = request->wait_ms * MS, .done = pulled};
+    memcpy(server->client.volume, work->files.volume, sizeof server->client.volume);
+    chunk_call(&server->client, &work->call, &read);
+}
+
+/* --- requests --- */
+
+static struct disk *disk_of(const struct chunk_server *server, uint32_t number)
+{
+    struct disk *disk = LIST_FIRST(&server->disks);
+    while (disk && (disk->number != number || disk->state == CHUNK_DISK_UNKNOWN))
+        disk = LIST_NEXT(disk, link);
+    return disk;
+}
+
+static enum err admit(const struct disk *disk, const struct chunk_packet *request)
+{
+    uint32_t op = request->op;
+    bool has_pages =
+        op == CHUNK_APPEND || op == CHUNK_READ || op == CHUNK_PULL || op == CHUNK_VERIFY;
+    if (op < CHUNK_SPACE || op > CHUNK_CHECK)
+        return ERR_NOTSUP;
+    if ((has_pages && !request->pages) || (op == CHUNK_APPEND) != (request->payload.len > 0) ||
+        (op != CHUNK_DELETE && op != CHUNK_CHECK && request->name_count) ||
+        (op == CHUNK_PULL && (!request->source.node || !request->wait_ms)))
+        return ERR_INVAL;
+    if (!disk)
+        return ERR_IO;
+    return disk->held < HELD_MOST ? OK : ERR_AGAIN; /* S4 */
+}
+
 static void keep_request(struct work *work)
 {
     struct chunk_packet *request = &work->request;
-    bool names = request->name_count > 0;
-    size_t len = names ? request->name_count * sizeof *request->names : request->payload.len;
+    size_t len = request->name_count * sizeof *request->names;
+    if (len)
+        request->names = keep(work, request->names, len);
+    if (request->op == CHUNK_APPEND || request->op == CHUNK_PULL)
+        len = (size_t)request->pages * CHUNK_FRAME;
+    if (request->op == CHUNK_APPEND)
+        request->payload.data = keep(work, request->payload.data, len);
     work->held = sizeof *work + len;
-    work->server->held += work->held;
-    if (!len)
-        return;
-    work->memory = allocated(malloc(len));
-    memcpy(work->memory, names ? (const void *)request->names : request->payload.data, len);
-    if (names)
-        request->names = (const struct chunk_name *)(void *)work->memory;
-    else
-        request->payload.data = work->memory;
+    work->disk->held += work->held;
+    work->files.disk = work->disk->path;
+    work->files.number = work->disk->number;
+}
+
+bool chunk_server_takes(const struct message *message)
+{
+    return (uint32_t)message->kind == MESSAGE_CHUNK_REQUEST ||
+           ((uint32_t)message->kind == MESSAGE_CHUNK_ANSWER &&
+            message->serial & CHUNK_SERVER_SERIAL);
 }
 
 void chunk_server_deliver(struct chunk_server *server, uint32_t from, const struct message *message)
 {
+    INVARIANT(chunk_server_takes(message));
+    if (server->stopped)
+        return;
+    if ((uint32_t)message->kind == MESSAGE_CHUNK_ANSWER) {
+        chunk_client_answered(&server->client, from, message);
+        return;
+    }
     struct work *work = zalloc(sizeof *work);
-    INVARIANT((uint32_t)message->kind == MESSAGE_CHUNK_REQUEST);
     work->job = (struct env_job){.run = run, .done = done};
     work->server = server;
     work->from = from;
     work->serial = message->serial;
-    work->files = (struct copy_files){.env = server->env, .disk = server->disk};
+    work->files.env = server->env;
     memcpy(work->files.volume, message->volume, sizeof work->files.volume);
+    if (!server->incarnation)
+        server->incarnation = server->env->ops->random(server->env) | 1;
     arena_reset(&server->arena);
     work->err =
         chunk_packet_decode(message->body, message->payload, &server->arena, &work->request);
+    work->disk = disk_of(server, work->request.disk);
     if (work->err == OK)
-        work->err = admit(server, &work->request);
+        work->err = admit(work->disk, &work->request);
     if (work->err != OK) {
         answer(work);
         work_free(work);
         return;
     }
-    bool changes = work->request.op == CHUNK_APPEND || work->request.op == CHUNK_DELETE;
-    work->lane = changes ? &server->changes : &server->reads;
     keep_request(work);
-    TAILQ_INSERT_TAIL(&work->lane->waiting, work, link);
-    start(server, work->lane);
+    if (work->request.op == CHUNK_PULL)
+        pull(work);
+    else
+        enqueue(work);
 }
 
 /* --- making and ending --- */
@@ -198,23 +367,49 @@ static void lane_init(struct lane *lane, uint32_t workers)
     lane->free = workers;
 }
 
-struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *disk)
+void chunk_server_set_disk(struct chunk_server *server, uint32_t number, const char *path,
+                           enum chunk_disk_state state)
 {
-    size_t len = strlen(disk);
-    struct chunk_server *server = zalloc(sizeof *server + len + 1);
-    INVARIANT(len < COPY_ROOT_MAX);
+    struct disk *disk = disk_of(server, number);
+    size_t len = strlen(path);
+    INVARIANT(len < COPY_ROOT_MAX && (!disk || strcmp(disk->path, path) == 0));
+    if (!disk) {
+        disk = zalloc(sizeof *disk + len + 1);
+        disk->number = number;
+        memcpy(disk->path, path, len);
+        lane_init(&disk->changes, 1);
+        lane_init(&disk->reads, CHUNK_DISK_JOBS - 1);
+        TAILQ_INIT(&disk->pulling);
+        LIST_INSERT_HEAD(&server->disks, disk, link);
+    }
+    disk->state = state;
+}
+
+void chunk_server_set_workers(struct chunk_server *server,
+                              void (*submit)(void *ctx, uint32_t disk, struct env_job *job),
+                              void *ctx)
+{
+    server->submit = submit;
+    server->ctx = ctx;
+}
+
+struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *home)
+{
+    struct chunk_server *server = zalloc(sizeof *server);
     server->env = env;
     server->net = net;
-    memcpy(server->disk, disk, len);
-    lane_init(&server->changes, 1);
-    lane_init(&server->reads, READERS);
+    server->tick.fire = tick;
+    chunk_client_init(&server->client, env, net, (const uint8_t[16]){0});
+    server->client.of_server = true;
     arena_init(&server->arena);
+    chunk_server_set_disk(server, 0, home, CHUNK_DISK_IN_USE);
     return server;
 }
 
 void chunk_server_stop(struct chunk_server *server)
 {
     server->stopped = true;
+    server->env->ops->timer_stop(server->env, &server->tick);
 }
 
 static void works_free(struct works *works)
@@ -229,11 +424,19 @@ void chunk_server_free(struct chunk_server *server)
 {
     if (!server)
         return;
-    works_free(&server->changes.waiting);
-    works_free(&server->changes.running);
-    works_free(&server->reads.waiting);
-    works_free(&server->reads.running);
-    INVARIANT(server->held == 0);
+    if (!server->stopped)
+        chunk_server_stop(server);
+    for (struct disk *disk = LIST_FIRST(&server->disks), *next; disk; disk = next) {
+        next = LIST_NEXT(disk, link);
+        works_free(&disk->pulling);
+        works_free(&disk->changes.waiting);
+        works_free(&disk->changes.running);
+        works_free(&disk->reads.waiting);
+        works_free(&disk->reads.running);
+        INVARIANT(disk->held == 0);
+        free(disk);
+    }
+    chunk_client_free(&server->client);
     arena_free(&server->arena);
     free(server);
 }

@@ -1,24 +1,40 @@
 /* SPDX-License-Identifier: MIT
  *
- * server.h: a chunk server: it stores copies of chunks for any volume of the cell. It has no index,
- * no view and no lease, and reads nothing at its start.
+ * server.h: a chunk server: it stores copies of chunks for any volume of the cell, on the node's
+ * disks. It has no index, no view and no lease, and reads nothing at its start.
  *
  * Invariants
- *   S1  An append is answered OK only when its frames are durable.
- *   S2  Appends and deletions run one at a time, in the order of their arrival.
+ *   S1  An append or a pull is answered OK only when its frames are durable.
+ *   S2  The writes and deletions of a disk run one at a time, in the order in which they are ready.
  *   S3  A read is answered with verified frames or with an error.
- *   S4  Requests that wait hold a bounded amount of memory; beyond it the answer is AGAIN.
+ *   S4  Requests that wait for a disk hold a bounded amount of memory; beyond it the answer is
+ *       AGAIN. They delay no request for another disk.
+ *   S5  A disk that is not mounted answers IO and no size, never that a copy is missing.
  */
 #ifndef PACTFS_CHUNK_SERVER_H
 #define PACTFS_CHUNK_SERVER_H
 
-#include "core/wire/message.h"
+#include "core/chunk/packet.h"
 
 struct chunk_server;
 
-/* `disk` is a directory that exists; it is copied. Touches no file yet. */
-struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *disk);
-/* A MESSAGE_CHUNK_REQUEST of a node. */
+/* `home` is disk 0, a directory that exists; it is copied. Touches no file yet. */
+struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *home);
+
+/* Adds a disk, or changes its state; UNKNOWN removes it. `path` is copied. At most CHUNK_DISKS_MAX
+ * are known at a time, and each has its label (copy_file.h). */
+void chunk_server_set_disk(struct chunk_server *server, uint32_t number, const char *path,
+                           enum chunk_disk_state state);
+
+/* Jobs go there instead of to env.submit, with the same rules. A disk has up to CHUNK_DISK_JOBS. */
+#define CHUNK_DISK_JOBS 3u
+void chunk_server_set_workers(struct chunk_server *server,
+                              void (*submit)(void *ctx, uint32_t disk, struct env_job *job),
+                              void *ctx);
+
+/* Is it a request to a chunk server, or the answer to one that a chunk server has made? */
+bool chunk_server_takes(const struct message *message);
+/* Such a message, of a node. */
 void chunk_server_deliver(struct chunk_server *server, uint32_t from,
                           const struct message *message);
 /* It begins nothing and sends nothing any more, so the net may be closed. */

@@ -95,6 +95,7 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
         copies[i].node = record->copies[i].node;
         copies[i].disk = record->copies[i].disk;
         copies[i].pending = record->copies[i].pending;
+        copies[i].damaged = record->copies[i].damaged;
         list[i] = &copies[i];
     }
     message.ino = record->ino;
@@ -135,8 +136,8 @@ enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_recor
                                  .encoding = m->encoding};
     for (size_t i = 0; err == OK && i < m->n_copies; i++) {
         const Pactfs__Chunk__Copy *copy = m->copies[i];
-        out->copies[out->copy_count++] =
-            (struct chunk_copy){copy->id, copy->node, copy->disk, copy->pending != 0};
+        out->copies[out->copy_count++] = (struct chunk_copy){
+            copy->id, copy->node, copy->disk, copy->pending != 0, copy->damaged != 0};
     }
     pactfs__chunk__record__free_unpacked(m, NULL);
     return err;

@@ -71,6 +71,7 @@ struct chunk_copy {
     uint64_t id;         /* the first copies have the chunk's own */
     uint32_t node, disk; /* disk 0: the node's home */
     bool pending;        /* it is being written, and is not read */
+    bool damaged;        /* missing or corrupt, or never verified: the last source to try */
 };
 
 struct chunk_record {

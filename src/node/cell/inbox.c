@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "core/wire/chunk.h"
+#include "core/chunk/server.h"
 #include "core/wire/multicast.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
@@ -87,7 +87,7 @@ static void dispatch(struct cell *cell, uint32_t from, enum gate_role role,
         cell->greetings++;
     else if ((uint32_t)message->kind == MESSAGE_MULTICAST)
         cell_groups_deliver(cell, from, message->payload);
-    else if ((uint32_t)message->kind == MESSAGE_CHUNK_REQUEST)
+    else if (chunk_server_takes(message))
         cell_chunks_deliver(cell, from, message);
     else
         host_deliver(cell, from, message);

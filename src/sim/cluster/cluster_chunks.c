@@ -10,11 +10,13 @@
 
 #include "core/base/assert.h"
 #include "core/chunk/copy_file.h"
+#include "core/chunk/overview.h"
 #include "core/chunk/server.h"
 #include "core/contract/traits.h"
 #include "core/replica/primary_backup/chunks.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_contract.h"
+#include "sim/cluster/cluster_data_nodes.h"
 #include "sim/cluster/cluster_editor.h"
 #include "sim/scenario/contract.h"
 
@@ -26,7 +28,8 @@ struct cluster_chunks {
     struct chunk_site site;
     uint32_t copies;
     uint64_t from_ns; /* new chunks are made from then on */
-    uint64_t lost;    /* a bit for each node that has lost its disk */
+    uint32_t harms;   /* losses since every chunk was seen whole */
+    struct data_nodes *nodes;
     struct chunk_server *servers[SCENARIO_NODES_MAX];
     struct editor *editor;
 };
@@ -41,8 +44,13 @@ const char *cluster_chunks_refuses(const struct scenario *s)
     uint64_t copies = scenario_option_number(s, "chunks", 0);
     if (!copies)
         return NULL;
-    if (copies > s->nodes)
-        return "each copy of a chunk needs a node: chunks is at most the number of nodes";
+    uint64_t data_nodes = scenario_option_number(s, "data-nodes", 0);
+    uint64_t racks = scenario_option_number(s, "racks", 0);
+    if (data_nodes > CHUNK_SERVERS_MAX - s->nodes || racks > s->nodes + data_nodes)
+        return "there are at most 256 nodes and data-nodes, and no more racks than those";
+    if (copies > (racks ? racks : s->nodes + data_nodes) || copies > CHUNK_COPIES_MAX)
+        return "each copy of a chunk needs a node, or a rack: chunks is at most their number, and "
+               "16";
     struct contract contract = cluster_contract(s, s->nodes);
     if (contract.data != DATA_CHUNKS || contract_traits(&contract)->optimistic ||
         contract.read != READ_PRIMARY || contract.server != SERVER_STATEFUL ||
@@ -60,8 +68,8 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     if (sim_now(cluster_run(cluster)->sim) < cluster->chunks->from_ns)
         return;
     out->copies = cluster->chunks->copies;
-    for (; out->count < cluster->node_count; out->count++)
-        out->nodes[out->count] = cluster->nodes[out->count].number;
+    out->replace_ns = 3000 * MS;
+    data_nodes_list(cluster->chunks->nodes, out);
 }
 
 void cluster_chunks_new(struct cluster *cluster)
@@ -79,7 +87,10 @@ void cluster_chunks_new(struct cluster *cluster)
                                                   .append_pages = 12,
                                                   .backlog_bytes = 96u << 10,
                                                   .rest_ns = 150 * MS,
-                                                  .inventory_ns = 3000 * MS}};
+                                                  .inventory_ns = 3000 * MS,
+                                                  .scrub_ns = 6000 * MS,
+                                                  .scrub_slices = 3}};
+    chunks->nodes = data_nodes_new(cluster);
 }
 
 const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct net *net)
@@ -103,30 +114,14 @@ void cluster_chunks_bury(struct cluster_node *node)
 
 bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from, const struct message *message)
 {
-    if ((uint32_t)message->kind != MESSAGE_CHUNK_REQUEST)
+    if (!chunk_server_takes(message))
         return false;
     cluster_trace(node->cluster, node->number, from, message);
     chunk_server_deliver(node->cluster->chunks->servers[index_of(node)], from, message);
     return true;
 }
 
-bool cluster_chunks_may_lose(const struct cluster_node *node)
-{
-    const struct cluster_chunks *chunks = node->cluster->chunks;
-    return !chunks || (uint32_t)__builtin_popcountll(chunks->lost | UINT64_C(1) << index_of(node)) <
-                          chunks->copies;
-}
-
-/* A damaged store costs the whole disk here, whatever the scenario allows. */
-void cluster_chunks_lost(struct cluster_node *node)
-{
-    if (!cluster_chunks_may_lose(node))
-        run_ends(cluster_run(node->cluster), "every copy of a chunk may be lost");
-    if (node->cluster->chunks)
-        node->cluster->chunks->lost |= UINT64_C(1) << index_of(node);
-}
-
-/* --- at rest --- */
+/* --- the copies --- */
 
 struct looking {
     struct cluster *cluster;
@@ -135,6 +130,92 @@ struct looking {
     uint64_t chunks;
     const char *why;
 };
+
+static const char *copy_fault(const struct cluster *cluster, const struct chunk_record *record,
+                              uint32_t i)
+{
+    const struct data_nodes *nodes = cluster->chunks->nodes;
+    const struct chunk_copy *copy = &record->copies[i];
+    struct copy_files files = {.disk = DISK};
+    char path[COPY_PATH_MAX];
+    size_t len = (size_t)record->length / PAGE_BYTES * CHUNK_FRAME;
+    if (copy->pending || copy->damaged)
+        return "a copy stays pending, or marked as damaged";
+    for (uint32_t j = 0; j < i; j++)
+        if (data_nodes_domain(nodes, record->copies[j].node) ==
+            data_nodes_domain(nodes, copy->node))
+            return "two copies are in one failure domain";
+    memcpy(files.volume, cluster->identity.uuid, sizeof files.volume);
+    copy_path(&files, (struct chunk_name){record->id, copy->id}, path);
+    uint8_t *frames = allocated(malloc(len));
+    bool right =
+        sim_disk_peek(data_nodes_disk(nodes, copy->node), path, COPY_HEADER, frames, len) == len &&
+        chunk_frames_verify(&(struct chunk_place){files.volume, record->id, 0},
+                            (struct bytes){frames, len});
+    free(frames);
+    return right ? NULL : "a copy is missing or damaged";
+}
+
+static bool verify(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct looking *l = ctx;
+    struct chunk_record record;
+    if (chunk_record_decode(key->sub, version->value, &record) != OK ||
+        record.copy_count != l->cluster->chunks->copies)
+        l->why = "a record has the wrong number of copies";
+    for (uint32_t i = 0; !l->why && record.length && i < record.copy_count; i++)
+        l->why = copy_fault(l->cluster, &record, i);
+    l->chunks++;
+    return !l->why;
+}
+
+static struct looking verify_all(struct cluster *cluster, struct store *store)
+{
+    struct looking l = {.cluster = cluster, .store = store};
+    if (store_scan(store, OBJECT_SESSION, CHUNK_RECORD_INO, 0, UINT64_MAX, STAMP_MAX, verify, &l))
+        l.why = "the records cannot be read";
+    return l;
+}
+
+/* By the records of every replica, because any may become the primary. */
+static bool all_are_whole(struct cluster *cluster)
+{
+    const struct cluster_node *primary = cluster_primary(cluster);
+    struct chunk_status status;
+    if (!primary)
+        return false;
+    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    for (const struct cluster_node *node = cluster->nodes;
+         node < cluster->nodes + cluster->node_count; node++)
+        if (status.jobs || !node->up || verify_all(cluster, node->store).why)
+            return false;
+    return true;
+}
+
+bool cluster_chunks_may_lose(struct cluster *cluster)
+{
+    struct cluster_chunks *chunks = cluster->chunks;
+    if (chunks && chunks->harms && all_are_whole(cluster))
+        chunks->harms = 0;
+    return !chunks || chunks->harms + 1 < chunks->copies;
+}
+
+bool cluster_chunks_harm(struct cluster *cluster)
+{
+    bool may = cluster_chunks_may_lose(cluster);
+    cluster->chunks->harms += may;
+    return may;
+}
+
+/* A damaged store costs the whole disk here, whatever the scenario allows. */
+void cluster_chunks_lost(struct cluster_node *node)
+{
+    struct cluster_chunks *chunks = node->cluster->chunks;
+    if (chunks && ++chunks->harms >= chunks->copies)
+        run_ends(cluster_run(node->cluster), "every copy of a chunk may be lost");
+}
+
+/* --- at rest --- */
 
 static bool found(void *ctx, const struct object_key *key, const struct object_version *version)
 {
@@ -153,7 +234,7 @@ static bool is_listed(void *ctx, const char *path, uint64_t size)
         return true;
     if (chunk_record_get(l->store, name.chunk, &record) == OK)
         for (uint32_t i = 0; i < record.copy_count; i++)
-            if (record.copies[i].node == l->node)
+            if (record.copies[i].node == l->node && record.copies[i].id == name.copy)
                 return true;
     l->why = "a disk keeps a copy that no record lists";
     return false;
@@ -167,9 +248,11 @@ static const char *unrest(struct cluster *cluster)
     struct store_walk walk = {.from = {.kind = OBJECT_BLOCK}, .at = STAMP_MAX, .most = UINT32_MAX};
     struct object_key block = {0}, dead = {0};
     struct chunk_status status;
+    struct chunk_overview overview;
     if (!primary)
         return "no node serves";
-    struct looking l = {.store = primary->store};
+    struct looking l = verify_all(cluster, primary->store);
+    const struct data_nodes *nodes = cluster->chunks->nodes;
     chunk_keeper_status(chunks_keeper(primary->manager), &status);
     if (store_walk(l.store, &walk, found, &block) != OK || block.kind == OBJECT_BLOCK ||
         status.files || status.jobs)
@@ -178,49 +261,14 @@ static const char *unrest(struct cluster *cluster)
                &dead);
     if (dead.kind && !retains)
         return "a dead chunk is not collected";
-    for (uint32_t i = 0; i < cluster->node_count && !l.why; i++) {
-        l.node = cluster->nodes[i].number;
-        sim_disk_list(cluster->nodes[i].disk, is_listed, &l);
+    if (!l.why && (!chunk_keeper_overview(chunks_keeper(primary->manager), &overview) ||
+                   !overview.current || overview.counts.missing || overview.clones))
+        return "the primary still counts missing copies";
+    for (uint32_t i = 0; i < data_nodes_total(nodes) && !l.why; i++) {
+        l.node = data_nodes_number(nodes, i);
+        sim_disk_list(data_nodes_disk(nodes, l.node), is_listed, &l);
     }
     return l.why;
-}
-
-static const char *copy_fault(const struct cluster *cluster, const struct chunk_record *record,
-                              uint32_t i)
-{
-    const struct cluster_node *node =
-        &cluster->nodes[record->copies[i].node - cluster->place.first];
-    struct copy_files files = {.disk = DISK};
-    char path[COPY_PATH_MAX];
-    size_t len = (size_t)record->length / PAGE_BYTES * CHUNK_FRAME;
-    for (uint32_t j = 0; j < i; j++)
-        if (record->copies[j].node == node->number)
-            return "two copies are on one node";
-    if (cluster->chunks->lost >> index_of(node) & 1)
-        return NULL;
-    memcpy(files.volume, cluster->identity.uuid, sizeof files.volume);
-    copy_path(&files, (struct chunk_name){record->id, record->copies[i].id}, path);
-    uint8_t *frames = allocated(malloc(len));
-    bool right = sim_disk_peek(node->disk, path, COPY_HEADER, frames, len) == len &&
-                 chunk_frames_verify(&(struct chunk_place){files.volume, record->id, 0},
-                                     (struct bytes){frames, len});
-    free(frames);
-    return right ? NULL : "a copy is missing or damaged";
-}
-
-static bool verify(void *ctx, const struct object_key *key, const struct object_version *version)
-{
-    struct looking *l = ctx;
-    struct chunk_record record;
-    if (chunk_record_decode(key->sub, version->value, &record) != OK ||
-        record.copy_count != l->cluster->chunks->copies)
-        l->why = "its record is wrong";
-    for (uint32_t i = 0; !l->why && record.length && i < record.copy_count; i++)
-        l->why = copy_fault(l->cluster, &record, i);
-    if (l->why)
-        run_broken(cluster_run(l->cluster), "chunks", "chunk %016" PRIx64 ": %s", key->sub, l->why);
-    l->chunks++;
-    return !l->why;
 }
 
 static bool never(struct cluster *cluster)
@@ -237,15 +285,20 @@ bool cluster_chunks_inspect(struct cluster *cluster)
     if (!cluster->chunks)
         return true;
     cluster->chunks->from_ns = 0;
+    data_nodes_heal(cluster->chunks->nodes);
     while ((why = unrest(cluster)) && !run->result->broken && sim_now(run->sim) < end)
         cluster_wait(cluster, never, LOOK_NS);
     if (why) {
         run_broken(run, "chunks", "after all faults %s", why);
         return false;
     }
-    struct looking l = {.cluster = cluster, .store = cluster_primary(cluster)->store};
-    store_scan(l.store, OBJECT_SESSION, CHUNK_RECORD_INO, 0, UINT64_MAX, STAMP_MAX, verify, &l);
-    run_say(run, "chunks", "%" PRIu64 " are as their records say", l.chunks);
+    const struct cluster_node *primary = cluster_primary(cluster);
+    struct chunk_status status;
+    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    run_say(run, "chunks",
+            "%" PRIu64 " are as their records say; this primary has repaired %" PRIu64
+            " copies and moved %" PRIu64,
+            verify_all(cluster, primary->store).chunks, status.repaired, status.moved);
     if (cluster->chunks->editor)
         editor_inspect(cluster->chunks->editor);
     /* The replicas are compared next, so no compaction may begin, and the collector has to end. */
@@ -258,6 +311,8 @@ bool cluster_chunks_inspect(struct cluster *cluster)
 
 void cluster_chunks_begin(struct cluster *cluster)
 {
+    if (cluster->chunks)
+        data_nodes_begin_faults(cluster->chunks->nodes);
     if (cluster->chunks && cluster_run(cluster)->scenario->workload != WORKLOAD_TREE &&
         cluster->contract.share == SHARE_UNIX)
         cluster->chunks->editor = editor_new(cluster);
@@ -271,6 +326,8 @@ void cluster_chunks_end(struct cluster *cluster)
 
 void cluster_chunks_free(struct cluster *cluster)
 {
+    if (cluster->chunks)
+        data_nodes_free(cluster->chunks->nodes);
     free(cluster->chunks);
     cluster->chunks = NULL;
 }

@@ -5,6 +5,7 @@
  *
  * Options  chunks           copies of a chunk; it gives the volume data = chunks
  *          chunks-after-ms  the volume lives for so long before that is switched on
+ *          and those of cluster_data_nodes.h
  */
 #ifndef PACTFS_SIM_CLUSTER_CHUNKS_H
 #define PACTFS_SIM_CLUSTER_CHUNKS_H
@@ -30,12 +31,15 @@ void cluster_chunks_bury(struct cluster_node *node);
 bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from,
                             const struct message *message);
 
-/* Nothing replaces a lost copy, so fewer nodes than a chunk has copies may lose their disks. */
-bool cluster_chunks_may_lose(const struct cluster_node *node);
+/* Between two times at which every chunk has all its copies, fewer failure domains may lose data
+ * than a chunk has copies. */
+bool cluster_chunks_may_lose(struct cluster *cluster);
+/* One is about to. False: it may not. */
+bool cluster_chunks_harm(struct cluster *cluster);
 void cluster_chunks_lost(struct cluster_node *node);
 
 /* At rest all data has migrated, dead chunks are collected, and the disks have exactly the copies
- * that the records list, with the right bytes. False: run_broken says why not. */
+ * that the records list: whole, in different domains. False: run_broken says why not. */
 bool cluster_chunks_inspect(struct cluster *cluster);
 
 #endif

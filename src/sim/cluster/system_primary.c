@@ -139,6 +139,9 @@ static const char *const option_keys[] = {
     "step-faults",
     "chunks",
     "chunks-after-ms",
+    "chunk-faults-ms",
+    "data-nodes",
+    "racks",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -438,7 +441,7 @@ static void lose_disk(struct cluster_node *node)
         cluster_lazy_restore(node);
         return;
     }
-    if (!cluster_has_other(node->cluster, node) || !cluster_chunks_may_lose(node)) /* C4 */
+    if (!cluster_has_other(node->cluster, node) || !cluster_chunks_may_lose(node->cluster)) /* C4 */
         return;
     node_lose(node, "loses its disk");
     node_start(node);

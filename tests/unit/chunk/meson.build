@@ -2,3 +2,9 @@ chunk_sources = files('chunk_test.c', 'world.c')
 test('chunk', executable('chunk_test', chunk_sources, dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 chunk_instrumented = executable('chunk_instrumented', chunk_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+
+chunk_repair_sources = files('repair_test.c', 'world.c')
+test('chunk_repair', executable('chunk_repair_test', chunk_repair_sources, dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+chunk_repair_instrumented = executable('chunk_repair_instrumented', chunk_repair_sources, build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -12,7 +12,7 @@
 #include "core/fs/check.h"
 #include "sim/network.h"
 
-#define SELF 9u
+#define SELF 300u
 
 /* --- the replica manager's part --- */
 
@@ -70,8 +70,14 @@ static const struct chunk_owner owner = {reign,     yes,       commit, new_id, s
 
 static void list_servers(void *ctx, struct chunk_servers *out)
 {
-    if (!((struct world *)ctx)->logs)
-        *out = (struct chunk_servers){.copies = COPIES, .count = SERVERS, .nodes = {1, 2, 3, 4}};
+    const struct world *w = ctx;
+    *out =
+        (struct chunk_servers){.copies = w->copies, .replace_ns = w->replace_ns, .holds = w->holds};
+    for (uint32_t i = 0; i < w->count && !w->logs; i++) {
+        out->nodes[out->count] = i + 1;
+        out->racks[out->count] = w->servers[i].rack;
+        out->count += !w->servers[i].leaves;
+    }
 }
 
 static void tick(struct env_timer *timer)
@@ -115,9 +121,25 @@ static void start_server(struct world *w, uint32_t i)
     net->ops->listen(net, to_server, s);
 }
 
+struct server *world_add_server(struct world *w, uint64_t bytes)
+{
+    assert_true(w->count < SERVERS_MOST);
+    w->servers[w->count].disk = sim_disk_new();
+    sim_disk_capacity(w->servers[w->count].disk, bytes);
+    start_server(w, w->count);
+    return &w->servers[w->count++];
+}
+
+void world_restart(struct server *server)
+{
+    sim_stop(server->env);
+    chunk_server_free(server->server);
+    start_server(server->world, (uint32_t)(server - server->world->servers));
+}
+
 void world_crash_servers(struct world *w, uint64_t seed)
 {
-    for (uint32_t i = 0; i < SERVERS; i++) {
+    for (uint32_t i = 0; i < w->count; i++) {
         sim_stop(w->servers[i].env);
         chunk_server_free(w->servers[i].server);
         sim_disk_crash(w->servers[i].disk, seed + i);
@@ -130,7 +152,8 @@ void world_crash_servers(struct world *w, uint64_t seed)
 void world_new(struct world *w)
 {
     struct store_options options = {.path = "/volume", .node = SELF};
-    *w = (struct world){.disk = sim_disk_new(), .reign = 1, .tick = {.fire = tick}};
+    *w = (struct world){
+        .disk = sim_disk_new(), .copies = COPIES, .reign = 1, .tick = {.fire = tick}};
     options.limits = store_limits_default();
     options.limits.segment_bytes = 4u << 20;
     w->sim = sim_new(1, w->disk);
@@ -140,17 +163,17 @@ void world_new(struct world *w)
     assert_int_equal(store_format(w->env, &options, NULL), OK);
     assert_int_equal(store_open(w->env, &options, &w->store, NULL), OK);
     assert_int_equal(replica_new(w->env, w->store, SELF, 0, 0, &w->replica), OK);
-    for (uint32_t i = 0; i < SERVERS; i++) {
-        w->servers[i].disk = sim_disk_new();
-        start_server(w, i);
-    }
+    while (w->count < SERVERS)
+        world_add_server(w, 0);
     struct net *net = sim_net(w->env, SELF);
     struct chunk_limits limits = {.chunk_pages = 64,
                                   .append_pages = 24,
                                   .first_block = 1,
                                   .backlog_bytes = 1u << 20,
                                   .rest_ns = FAILOVER / 4,
-                                  .inventory_ns = 2 * FAILOVER};
+                                  .inventory_ns = 2 * FAILOVER,
+                                  .scrub_ns = 200 * FAILOVER,
+                                  .scrub_slices = 4};
     w->keeper = chunk_keeper_new(&(struct chunk_keeper_options){
         w->env, net, w->store, FAILOVER, {list_servers, w, limits}, &owner, w});
     replica_set_chunks(w->replica, w->keeper);
@@ -166,12 +189,12 @@ void world_free(struct world *w)
     request_abandon(&w->request);
     replica_abandon(w->replica);
     store_abandon(w->store);
-    for (uint32_t i = 0; i < SERVERS; i++) {
+    for (uint32_t i = 0; i < w->count; i++) {
         sim_stop(w->servers[i].env);
         chunk_server_free(w->servers[i].server);
     }
     sim_free(w->sim);
-    for (uint32_t i = 0; i < SERVERS; i++)
+    for (uint32_t i = 0; i < w->count; i++)
         sim_disk_free(w->servers[i].disk);
     sim_disk_free(w->disk);
     arena_free(&w->arena);
@@ -271,7 +294,7 @@ static bool count_copy(void *ctx, const char *path, uint64_t size)
 uint32_t world_copies(const struct world *w, uint64_t *bytes)
 {
     uint64_t sums[2] = {0, 0};
-    for (uint32_t i = 0; i < SERVERS; i++)
+    for (uint32_t i = 0; i < w->count; i++)
         sim_disk_list(w->servers[i].disk, count_copy, sums);
     if (bytes)
         *bytes = sums[1];

@@ -12,10 +12,11 @@
 #include "core/replica/execute.h"
 #include "sim/sim.h"
 
-#define MS       UINT64_C(1000000)
-#define FAILOVER (400 * MS)
-#define SERVERS  4u /* the nodes 1 to 4 */
-#define COPIES   3u
+#define MS           UINT64_C(1000000)
+#define FAILOVER     (400 * MS)
+#define SERVERS      4u /* the nodes 1 to 4 */
+#define COPIES       3u
+#define SERVERS_MOST 200u
 
 struct server {
     struct world *world;
@@ -23,6 +24,8 @@ struct server {
     struct env *env;
     struct chunk_server *server;
     bool deaf;
+    bool leaves; /* the node does not list it */
+    uint64_t rack;
 };
 
 struct world {
@@ -34,7 +37,10 @@ struct world {
     struct chunk_keeper *keeper;
     struct env_timer tick;
     struct arena arena;
-    struct server servers[SERVERS];
+    struct server servers[SERVERS_MOST];
+    uint32_t count, copies; /* SERVERS and COPIES at first */
+    uint64_t replace_ns;
+    bool holds;
     uint64_t reign;
     struct stamp stable; /* ZERO: every commit is stable at once */
     bool logs;           /* data = log */
@@ -42,6 +48,10 @@ struct world {
 };
 
 void world_new(struct world *w);
+/* The next node joins, with a disk of so many bytes; 0: a large one. */
+struct server *world_add_server(struct world *w, uint64_t bytes);
+/* Its process starts anew. */
+void world_restart(struct server *server);
 void world_free(struct world *w);
 /* Long enough for migration, compaction, collection and an inventory. */
 void world_settle(struct world *w);

@@ -50,6 +50,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     if (!has_chunks(volume))
         return;
     out->copies = volume->contract.replicas;
+    out->replace_ns = volume->contract.replace_ns;
     for (uint32_t i = 0; i < host->cell->node_count; i++) {
         const struct record_node *node = &host->cell->nodes[i].record;
         if (!node->leaving && places_speaks(&volume->contract, node) &&

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * census.c: a pass over all chunk records. It counts the copies on each disk and those that are
+ * missing, and its end replaces the planner's queues. See repair.h.
+ *
+ * When the disks change, a census follows at once and runs quickly. Others take one step in a tick,
+ * and pause between them.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/chunk/private.h"
+
+#define SECOND          UINT64_C(1000000000)
+#define BALANCE_FROM    (FULL / 10) /* of difference between the fullest disk and the emptiest */
+#define PAUSE_DOUBLINGS 7u
+
+void census_again(struct chunk_keeper *k, bool urgent)
+{
+    struct chunk_census *c = &k->repair.census;
+    c->due = true;
+    if (!urgent)
+        return;
+    c->urgent = true;
+    c->current = false;
+    c->idle = 0;
+}
+
+void census_now(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    c->due = true;
+    c->next_ns = c->idle = 0;
+}
+
+static bool is_uneven(const struct chunk_keeper *k)
+{
+    uint64_t least = UINT64_MAX, most = 0;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        const struct chunk_peer *peer = &k->client.peers[i];
+        if (!peer->eligible || peer->reach != DISK_UP)
+            continue;
+        uint64_t fullness = disk_fullness(peer, 0);
+        least = fullness < least ? fullness : least;
+        most = fullness > most && peer->counted.copies ? fullness : most;
+    }
+    return most > least && most - least > BALANCE_FROM && !k->holds;
+}
+
+static uint64_t successes(const struct chunk_keeper *k)
+{
+    return k->status.repaired + k->status.moved;
+}
+
+static uint64_t changes(const struct chunk_keeper *k)
+{
+    const struct chunk_status *s = &k->status;
+    return s->migrated + s->compacted + s->collected + successes(k);
+}
+
+static void begin(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    c->scan = (struct record_scan){.runs = true};
+    c->hurries = c->urgent;
+    c->due = c->urgent = false;
+    c->balances = is_uneven(k) || (c->balances && !k->holds);
+    c->began_ns = keeper_now(k);
+    c->changes = changes(k);
+    c->counting = (struct chunk_counts){0};
+    for (uint32_t i = 0; i < k->client.peer_count; i++)
+        k->client.peers[i].counting = (struct disk_count){0};
+}
+
+static void count_unreadable(struct chunk_counts *n, uint64_t ino)
+{
+    uint32_t at = 0;
+    n->unreadable++;
+    while (at < n->file_count && n->files[at] != ino)
+        at++;
+    if (at == n->file_count && at < CHUNK_FILES_TOLD)
+        n->files[n->file_count++] = ino;
+}
+
+static void count_health(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct chunk_counts *n = &k->repair.census.counting;
+    struct health health = health_of(k, record, 0);
+    uint32_t readable = bits_in(health.readable);
+    uint32_t missing = readable < k->copies ? k->copies - readable : 0;
+    uint32_t spare = bits_in(health.readable & ~health.counted);
+    uint32_t misplaced = spare < health.lacking ? spare : health.lacking;
+    n->missing += missing;
+    n->missing_bytes += (uint64_t)missing * record->length;
+    n->misplaced += misplaced;
+    n->misplaced_bytes += (uint64_t)misplaced * record->length;
+    n->damaged += bits_in(health.damaged);
+    if (!readable)
+        count_unreadable(n, record->ino);
+    if (!planner_offer(k, record, k->repair.census.found) && health.lacking && readable)
+        n->unplaceable++;
+}
+
+static bool count(struct chunk_keeper *k, const struct chunk_record *record, void *ctx)
+{
+    struct chunk_counts *n = ctx;
+    n->chunks += record->length > 0;
+    n->bytes += record->length;
+    for (uint32_t i = 0; i < record->copy_count; i++) {
+        struct disk_count *there = &keeper_disk(k, &record->copies[i])->counting;
+        there->copies++;
+        there->bytes += record->length;
+    }
+    if (health_applies(record))
+        count_health(k, record);
+    return true;
+}
+
+/* Salvage mostly fails, so it is tried once after each change of the disks. */
+static bool hand_over_queues(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    bool found = false;
+    for (uint32_t rank = 0; rank < RANKS; rank++) {
+        struct chunk_ids *queue = &k->repair.queue[rank], old = c->found[rank];
+        if (rank != RANK_SALVAGE || c->hurries) {
+            found |= old.count > 0;
+            old = *queue;
+            *queue = c->found[rank];
+        }
+        free(old.ids);
+        c->found[rank] = (struct chunk_ids){0};
+    }
+    return found;
+}
+
+static void tell(const struct chunk_keeper *k, const struct chunk_counts *was,
+                 const struct chunk_counts *is)
+{
+    if (is->unplaceable && !was->unplaceable)
+        keeper_say(k,
+                   "%" PRIu64 " chunks need a new copy, and no disk in another failure domain "
+                   "has space",
+                   is->unplaceable);
+    if (was->missing && !is->missing && k->status.repaired)
+        keeper_say(k, "every chunk has its %u copies", k->copies);
+}
+
+static void finish(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    uint64_t now = keeper_now(k);
+    c->balances = c->found[RANK_BALANCE].count > 0;
+    bool found = hand_over_queues(k);
+    tell(k, &c->counted, &c->counting);
+    c->counted = c->counting;
+    c->current = !c->urgent;
+    c->upto = store_last_stamp(k->options.store);
+    for (uint32_t i = 0; i < k->client.peer_count; i++)
+        k->client.peers[i].counted = k->client.peers[i].counting;
+    c->due |= found || c->counted.unplaceable;
+    if (successes(k) != c->successes || changes(k) != c->changes)
+        c->idle = 0;
+    else if (c->idle < PAUSE_DOUBLINGS && (c->due || is_uneven(k)) && !k->repair.running)
+        c->idle++;
+    c->successes = successes(k);
+    c->next_ns = now + (now - c->began_ns) + (k->options.failover_ns / 4 << c->idle);
+}
+
+/* The first answers of the servers come before the first census. */
+bool census_advance(struct chunk_keeper *k, bool ticks)
+{
+    struct chunk_census *c = &k->repair.census;
+    INVARIANT(k->copies > 0);
+    if (ticks && !c->scan.runs && keeper_now(k) >= k->probed_ns) {
+        bool changed = changes(k) != c->changes;
+        if (changed && c->idle)
+            census_now(k);
+        if (c->urgent || (keeper_now(k) >= c->next_ns && (c->due || changed || is_uneven(k))))
+            begin(k);
+    }
+    bool hurries = c->hurries || c->urgent;
+    if (c->scan.runs && (ticks || hurries) && record_scan_step(k, &c->scan, count, &c->counting))
+        finish(k);
+    return c->scan.runs && hurries;
+}
+
+void census_end(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    for (uint32_t rank = 0; rank < RANKS; rank++)
+        free(c->found[rank].ids);
+    memset(c, 0, sizeof *c);
+}
+
+/* --- the overview --- */
+
+static uint64_t wait_for_disks(const struct chunk_keeper *k)
+{
+    uint64_t longest = 0;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        const struct chunk_peer *peer = &k->client.peers[i];
+        uint64_t away = peer->away_ns ? keeper_now(k) - peer->away_ns : 0;
+        if (peer->reach != DISK_AWAY || !peer->counted.copies)
+            continue;
+        if (!k->replace_ns)
+            return UINT64_MAX;
+        if (away < k->replace_ns && k->replace_ns - away > longest)
+            longest = k->replace_ns - away;
+    }
+    return longest;
+}
+
+static uint64_t time_left(const struct chunk_overview *o)
+{
+    uint64_t bytes = o->counts.missing_bytes + o->counts.misplaced_bytes;
+    if (!bytes)
+        return 0;
+    if (!o->rate || o->wait_ns == UINT64_MAX || o->counts.unplaceable || o->counts.unreadable)
+        return UINT64_MAX;
+    return o->wait_ns + (bytes / o->rate + 1) * SECOND;
+}
+
+bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *out)
+{
+    const struct chunk_census *c = &k->repair.census;
+    if (!k->copies || k->options.owner->reign(k->options.ctx) != k->reign)
+        return false;
+    *out = (struct chunk_overview){.current = c->current && keeper_is_stable(k, c->upto),
+                                   .counts = c->counted,
+                                   .clones = k->repair.running,
+                                   .balances = c->balances,
+                                   .holds = k->holds,
+                                   .rate = k->repair.rate,
+                                   .wait_ns = wait_for_disks(k),
+                                   .disks = k->client.peers,
+                                   .disk_count = k->client.peer_count};
+    out->left_ns = time_left(out);
+    return true;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * health.c: judges the copies of one chunk by the state of their disks; see repair.h.
+ */
+#include "core/chunk/private.h"
+
+bool health_applies(const struct chunk_record *record)
+{
+    return record->encoding == CHUNK_REPLICATED && !record->open && record->length;
+}
+
+uint32_t health_pages(const struct chunk_record *record)
+{
+    INVARIANT(health_applies(record));
+    return (record->length + PAGE_BYTES - 1) / PAGE_BYTES;
+}
+
+uint32_t health_bit(const struct chunk_record *record, const struct chunk_copy *copy)
+{
+    for (uint32_t i = 0; i < record->copy_count; i++) {
+        const struct chunk_copy *one = &record->copies[i];
+        if (one->id == copy->id && one->node == copy->node && one->disk == copy->disk)
+            return 1u << i;
+    }
+    return 0;
+}
+
+void health_keep(struct chunk_record *record, uint32_t bits)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < record->copy_count; i++)
+        if (bits >> i & 1)
+            record->copies[kept++] = record->copies[i];
+    INVARIANT(kept > 0);
+    record->copy_count = kept;
+}
+
+/* Counts the candidates whose domains are still free. */
+static void count_copies(struct health *health, uint32_t candidates, const uint64_t *domains)
+{
+    for (uint32_t i = 0; candidates >> i && health->lacking; i++) {
+        bool counts = candidates >> i & 1;
+        for (uint32_t j = 0; counts && health->counted >> j; j++)
+            counts = !(health->counted >> j & 1) || domains[j] != domains[i];
+        health->counted |= (uint32_t)counts << i;
+        health->lacking -= counts;
+    }
+}
+
+struct health health_of(struct chunk_keeper *k, const struct chunk_record *record, uint32_t without)
+{
+    struct health health = {.lacking = k->copies};
+    uint64_t domains[CHUNK_COPIES_MAX] = {0};
+    uint32_t staying = 0;
+    INVARIANT(health_applies(record));
+    for (uint32_t i = 0; i < record->copy_count; i++) {
+        const struct chunk_copy *copy = &record->copies[i];
+        const struct chunk_peer *peer = keeper_disk(k, copy);
+        uint32_t bit = 1u << i & ~without;
+        domains[i] = peer->domain;
+        if (copy->pending) {
+            health.pending |= bit;
+            continue;
+        }
+        health.sources |= peer->reach == DISK_UP ? bit : 0;
+        if (copy->damaged)
+            health.damaged |= bit;
+        else if (peer->eligible && peer->reach != DISK_LOST)
+            staying |= bit;
+    }
+    health.readable = health.sources & ~health.damaged;
+    count_copies(&health, staying & health.readable, domains);
+    count_copies(&health, staying & ~health.readable, domains);
+    return health;
+}
+
+uint64_t disk_fullness(const struct chunk_peer *peer, int64_t more)
+{
+    int64_t used = (int64_t)((peer->total - peer->available) / PAGE_BYTES) +
+                   ((int64_t)peer->incoming + more) / (int64_t)PAGE_BYTES;
+    INVARIANT(peer->available <= peer->total);
+    return used > 0 ? (uint64_t)used * FULL / (peer->total / PAGE_BYTES + 1) : 0;
+}
+
+/* --- scanning the records --- */
+
+struct scanning {
+    struct chunk_keeper *keeper;
+    struct record_scan *scan;
+    bool (*each)(struct chunk_keeper *k, const struct chunk_record *record, void *ctx);
+    void *ctx;
+    uint32_t count;
+    bool stopped;
+};
+
+/* A record that cannot be decoded is for the structural check to report. */
+static bool scan_one(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct scanning *s = ctx;
+    struct chunk_record record;
+    s->scan->from = key->sub + 1;
+    s->stopped = ++s->count == SCAN_STEP;
+    if (chunk_record_decode(key->sub, version->value, &record) == OK)
+        s->stopped |= !s->each(s->keeper, &record, s->ctx);
+    return !s->stopped;
+}
+
+bool record_scan_step(struct chunk_keeper *k, struct record_scan *scan,
+                      bool (*each)(struct chunk_keeper *k, const struct chunk_record *, void *ctx),
+                      void *ctx)
+{
+    struct scanning s = {.keeper = k, .scan = scan, .each = each, .ctx = ctx};
+    INVARIANT(scan->runs);
+    enum err err = store_scan(k->options.store, OBJECT_SESSION, CHUNK_RECORD_INO, scan->from,
+                              UINT64_MAX, STAMP_MAX, scan_one, &s);
+    if (err == OK && !s.stopped)
+        *scan = (struct record_scan){0};
+    return !scan->runs;
+}

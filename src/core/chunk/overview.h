@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * overview.h: what the primary knows of its volume's chunks, for status, `leave` and `scrub`.
+ */
+#ifndef PACTFS_CHUNK_OVERVIEW_H
+#define PACTFS_CHUNK_OVERVIEW_H
+
+#include "core/chunk/client.h"
+#include "core/chunk/keeper.h"
+
+#define CHUNK_FILES_TOLD 8u
+
+struct chunk_counts {
+    uint64_t chunks, bytes; /* bytes: of one copy of each */
+    uint64_t missing;       /* copies that the contract wants, and that cannot be read now */
+    uint64_t missing_bytes;
+    uint64_t damaged;    /* copies that are marked so */
+    uint64_t unreadable; /* chunks without a readable copy */
+    uint64_t misplaced;  /* copies that have to move: their disk drains, or shares a domain */
+    uint64_t misplaced_bytes;
+    uint64_t unplaceable; /* chunks that need a new copy, for which no disk qualifies */
+    uint32_t file_count;
+    uint64_t files[CHUNK_FILES_TOLD]; /* inodes of the first unreadable chunks */
+};
+
+struct chunk_overview {
+    bool current; /* the counts are stable, and of the disks as they are now */
+    struct chunk_counts counts;
+    uint32_t clones; /* under way */
+    bool balances, holds;
+    uint64_t rate;    /* bytes a second, of the last clones; 0: not known */
+    uint64_t wait_ns; /* until the last disk that is away counts as lost; UINT64_MAX: never */
+    uint64_t left_ns; /* until no copy is missing or misplaced; UINT64_MAX: not known */
+    const struct chunk_peer *disks; /* valid until the loop goes on */
+    uint32_t disk_count;
+};
+/* False: this replica does not lead, or the volume has no chunk servers. */
+bool chunk_keeper_overview(const struct chunk_keeper *keeper, struct chunk_overview *out);
+
+struct chunk_scrub {
+    uint64_t id;            /* 0: none was requested in this reign */
+    bool running;           /* until the repairs that can be made are made */
+    uint64_t copies, bytes; /* that were verified */
+    uint64_t damaged;       /* copies */
+    uint64_t skipped;       /* copies whose disk did not answer */
+};
+/* Begins to verify every copy, unless that is under way. As for the overview. */
+bool chunk_keeper_scrub(struct chunk_keeper *keeper);
+struct chunk_scrub chunk_keeper_scrubbed(const struct chunk_keeper *keeper);
+
+#endif

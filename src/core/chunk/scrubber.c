@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * scrubber.c: has the servers verify every page of their copies; see repair.h.
+ *
+ * The periodic scrub needs no stored position. A hash of its id puts each chunk into one slice, and
+ * the wall clock says whose turn it is, so a new primary goes on where the last one was.
+ */
+#include <string.h>
+
+#include "core/chunk/private.h"
+
+#define VERIFY_TRIES 3u
+
+static void verify(struct scrub_slot *slot);
+
+/* --- one copy --- */
+
+static uint32_t next_pages(const struct scrub_slot *slot)
+{
+    uint32_t left = slot->pages - slot->done;
+    return left < CHUNK_IO_PAGES - 1 ? left : CHUNK_IO_PAGES - 1;
+}
+
+static void fill_slots(struct chunk_keeper *k);
+
+static void verified(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct scrub_slot *slot = OWNER(call, struct scrub_slot, call);
+    struct chunk_keeper *k = slot->keeper;
+    struct chunk_scrub periodic = {0};
+    struct chunk_scrub *status = k->repair.scrubber.all ? &k->repair.scrubber.status : &periodic;
+    bool final = err == ERR_NOENT || err == ERR_CORRUPT;
+    if (err == OK) {
+        status->bytes += (uint64_t)next_pages(slot) * PAGE_BYTES;
+        slot->done += next_pages(slot);
+        slot->tries = 0;
+    }
+    if (err == OK ? slot->done < slot->pages : !final && ++slot->tries < VERIFY_TRIES) {
+        verify(slot);
+        return;
+    }
+    if (err == OK)
+        status->copies++;
+    else if (final || (err == ERR_IO && answer->total))
+        status->damaged += audit_report(k, slot->about.chunk, &slot->about.copy, err);
+    else
+        status->skipped++;
+    slot->about.chunk = 0;
+    fill_slots(k);
+}
+
+static void verify(struct scrub_slot *slot)
+{
+    struct chunk_keeper *k = slot->keeper;
+    struct chunk_packet request = {.op = CHUNK_VERIFY,
+                                   .disk = slot->about.copy.disk,
+                                   .name = {slot->about.chunk, slot->about.copy.id},
+                                   .page = slot->done,
+                                   .pages = next_pages(slot)};
+    INVARIANT(request.pages > 0);
+    slot->call = (struct chunk_call){.node = slot->about.copy.node,
+                                     .timeout_ns = k->options.failover_ns << slot->tries,
+                                     .done = verified};
+    chunk_call(&k->client, &slot->call, &request);
+}
+
+/* --- the pass --- */
+
+static bool take_record(struct chunk_keeper *k, const struct chunk_record *record, void *ctx)
+{
+    struct scrubber *s = ctx;
+    uint32_t slices = k->options.site.limits.scrub_slices;
+    uint64_t hash = record->id * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+    if (!health_applies(record) || (!s->all && hash % slices != s->slice % slices))
+        return true;
+    s->record = *record;
+    s->next = 0;
+    return false;
+}
+
+/* False: there is none in this step. */
+static bool next_copy(struct chunk_keeper *k, struct scrub_slot *slot)
+{
+    struct scrubber *s = &k->repair.scrubber;
+    for (uint32_t steps = 0; steps < SCAN_STEP; steps++) {
+        if (s->next == s->record.copy_count && s->scan.runs)
+            record_scan_step(k, &s->scan, take_record, s);
+        if (s->next == s->record.copy_count)
+            return false;
+        const struct chunk_copy *copy = &s->record.copies[s->next++];
+        bool up = keeper_disk(k, copy)->reach == DISK_UP;
+        if (up && !copy->pending && !copy->damaged) {
+            *slot = (struct scrub_slot){
+                .keeper = k, .about = {s->record.id, *copy}, .pages = health_pages(&s->record)};
+            return true;
+        }
+        if (s->all && !copy->pending)
+            ++*(copy->damaged ? &s->status.damaged : &s->status.skipped);
+    }
+    return false;
+}
+
+/* The periodic scrub reads one copy at a time. */
+static void fill_slots(struct chunk_keeper *k)
+{
+    struct scrubber *s = &k->repair.scrubber;
+    for (uint32_t i = 0; i < (s->all ? SCRUB_SLOTS : 1); i++) {
+        if (s->slots[i].about.chunk)
+            continue;
+        if (!next_copy(k, &s->slots[i]))
+            return;
+        verify(&s->slots[i]);
+    }
+}
+
+static bool reads(const struct scrubber *s)
+{
+    bool busy = s->scan.runs || s->next < s->record.copy_count;
+    for (uint32_t i = 0; i < SCRUB_SLOTS; i++)
+        busy |= s->slots[i].about.chunk != 0;
+    return busy;
+}
+
+/* Slices that took longer than their time are caught up with, for one period at most. */
+static void begin_slice(struct chunk_keeper *k)
+{
+    const struct chunk_limits *limits = &k->options.site.limits;
+    struct scrubber *s = &k->repair.scrubber;
+    struct env *env = k->options.env;
+    uint64_t now = env->ops->wall_ns(env) / (limits->scrub_ns / limits->scrub_slices);
+    INVARIANT(!reads(s));
+    if (now == s->slice)
+        return;
+    s->slice = s->slice < now && now - s->slice <= limits->scrub_slices ? s->slice + 1 : now;
+    s->scan = (struct record_scan){.runs = true};
+}
+
+/* A requested scrub ends with a census that follows its repairs. */
+static void await_repairs(struct chunk_keeper *k)
+{
+    struct scrubber *s = &k->repair.scrubber;
+    const struct chunk_census *census = &k->repair.census;
+    if (k->repair.audit.count || !planner_rests(k, RANK_SALVAGE))
+        s->rested_ns = 0;
+    else if (!s->rested_ns)
+        s->rested_ns = keeper_now(k);
+    else if (census->began_ns < s->rested_ns)
+        census_now(k);
+    else if (!census->scan.runs)
+        s->all = s->status.running = false;
+}
+
+void scrubber_tick(struct chunk_keeper *k)
+{
+    struct scrubber *s = &k->repair.scrubber;
+    if (!k->repair.census.current && !s->all)
+        return;
+    if (!reads(s) && s->all)
+        await_repairs(k);
+    else if (!reads(s) && k->options.site.limits.scrub_ns)
+        begin_slice(k);
+    fill_slots(k);
+}
+
+void scrubber_end(struct chunk_keeper *k)
+{
+    for (uint32_t i = 0; i < SCRUB_SLOTS; i++)
+        chunk_call_cancel(&k->client, &k->repair.scrubber.slots[i].call);
+    memset(&k->repair.scrubber, 0, sizeof k->repair.scrubber);
+}
+
+bool chunk_keeper_scrub(struct chunk_keeper *k)
+{
+    struct scrubber *s = &k->repair.scrubber;
+    if (!k->copies || !keeper_acts(k) || !k->repair.census.current)
+        return false;
+    if (s->all)
+        return true;
+    scrubber_end(k);
+    s->all = s->scan.runs = true;
+    s->status =
+        (struct chunk_scrub){.id = k->options.owner->new_id(k->options.ctx), .running = true};
+    return true;
+}
+
+struct chunk_scrub chunk_keeper_scrubbed(const struct chunk_keeper *k)
+{
+    return k->repair.scrubber.status;
+}
