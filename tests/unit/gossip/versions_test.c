@@ -330,6 +330,42 @@ static void the_ancestor_stays_until_the_merge(void **state)
     }
 }
 
+/* The objects that the second replica reads to merge one more conflict. */
+static uint32_t cost_of_conflict(uint32_t number)
+{
+    char script[32];
+    for (uint32_t node = 1; node <= 2; node++) {
+        snprintf(script, sizeof script, "p f %u-%03u", node, number);
+        play(&w, node, script);
+    }
+    w.now += UINT64_C(1000000000); /* else the copies' names get counters */
+    uint32_t before = w.replicas[1].supplied;
+    world_converge(&w);
+    uint32_t cost = w.replicas[1].supplied - before;
+    world_tidy(&w);
+    return cost;
+}
+
+static void a_write_does_not_pay_for_old_copies(void **state)
+{
+    (void)state;
+    for (uint32_t commits = 0; commits < 2; commits++) {
+        uint32_t least[2] = {UINT32_MAX, UINT32_MAX}; /* a replica may have to begin anew */
+        scripted_begin(&w, commits, 2);
+        play(&w, 1, "w f old");
+        scripted_meet(&w);
+        for (uint32_t i = 0; i < 60; i++) {
+            uint32_t cost = cost_of_conflict(i);
+            if ((i >= 2 && i < 10) || i >= 52)
+                least[i >= 52] = cost < least[i >= 52] ? cost : least[i >= 52];
+        }
+        scripted_meet(&w);
+        assert_true(fixture_count(fixture_of(&w, 2), OBJECT_DIRENT) > 60);
+        assert_in_range(least[1], 1, least[0] + 20);
+        world_end(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -343,6 +379,7 @@ int main(void)
         cmocka_unit_test(an_appender_follows_its_own_overwrite),
         cmocka_unit_test(a_resent_write_is_no_conflict),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),
+        cmocka_unit_test(a_write_does_not_pay_for_old_copies),
         cmocka_unit_test(no_version_is_mixed_or_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,6 +39,7 @@ static bool at_hand(void *ctx, struct workspace *ws)
         return false; /* it takes a while */
     struct workspace copy = *ws;
     fixture_supply(&r->volume, &copy);
+    r->supplied += copy.object_count - ws->object_count + ws->need_count;
     *ws = copy;
     return true;
 }

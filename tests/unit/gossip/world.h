@@ -22,6 +22,7 @@ struct replica {
     struct fixture backup;    /* no items: there is none */
     struct fixture *plain;    /* does the same by the file service alone; or NULL */
     struct transaction *open; /* what it does belongs to that; or NULL */
+    uint32_t supplied;        /* objects that its journal has read */
 };
 
 struct world {

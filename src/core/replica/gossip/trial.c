@@ -10,7 +10,7 @@
 #include "core/replica/gossip/optimistic/verdict.h"
 #include "core/replica/gossip/removed.h"
 #include "core/replica/reconcile/log.h"
-#include "core/replica/reconcile/trace.h"
+#include "core/replica/reconcile/recent.h"
 
 #define WHOLE_MOST (1u << 20) /* bytes of a file that is copied */
 
@@ -106,6 +106,24 @@ static bool is_impossible(enum err err)
     return err >= ERR_NOENT && err <= ERR_TXTBSY;
 }
 
+/* No update of another author that is known here, and is not in `past`, has an earlier time. Those
+ * that are forgotten are in the past of all that may still be replayed (LZ5). */
+static uint64_t unseen_from(const struct journal *j, const struct past *past, struct stamp id)
+{
+    const struct past *known = &j->plan.past;
+    uint64_t from = id.time;
+    for (uint32_t i = 0, at = 0; i < known->count; i++) {
+        while (at < past->count && past->last[at].node < known->last[i].node)
+            at++;
+        bool some = at < past->count && past->last[at].node == known->last[i].node;
+        uint64_t had =
+            some && past->last[at].time > past->floor ? past->last[at].time : past->floor;
+        if (known->last[i].node != id.node && had < known->last[i].time && had < from)
+            from = had;
+    }
+    return from;
+}
+
 static struct apart apart_of(struct journal *j, const struct apart_change *change, struct stamp id)
 {
     return (struct apart){.versions = change->versions != NULL,
@@ -113,6 +131,7 @@ static struct apart apart_of(struct journal *j, const struct apart_change *chang
                           .volume = j->options.volume,
                           .order = id.time,
                           .cause = id,
+                          .unseen_from = change->past ? unseen_from(j, change->past, id) : 0,
                           .trimmed = change->past ? 0 : UINT64_MAX}; /* AP9 */
 }
 
@@ -409,6 +428,18 @@ static enum err try_bundle(struct journal *j, struct workspace *ws, uint32_t at,
     return try_all(j, ws, &attempt, out);
 }
 
+static enum err refresh_indexes(struct journal *j, struct workspace *ws)
+{
+    uint64_t mark = ws_mark(&j->lab);
+    enum err err;
+    while ((err = recent_refresh(&j->lab)) == ERR_NEED) {
+        ws_rollback(&j->lab, mark);
+        if ((err = trial_supply(j, ws, &j->lab)) != OK)
+            break;
+    }
+    return err;
+}
+
 enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out)
 {
     const struct record *record = j->records[at];
@@ -430,6 +461,8 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
         err = try_versions(j, ws, at, &change, out);
     else if (err == OK && !recall.again && !update_only_orders(&update))
         err = try_change(j, ws, at, &change, &out->outcome);
+    if (err == OK)
+        err = refresh_indexes(j, ws);
     if (err != OK)
         return err;
     INVARIANT(out->outcome.fate != APART_WHOLE);

@@ -9,15 +9,12 @@
 #include "core/base/bytes.h"
 #include "core/base/mutants.h"
 #include "core/fs/perm.h"
+#include "core/replica/reconcile/recent.h"
 #include "core/replica/reconcile/versions.h"
-
-#define CONTEST_INO (UINT64_C(1) << 61) /* no inode has such a number */
 
 static uint64_t number_of(const struct link *name)
 {
-    return CONTEST_INO |
-           (checksum64(name->name.data, name->name.len, name->dir * UINT64_C(0x9e3779b97f4a7c15)) >>
-            4);
+    return contest_number(name->dir, name->name);
 }
 
 /* --- the list of conflicts --- */
@@ -263,9 +260,14 @@ enum err contest_name(struct replay *r, struct link *link)
     return err;
 }
 
-enum err contest_members(struct replay *r, const struct link *name, struct trace_list *out)
+enum err contest_members(struct replay *r, const struct link *name, uint64_t from,
+                         struct trace_list *out)
 {
-    return trace_each(r->ws, number_of(name), TRACE_MEMBER, out);
+    enum err err = r->change->past ? recent_members(r->ws, number_of(name), from, out)
+                                   : trace_each(r->ws, number_of(name), TRACE_MEMBER, out);
+    for (uint32_t i = 0; err == OK && i < out->count; i++)
+        want_entry(r, out->traces[i].ino); /* else each would have the replay begin anew */
+    return err;
 }
 
 enum err contest_relate(struct replay *r, uint64_t heir, uint64_t ino)
@@ -307,7 +309,8 @@ enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out)
         return err;
     err = contest_family(r, ino, &family);
     if (err == OK)
-        err = contest_members(r, &(struct link){contest.dir, contest.name, 0}, out);
+        err = contest_members(r, &(struct link){contest.dir, contest.name, 0},
+                              r->apart->unseen_from, out);
     for (uint32_t i = 0; err == OK && i < out->count; i++) {
         struct trace member = out->traces[i];
         struct stamp last;
@@ -529,32 +532,64 @@ static enum err settle_member(struct replay *r, const struct link *name, struct 
     return err;
 }
 
+/* Two at most. */
+static enum err first_members(struct replay *r, const struct link *name, struct ws_scan *out)
+{
+    const struct object_key key = trace_key(number_of(name), TRACE_MEMBER);
+    return ws_scan(r->ws, &(struct ws_range){key.kind, key.ino, key.sub, key.sub | TRACE_HASH, 2},
+                   out);
+}
+
+/* The member that the change has written, if it is one. Its author may have seen all of it. */
+static enum err add_written(struct replay *r, const struct link *name, struct trace_list *members)
+{
+    struct trace written = {0};
+    uint32_t at = 0;
+    enum err err =
+        name->ino ? trace_get(r->ws, number_of(name), TRACE_MEMBER | name->ino, &written) : OK;
+    while (at < members->count && members->traces[at].ino < name->ino)
+        at++;
+    if (!trace_is(&written) || (at < members->count && members->traces[at].ino == name->ino))
+        return err;
+    struct trace *all = ARENA_ARRAY(&r->ws->arena, struct trace, members->count + 1);
+    for (uint32_t i = 0; i <= members->count; i++)
+        all[i] = i == at ? written : members->traces[i - (i > at)];
+    *members = (struct trace_list){all, members->count + 1};
+    return OK;
+}
+
 static enum err settle_contest(struct replay *r, const struct link *name)
 {
-    struct trace_list members;
+    struct trace_list members = {0};
     struct trace own = {0};
     struct member holder;
+    struct ws_scan some;
     enum err err = open_holder(r, name, &holder);
     if (err == OK)
-        err = contest_members(r, name, &members);
-    if (err != OK)
+        err = first_members(r, name, &some);
+    if (err != OK || !some.count)
         return err;
-    if (members.count == 1 && members.traces[0].ino == holder.link.ino)
-        quit(r, name, holder.link.ino);
-    if (!members.count || (members.count == 1 && members.traces[0].ino == holder.link.ino))
-        return OK;
-    if (holder.link.ino)
-        err = trace_get(r->ws, number_of(name), TRACE_MEMBER | holder.link.ino, &own);
-    if (err == OK && holder.link.ino && !same_bytes(own.name, name->name))
-        err = join(r, name, &holder.link);
-    /* A change of a conflict copy matters to no other copy. */
-    bool alone = name->ino && holder.link.ino && name->ino != holder.link.ino;
     uint64_t first = holder.link.ino;
+    uint64_t only = some.count == 1 && !some.more ? some.found[0].key.sub & TRACE_HASH : 0;
+    if (only && only == first) {
+        quit(r, name, first);
+        return OK;
+    }
+    /* A change of a conflict copy matters to no other copy. */
+    bool alone = name->ino && first && name->ino != first;
+    if (!alone)
+        err = contest_members(r, name, r->apart->unseen_from, &members);
+    if (err == OK)
+        err = add_written(r, name, &members);
+    if (err == OK && first)
+        err = trace_get(r->ws, number_of(name), TRACE_MEMBER | first, &own);
+    if (err == OK && first && !same_bytes(own.name, name->name))
+        err = join(r, name, &holder.link);
     for (uint32_t i = 0; err == OK && i < members.count; i++)
-        if (members.traces[i].ino != first && (!alone || members.traces[i].ino == name->ino))
+        if (members.traces[i].ino != first)
             err = settle_member(r, name, &holder, &members.traces[i]);
-    if (err == OK && members.count == 1 && members.traces[0].ino == holder.link.ino)
-        quit(r, name, holder.link.ino);
+    if (err == OK && only && only == holder.link.ino)
+        quit(r, name, only);
     return err;
 }
 

@@ -20,6 +20,7 @@ core_sources += files(
   'names.c',
   'note.c',
   'parted.c',
+  'recent.c',
   'removal.c',
   'replay.c',
   'sets.c',

@@ -189,8 +189,9 @@ struct apart {
     uint64_t now; /* nobody can have changed anything later, whatever the author's clock said; 0: it
                      is right */
     bool quiet;   /* no traces are left */
-    struct stamp cause;  /* ZERO, unless changes have a `past` */
-    uint64_t traced;     /* nothing later has left any */
+    struct stamp cause;   /* ZERO, unless changes have a `past` */
+    uint64_t unseen_from; /* with `cause`: the author had all updates with earlier times */
+    uint64_t traced;      /* nothing later has left any */
     uint64_t *untouched; /* APART_SETS of them: sets that were looked at in this batch, the last one
                             first: nobody else has changed them; or NULL */
     uint64_t trimmed;    /* up to this order they may be missing: who has not seen that is late */

@@ -37,6 +37,7 @@ enum trace_part {
     TRACE_COPY_OF,      /* fork.c */
     TRACE_JOURNAL_OF,   /* it belongs to the database `ino` */
     TRACE_SPARED,       /* this change did not take a name that its author thought one of several */
+    TRACE_INDEXED,      /* recent.c */
     TRACE_JOURNAL = 32, /* + 0 to 2: `ino` is one of its journals */
 };
 /* Parts of which there may be many. */
@@ -56,6 +57,8 @@ enum trace_part {
 #define TRACE_REROUTED \
     (UINT64_C(12) << 60)                  /* + an author: its writes of this inode went to `ino` */
 #define TRACE_LINKED (UINT64_C(13) << 60) /* + a hash: a further name that it got */
+#define TRACE_RECENT (UINT64_C(14) << 60) /* + a time and a slot: recent.c */
+#define TRACE_HEAD   (UINT64_C(15) << 60) /* + a hash, or an inode: recent.c */
 #define TRACE_HASH   (TRACE_BESIDE - 1)
 
 /* Under the number 0: */

@@ -28,7 +28,7 @@ static enum err find_draft(struct replay *r, const struct trace *from, struct mo
         return OK;
     enum err err = look_up(r, name.dir, name.name, &name.ino);
     if (err == OK && name.ino)
-        err = contest_members(r, &name, &members);
+        err = contest_members(r, &name, from->other.time, &members);
     for (uint32_t i = 0; err == OK && name.ino && i <= members.count; i++) {
         struct trace born;
         name.ino = i ? members.traces[i - 1].ino : name.ino;

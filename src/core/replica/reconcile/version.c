@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/bytes.h"
 #include "core/base/mutants.h"
+#include "core/replica/reconcile/recent.h"
 #include "core/replica/reconcile/versions.h"
 
 #define HOPS_MOST 4096u
@@ -73,27 +74,14 @@ static const struct trace *own_branch(const struct replay *r, const struct trace
     return first;
 }
 
-static enum err find_by_head(struct replay *r, const struct trace_list *branches,
-                             const struct apart_known *known, uint64_t *ino)
+static enum err find_by_head(struct replay *r, uint64_t root, const struct apart_known *known,
+                             uint64_t *ino)
 {
     struct trace head;
     enum err err = version_head(r->ws, *ino, &head);
     if (err != OK || same_stamp(head.other, known->base))
         return err;
-    for (uint32_t i = 0; i < 2 * branches->count; i++) {
-        const struct trace *branch = &branches->traces[i / 2];
-        uint64_t candidate = i % 2 ? parent_of(branch) : branch->ino;
-        if (!knows_fork(r, branch))
-            continue;
-        err = version_head(r->ws, candidate, &head);
-        if (err != OK)
-            return err;
-        if (same_stamp(head.other, known->base)) {
-            *ino = candidate;
-            break;
-        }
-    }
-    return OK;
+    return recent_by_head(r->ws, root, known->base, ino);
 }
 
 enum err version_route(struct replay *r, uint64_t *ino)
@@ -110,14 +98,15 @@ enum err version_route(struct replay *r, uint64_t *ino)
         err = version_root(r, *ino, &root);
     }
     if (err == OK)
-        err = trace_each(r->ws, root, TRACE_BRANCH, &branches);
-    if (err != OK || !branches.count)
+        err = r->change->past ? recent_branches(r->ws, root, r->apart->unseen_from, &branches)
+                              : trace_each(r->ws, root, TRACE_BRANCH, &branches);
+    if (err != OK)
         return err;
     uint64_t named = *ino;
     const struct trace *branch;
     for (uint32_t i = 0; i < branches.count && (branch = own_branch(r, &branches, *ino)); i++)
         *ino = branch->ino;
-    return *ino == named && known && known->base.time ? find_by_head(r, &branches, known, ino) : OK;
+    return *ino == named && known && known->base.time ? find_by_head(r, root, known, ino) : OK;
 }
 
 enum err version_route_name(struct replay *r, struct link *link)
@@ -390,7 +379,9 @@ enum err version_branch(struct replay *r, const struct apart_task *task, uint64_
     trace_put(r->ws, ino, TRACE_CONTENTS, &contents);
     trace_put(r->ws, origin.ino, TRACE_BRANCH | ino, &branch);
     ws_put(r->ws, key_orphan(ino), (struct bytes){0});
-    return place_branch(r, task->source, ino);
+    if (r->change->past)
+        err = recent_add_branch(r->ws, origin.ino, task->source, &branch);
+    return err == OK ? place_branch(r, task->source, ino) : err;
 }
 
 enum err version_ask(struct replay *r, const struct apart_task *task)

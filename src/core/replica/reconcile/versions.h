@@ -8,6 +8,7 @@
  *   unlink.c    removals
  *   backups.c   renames that make an editor's backup
  *   contest.c   who has a name, and who is a conflict copy
+ *   recent.c    the versions that a change may not have seen
  *   compare.c   whether two versions are equal
  *   rights.c    permissions of versions and of merged directories
  *   together.c  sets of files, where changes come one by one
@@ -138,7 +139,9 @@ enum err contest_leave(struct replay *r, uint64_t ino, const struct link *lost);
 enum err contest_place(struct replay *r, uint64_t ino, struct link *has, struct link *wants);
 /* If it is the name of a member, it becomes the name that this wants. */
 enum err contest_name(struct replay *r, struct link *link);
-enum err contest_members(struct replay *r, const struct link *name, struct trace_list *out);
+/* At least those that an update of the time `from` or later has changed: RC3 of recent.h. */
+enum err contest_members(struct replay *r, const struct link *name, uint64_t from,
+                         struct trace_list *out);
 /* The other versions of the file in its contest that the author has not seen: `ino`, where it is
  * (no name: it is hidden), and `when` it was changed last. */
 enum err contest_kin(struct replay *r, uint64_t ino, struct trace_list *out);
