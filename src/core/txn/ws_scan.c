@@ -115,15 +115,32 @@ static int by_sub(const void *a, const void *b)
     return x->key.sub < y->key.sub ? -1 : x->key.sub > y->key.sub;
 }
 
+/* Each object of the workspace is looked at once for a stretch, however often that is scanned. */
+static void find_relatives(struct workspace *ws, struct ws_scan_entry *e)
+{
+    for (const struct ws_object *o = e->examined ? e->examined->next : ws->first; o; o = o->next) {
+        e->examined = o;
+        if (o->key.kind != e->range.key.kind || o->key.ino != e->range.key.ino)
+            continue;
+        struct ws_relative *relative = ARENA_NEW(&ws->arena, struct ws_relative);
+        *relative = (struct ws_relative){o, e->relatives};
+        e->relatives = relative;
+    }
+}
+
 /* Objects that exist only through own writes, in order. */
 static void gather_own(struct workspace *ws, const struct ws_need *range, uint64_t covered,
                        struct gathered *g)
 {
-    for (const struct ws_write *w = ws->writes; w; w = w->older) {
-        const struct ws_object *o = w->object;
-        bool in = o->key.kind == range->key.kind && o->key.ino == range->key.ino &&
-                  o->key.sub >= range->from && o->key.sub <= covered;
-        if (in && o->write == w && !(o->supplied && o->base.present))
+    if (!ws->writes)
+        return;
+    struct ws_scan_entry *e = stretch_at(ws, range, range->from);
+    INVARIANT(e != NULL);
+    find_relatives(ws, e);
+    for (const struct ws_relative *relative = e->relatives; relative; relative = relative->next) {
+        const struct ws_object *o = relative->object;
+        bool in = o->key.sub >= range->from && o->key.sub <= covered;
+        if (in && o->write && !(o->supplied && o->base.present))
             gather(ws, g, o);
     }
     if (g->count > 1)

@@ -151,16 +151,37 @@ void touches_add(struct touches *to, const struct touches *more)
     *to = tidy(&t);
 }
 
+uint64_t touch_of(const struct object_key *key)
+{
+    return name_of(key, key->sub, 0);
+}
+
+uint64_t touch_of_range(const struct object_key *range)
+{
+    return name_of(range, 0, RANGE);
+}
+
+bool touches_write_name(const struct touches *touches, uint64_t name)
+{
+    uint32_t low = 0, high = touches->count;
+    INVARIANT(!(name & (READS | WRITES)));
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (touches->list[middle] < name)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    bool found = low < touches->count && (touches->list[low] | READS) == (name | READS | WRITES);
+    return found || is_everything(touches);
+}
+
 bool touches_writes_in(const struct touches *touches, const struct object_key *range)
 {
-    uint64_t one = name_of(range, 0, RANGE) | READS;
-    struct touches alone = {&one, 1};
-    return touches_meet(touches, &alone);
+    return touches_write_name(touches, touch_of_range(range));
 }
 
 bool touches_writes(const struct touches *touches, const struct object_key *key)
 {
-    uint64_t one = name_of(key, key->sub, 0) | READS;
-    struct touches alone = {&one, 1};
-    return touches_meet(touches, &alone);
+    return touches_write_name(touches, touch_of(key));
 }

@@ -29,5 +29,9 @@ void touches_add(struct touches *to, const struct touches *more);
 bool touches_writes_in(const struct touches *touches, const struct object_key *range);
 /* Does an update with these write the object? */
 bool touches_writes(const struct touches *touches, const struct object_key *key);
+/* The same in two steps, for who asks many updates. */
+uint64_t touch_of(const struct object_key *key);
+uint64_t touch_of_range(const struct object_key *range);
+bool touches_write_name(const struct touches *touches, uint64_t name);
 
 #endif

@@ -25,9 +25,20 @@ static bool is_unseen(const struct looking *l, const struct record *record)
     return record->plan.applied && !past_has(l->past, record->id);
 }
 
-static bool writes(const struct record *record, struct object_key key)
+/* An object that many updates are asked about. */
+struct sought {
+    struct object_key key;
+    uint64_t name;
+};
+
+static struct sought sought_of(struct object_key key)
 {
-    return touches_writes(&record->plan.touches, &key);
+    return (struct sought){key, touch_of(&key)};
+}
+
+static bool writes(const struct record *record, uint64_t name)
+{
+    return touches_write_name(&record->plan.touches, name);
 }
 
 /* The unseen updates that write objects of the key's kind and inode. A copy asks for each block, so
@@ -41,8 +52,9 @@ static const struct writers *writers_of(const struct looking *l, struct object_k
     if (w->seq == seq && w->changes == changes && object_key_equal(&w->range, &key))
         return w;
     *w = (struct writers){seq, changes, key, w->places, 0, w->room};
+    uint64_t name = touch_of_range(&key);
     for (uint32_t i = 0; i < l->at; i++) {
-        if (!is_unseen(l, j->records[i]) || !touches_writes_in(&j->records[i]->plan.touches, &key))
+        if (!is_unseen(l, j->records[i]) || !writes(j->records[i], name))
             continue;
         w->places = grow(w->places, w->count, &w->room, sizeof *w->places);
         w->places[w->count++] = i;
@@ -79,20 +91,33 @@ static enum err get_now(struct looking *l, struct object_key key, struct object_
     return err;
 }
 
-static enum err changed_trace(struct looking *l, const struct record *record, struct object_key key,
-                              bool *yes)
+static enum err changed_trace(struct looking *l, const struct record *record,
+                              const struct sought *trace, bool *yes)
 {
+    *yes = writes(record, trace->name);
+    if (!*yes)
+        return OK;
     struct undo_item item = {0};
-    enum err err = writes(record, key) ? find_replaced(l, record, key, &item) : OK;
-    *yes = err == OK && has_item(&item, key);
+    enum err err = find_replaced(l, record, trace->key, &item);
+    *yes = err == OK && has_item(&item, trace->key);
     return err;
 }
 
-static enum err changed_contents(struct looking *l, const struct record *record, uint64_t ino,
-                                 bool *yes)
+struct contents_traces {
+    struct sought written, appended;
+};
+
+static struct contents_traces traces_of(uint64_t ino)
 {
-    enum err err = changed_trace(l, record, trace_key(ino, TRACE_CONTENTS), yes);
-    return err != OK || *yes ? err : changed_trace(l, record, trace_key(ino, TRACE_APPENDED), yes);
+    return (struct contents_traces){sought_of(trace_key(ino, TRACE_CONTENTS)),
+                                    sought_of(trace_key(ino, TRACE_APPENDED))};
+}
+
+static enum err changed_contents(struct looking *l, const struct record *record,
+                                 const struct contents_traces *traces, bool *yes)
+{
+    enum err err = changed_trace(l, record, &traces->written, yes);
+    return err != OK || *yes ? err : changed_trace(l, record, &traces->appended, yes);
 }
 
 static enum err view_inode(void *ctx, uint64_t ino, struct inode *out, struct stamp *rival)
@@ -100,13 +125,14 @@ static enum err view_inode(void *ctx, uint64_t ino, struct inode *out, struct st
     struct looking *l = ctx;
     struct object_version now;
     struct undo_item item = {0};
+    const struct contents_traces traces = traces_of(ino);
     enum err err = get_now(l, key_inode(ino), &now);
     *rival = STAMP_ZERO;
     for (uint32_t i = 0; err == OK && i < l->at && !has_item(&item, key_inode(ino)); i++) {
         const struct record *record = l->j->records[i];
         bool changed = false;
         if (is_unseen(l, record))
-            err = changed_contents(l, record, ino, &changed);
+            err = changed_contents(l, record, &traces, &changed);
         if (changed && !rival->time)
             *rival = record->id;
         if (changed)
@@ -121,6 +147,7 @@ static enum err view_block(void *ctx, struct object_key key, const uint8_t *page
     struct looking *l = ctx;
     struct object_version now;
     uint32_t known = 0;
+    uint64_t name = touch_of(&key);
     enum err err = get_now(l, key, &now), missing = OK;
     memset(pages, 0, BLOCK_PAGES * sizeof *pages);
     const struct writers *writers = writers_of(l, key);
@@ -128,7 +155,7 @@ static enum err view_block(void *ctx, struct object_key key, const uint8_t *page
         const struct record *record = l->j->records[writers->places[i]];
         struct undo_item item = {0};
         INVARIANT(is_unseen(l, record));
-        if (writes(record, key))
+        if (writes(record, name))
             err = find_replaced(l, record, key, &item);
         if (err != OK || !has_item(&item, key))
             continue;
@@ -163,15 +190,16 @@ static enum err read_append(struct looking *l, const struct record *record, stru
 static enum err view_append(void *ctx, uint64_t ino, uint32_t *at, struct bytes *out)
 {
     struct looking *l = ctx;
+    const struct contents_traces traces = traces_of(ino);
     enum err err = OK;
     *out = (struct bytes){NULL, 0};
     for (uint32_t i = *at; err == OK && i < l->at && !out->data; i++) {
         const struct record *record = l->j->records[i];
         bool changed = false;
         if (!*at && is_unseen(l, record))
-            err = changed_contents(l, record, ino, &changed);
+            err = changed_contents(l, record, &traces, &changed);
         if (*at && record->plan.applied && !is_unseen(l, record))
-            err = changed_trace(l, record, trace_key(ino, TRACE_APPENDED), &changed);
+            err = changed_trace(l, record, &traces.appended, &changed);
         if (changed && *at)
             err = read_append(l, record, out);
         if (changed)
