@@ -33,7 +33,7 @@ static void try_record(struct bytes bytes, struct arena *arena)
     struct chunk_record record;
     if (chunk_record_decode(1, bytes, &record) != OK)
         return;
-    INVARIANT(record.live <= CHUNK_PAGES_MAX);
+    INVARIANT(record.live <= CHUNK_PAGES_MAX && chunk_copy_pages(&record) <= CHUNK_PAGES_MAX);
     struct bytes once = chunk_record_encode(&record, arena);
     INVARIANT(chunk_record_decode(1, once, &record) == OK);
     INVARIANT(same(chunk_record_encode(&record, arena), once));
@@ -45,7 +45,7 @@ static void try_packet(struct bytes bytes, struct arena *arena)
     struct chunk_packet packet;
     if (chunk_packet_decode(bytes, none, arena, &packet) != OK)
         return;
-    INVARIANT((uint64_t)packet.page + packet.pages <= CHUNK_PAGES_MAX);
+    INVARIANT(packet.page % CHUNK_PAGES_MAX + packet.pages <= CHUNK_PAGES_MAX);
     struct bytes once = chunk_packet_encode(&packet, arena);
     INVARIANT(chunk_packet_decode(once, none, arena, &packet) == OK);
     INVARIANT(same(chunk_packet_encode(&packet, arena), once));
@@ -104,6 +104,15 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         bytes_copy(&at, chunk_packet_encode(&packet, &arena));
     } else if (number == 3) {
         bytes_copy(&at, bytes_from("0123456789abcdef-fedcba9876543210"));
+    } else if (number == 4) {
+        struct chunk_record coded = record;
+        coded.encoding = CHUNK_CODED;
+        coded.data = 1;
+        bytes_copy(&at, chunk_record_encode(&coded, &arena));
+    } else if (number == 5) {
+        const struct chunk_record object = {
+            .length = 8192, .encoding = CHUNK_IN_S3, .object = 7, .store = "archive"};
+        bytes_copy(&at, chunk_record_encode(&object, &arena));
     }
     arena_free(&arena);
     return (size_t)(at - out);

@@ -87,6 +87,10 @@ def product(build: str, folder: str) -> str:
     tree, image = os.path.join(folder, 'product'), os.path.join(folder, 'product.img')
     subprocess.run(['meson', 'install', '-C', build, '--no-rebuild', '--quiet', '--destdir', tree], check=True, stdout=subprocess.DEVNULL)
     subprocess.run(['strip', os.path.join(tree, 'usr/local/bin/pactfs')], check=True)
+    linked = subprocess.run(['ldd', os.path.join(build, 'pactfs')], check=True, capture_output=True, text=True).stdout
+    for library in linked.split():
+        if library.startswith('/') and os.path.basename(library).startswith(('libisal.', 'libexpat.')):  # not in the image
+            shutil.copy(library, os.path.join(tree, 'usr/local/lib'))
     subprocess.run(['mke2fs', '-q', '-t', 'ext4', '-E', 'root_owner=0:0', '-d', tree, image, str(PRODUCT_SIZE // 1024)], check=True,
                    stdout=subprocess.DEVNULL)
     shutil.rmtree(tree)

@@ -33,7 +33,7 @@ by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrument
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented] : []
 if is_variable('chunk_instrumented')
-  by_hand += ['--manager', chunk_instrumented, '--manager', chunk_repair_instrumented]
+  by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented]
 endif
 if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]

@@ -19,6 +19,16 @@
     X(chunk_ignores_snapshots, "a dead chunk is collected though an earlier state has it")        \
     X(chunk_overwrites_newer, "migration commits pages that were written again meanwhile")        \
     X(chunk_missing_is_zeros, "a copy that is missing reads as zeros")                            \
+    X(cold_lost_is_zeros, "a fragment that is missing reads as zeros")                            \
+    X(cold_not_verified, "the frames of an object are not verified")                              \
+    X(cold_commits_early, "a chunk is coded when its first fragment is complete")                 \
+    X(cold_commits_stale_record, "a transcoded chunk gets its old live pages back")               \
+    X(cold_id_not_stable, "fragments are written before their id is stable")                      \
+    X(cold_same_domain, "two fragments of a chunk may be on one node")                            \
+    X(cold_inventory_takes_new, "the inventory deletes what a job is writing")                    \
+    X(cold_not_read_back, "the copies go before the object was read back")                        \
+    X(cold_object_deleted_early, "an object goes before its record is stably gone")               \
+    X(cold_partial_listing_deletes, "a listing that ends early deletes objects")                  \
     X(chunk_sum_unseeded, "the checksum of a page does not depend on its place")                  \
     X(chunk_drops_while_pending, "the old copy is dropped while the new one is pending")          \
     X(chunk_drops_when_short, "old copies are dropped though the rest are too few")               \

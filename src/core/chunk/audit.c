@@ -62,7 +62,7 @@ static enum err commit_and_queue(struct chunk_keeper *k, const struct chunk_reco
 {
     INVARIANT(after->copy_count >= before->copy_count); /* Q3 */
     enum err err = keeper_commit_record(k, before, after);
-    if (err == OK && k->copies && health_applies(after))
+    if (err == OK && k->copies && health_judges(after))
         planner_offer(k, after, k->repair.queue);
     census_now(k);
     return err;

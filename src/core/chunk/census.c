@@ -56,7 +56,7 @@ static uint64_t successes(const struct chunk_keeper *k)
 static uint64_t changes(const struct chunk_keeper *k)
 {
     const struct chunk_status *s = &k->status;
-    return s->migrated + s->compacted + s->collected + successes(k);
+    return s->migrated + s->compacted + s->collected + s->transcoded + successes(k);
 }
 
 static void begin(struct chunk_keeper *k)
@@ -83,22 +83,28 @@ static void count_unreadable(struct chunk_counts *n, uint64_t ino)
         n->files[n->file_count++] = ino;
 }
 
+static uint64_t copy_bytes(const struct chunk_record *record)
+{
+    return (uint64_t)chunk_copy_pages(record) * PAGE_BYTES;
+}
+
 static void count_health(struct chunk_keeper *k, const struct chunk_record *record)
 {
     struct chunk_counts *n = &k->repair.census.counting;
     struct health health = health_of(k, record, 0);
     uint32_t readable = bits_in(health.readable);
-    uint32_t missing = readable < k->copies ? k->copies - readable : 0;
+    uint32_t wanted = health_wanted(k, record), missing = readable < wanted ? wanted - readable : 0;
+    bool reads = readable >= health_needed(record);
     uint32_t spare = bits_in(health.readable & ~health.counted);
     uint32_t misplaced = spare < health.lacking ? spare : health.lacking;
     n->missing += missing;
-    n->missing_bytes += (uint64_t)missing * record->length;
+    n->missing_bytes += missing * copy_bytes(record);
     n->misplaced += misplaced;
-    n->misplaced_bytes += (uint64_t)misplaced * record->length;
+    n->misplaced_bytes += misplaced * copy_bytes(record);
     n->damaged += bits_in(health.damaged);
-    if (!readable)
+    if (!reads)
         count_unreadable(n, record->ino);
-    if (!planner_offer(k, record, k->repair.census.found) && health.lacking && readable)
+    if (!planner_offer(k, record, k->repair.census.found) && health.lacking && reads)
         n->unplaceable++;
 }
 
@@ -110,9 +116,11 @@ static bool count(struct chunk_keeper *k, const struct chunk_record *record, voi
     for (uint32_t i = 0; i < record->copy_count; i++) {
         struct disk_count *there = &keeper_disk(k, &record->copies[i])->counting;
         there->copies++;
-        there->bytes += record->length;
+        there->bytes += copy_bytes(record);
     }
-    if (health_applies(record))
+    n->coded_bytes += record->encoding == CHUNK_CODED ? record->length : 0;
+    n->s3_bytes += record->encoding == CHUNK_IN_S3 ? record->length : 0;
+    if (health_judges(record))
         count_health(k, record);
     return true;
 }
@@ -144,7 +152,7 @@ static void tell(const struct chunk_keeper *k, const struct chunk_counts *was,
                    "has space",
                    is->unplaceable);
     if (was->missing && !is->missing && k->status.repaired)
-        keeper_say(k, "every chunk has its %u copies", k->copies);
+        keeper_say(k, "every chunk has all its copies");
 }
 
 static void finish(struct chunk_keeper *k)
@@ -229,7 +237,7 @@ bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *
         return false;
     *out = (struct chunk_overview){.current = c->current && keeper_is_stable(k, c->upto),
                                    .counts = c->counted,
-                                   .clones = k->repair.running,
+                                   .clones = k->repair.running + cold_rebuilds(k->cold),
                                    .balances = c->balances,
                                    .holds = k->holds,
                                    .rate = k->repair.rate,

@@ -87,7 +87,8 @@ static void collect_dead(struct chunk_keeper *k)
     struct collector *c = &k->collector;
     struct chunk_writes writes = keeper_writes(k);
     struct marks marks;
-    uint32_t before = c->count, dead = 0;
+    uint32_t before = c->count, dead = 0, objects = 0;
+    struct chunk_record *in_s3 = arena_alloc(writes.arena, STEP * sizeof *in_s3);
     next_marks(k, &c->tombstones, CHUNK_TOMBSTONE_INO, &marks);
     for (const struct mark_found *mark = marks.list; mark < marks.list + marks.count; mark++) {
         struct chunk_record record;
@@ -98,6 +99,8 @@ static void collect_dead(struct chunk_keeper *k)
         chunk_writes_delete(&writes, chunk_key(CHUNK_TOMBSTONE_INO, record.id));
         for (uint32_t i = 0; i < record.copy_count; i++)
             collect_doom(k, &record.copies[i], record.id);
+        if (record.encoding == CHUNK_IN_S3)
+            in_s3[objects++] = record;
         dead++;
     }
     if (!dead || k->options.owner->commit(k->options.ctx, &writes.set) != OK) {
@@ -105,6 +108,8 @@ static void collect_dead(struct chunk_keeper *k)
         return;
     }
     k->status.collected += dead;
+    for (uint32_t i = 0; i < objects; i++)
+        cold_doom(k->cold, &in_s3[i]);
     for (uint32_t i = before; i < c->count; i++) /* K6 */
         c->doomed[i].after = store_last_stamp(k->options.store);
 }
@@ -203,6 +208,8 @@ static void judge_copy(struct chunk_keeper *k, uint64_t chunk, const struct chun
     struct chunk_record record;
     uint64_t issued = k->options.owner->stable(k->options.ctx).time;
     if ((chunk > issued || copy->id > issued) && !MUTANT(chunk_judges_new_ids))
+        return;
+    if (cold_writes(k->cold, (struct chunk_name){chunk, copy->id}))
         return;
     enum err err = chunk_record_get(k->options.store, chunk, &record);
     if (err == OK ? health_bit(&record, copy) || audit_adopts(k, &record, copy) : err != ERR_NOENT)

@@ -138,7 +138,12 @@ static void make_header(const struct copy_files *files, const struct chunk_packe
 
 static uint64_t offset_of(uint32_t page)
 {
-    return COPY_HEADER + (uint64_t)page * CHUNK_FRAME;
+    return COPY_HEADER + (uint64_t)(page % CHUNK_PAGES_MAX) * CHUNK_FRAME;
+}
+
+static bool is_first(const struct chunk_packet *request)
+{
+    return offset_of(request->page) == COPY_HEADER;
 }
 
 /* Only the first append makes the file, so a late one does not bring a deleted copy back. */
@@ -150,7 +155,7 @@ static enum err write_frames(const struct copy_files *files, const struct chunk_
     struct env_file *file;
     struct env_iov iov[2] = {{header, sizeof header},
                              {(void *)(uintptr_t)request->payload.data, request->payload.len}};
-    bool first = request->page == 0;
+    bool first = is_first(request);
     copy_path(files, request->name, path);
     enum err err = ops->file_open(files->env, path, first ? ENV_CREATE_OR_OPEN : ENV_WRITE, &file);
     if (err != OK)
@@ -175,11 +180,11 @@ enum err copy_append(const struct copy_files *files, const struct chunk_packet *
     enum err err = copy_space(files, &space);
     if (err == OK && space.available < request->payload.len)
         err = ERR_NOSPC;
-    if (err == OK && request->page == 0)
+    if (err == OK && is_first(request))
         err = make_directories(files, shard);
     if (err == OK)
         err = write_frames(files, request);
-    if (err == OK && request->page == 0 && !MUTANT(chunk_name_not_synced))
+    if (err == OK && is_first(request) && !MUTANT(chunk_name_not_synced))
         err = sync_directories(files, shard);
     return err;
 }

@@ -9,10 +9,25 @@ bool health_applies(const struct chunk_record *record)
     return record->encoding == CHUNK_REPLICATED && !record->open && record->length;
 }
 
+bool health_judges(const struct chunk_record *record)
+{
+    return health_applies(record) || record->encoding == CHUNK_CODED;
+}
+
+uint32_t health_wanted(const struct chunk_keeper *k, const struct chunk_record *record)
+{
+    return record->encoding == CHUNK_CODED ? record->copy_count : k->copies;
+}
+
+uint32_t health_needed(const struct chunk_record *record)
+{
+    return record->encoding == CHUNK_CODED ? record->data : 1;
+}
+
 uint32_t health_pages(const struct chunk_record *record)
 {
-    INVARIANT(health_applies(record));
-    return (record->length + PAGE_BYTES - 1) / PAGE_BYTES;
+    INVARIANT(health_judges(record));
+    return chunk_copy_pages(record);
 }
 
 uint32_t health_bit(const struct chunk_record *record, const struct chunk_copy *copy)
@@ -31,7 +46,7 @@ void health_keep(struct chunk_record *record, uint32_t bits)
     for (uint32_t i = 0; i < record->copy_count; i++)
         if (bits >> i & 1)
             record->copies[kept++] = record->copies[i];
-    INVARIANT(kept > 0);
+    INVARIANT(kept > 0 && health_applies(record));
     record->copy_count = kept;
 }
 
@@ -49,10 +64,10 @@ static void count_copies(struct health *health, uint32_t candidates, const uint6
 
 struct health health_of(struct chunk_keeper *k, const struct chunk_record *record, uint32_t without)
 {
-    struct health health = {.lacking = k->copies};
+    struct health health = {.lacking = health_wanted(k, record)};
     uint64_t domains[CHUNK_COPIES_MAX] = {0};
     uint32_t staying = 0;
-    INVARIANT(health_applies(record));
+    INVARIANT(health_judges(record));
     for (uint32_t i = 0; i < record->copy_count; i++) {
         const struct chunk_copy *copy = &record->copies[i];
         const struct chunk_peer *peer = keeper_disk(k, copy);

@@ -57,7 +57,7 @@ bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp)
 
 bool keeper_uses(const struct chunk_keeper *k, uint64_t chunk)
 {
-    return migrate_uses(k, chunk) || clones_use(k, chunk);
+    return migrate_uses(k, chunk) || clones_use(k, chunk) || cold_uses(k->cold, chunk);
 }
 
 enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record *before,
@@ -91,6 +91,7 @@ static void follow_reign(struct chunk_keeper *k)
     if (reign == k->reign)
         return;
     migrate_give_up(k);
+    cold_end(k->cold);
     planner_end(k);
     collect_end(k);
     placement_end(k);
@@ -102,6 +103,7 @@ static void advance(struct env_timer *timer)
 {
     struct chunk_keeper *k = OWNER(timer, struct chunk_keeper, timer);
     bool waits = keeper_acts(k) && migrate_advance(k);
+    waits |= keeper_acts(k) && cold_advance(k->cold);
     if ((keeper_acts(k) && planner_advance(k)) || waits)
         k->options.env->ops->timer_start(k->options.env, &k->timer, POLL_NS);
 }
@@ -132,6 +134,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
     planner_tick(k);
     advance(&k->timer);
     collect_tick(k);
+    cold_tick(k->cold);
 }
 
 /* --- what the replica manager tells and asks --- */
@@ -203,6 +206,7 @@ void chunk_keeper_status(const struct chunk_keeper *k, struct chunk_status *out)
 {
     *out = k->status;
     out->files = k->queue.count;
+    out->jobs = cold_jobs(k->cold);
     for (uint32_t i = 0; i < JOBS; i++)
         out->jobs += k->jobs[i].state != JOB_FREE;
 }
@@ -238,9 +242,11 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
               (limits->scrub_slices && limits->scrub_slices <= limits->scrub_ns));
     k->options = *options;
     k->timer.fire = advance;
+    k->cold = cold_new(k);
     arena_init(&k->arena);
     chunk_client_init(&k->client, options->env, options->net, store_identity(options->store)->uuid);
     k->reader = (struct chunk_reader){.client = &k->client,
+                                      .buckets = options->site.buckets,
                                       .failover_ns = options->failover_ns,
                                       .leads = leads,
                                       .say = say,
@@ -256,6 +262,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     store_set_chunk_reader(k->options.store, NULL);
     chunk_reader_free(&k->reader);
     migrate_free(k);
+    cold_free(k->cold);
     planner_end(k);
     collect_end(k);
     placement_end(k);

@@ -25,10 +25,12 @@
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H
 
+#include "core/contract/cold.h"
 #include "core/wire/message.h"
 
 #define CHUNK_SERVERS_MAX 256u
 
+struct buckets;
 struct chunk_keeper;
 
 struct chunk_limits {
@@ -52,6 +54,7 @@ struct chunk_servers {
     uint64_t racks[CHUNK_SERVERS_MAX]; /* any number for each rack; 0: the node is its own domain */
     uint64_t replace_ns;               /* a disk that is away so long is lost; 0: never */
     bool holds;                        /* K7 */
+    struct cold_policy cold;
 };
 
 /* What the node contributes. */
@@ -59,6 +62,7 @@ struct chunk_site {
     void (*servers)(void *ctx, struct chunk_servers *out); /* asked at every tick */
     void *ctx;
     struct chunk_limits limits;
+    struct buckets *buckets; /* outlives the keeper */
 };
 
 /* What the replica manager contributes. */
@@ -116,6 +120,7 @@ struct chunk_status {
     uint64_t strays;
     uint64_t repaired, moved, damaged; /* copies, since the start: replaced; relocated; found bad */
     uint64_t cloned_bytes;
+    uint64_t transcoded; /* chunks that got another encoding */
 };
 void chunk_keeper_status(const struct chunk_keeper *keeper, struct chunk_status *out);
 

@@ -11,8 +11,9 @@
 #define CHUNK_FILES_TOLD 8u
 
 struct chunk_counts {
-    uint64_t chunks, bytes; /* bytes: of one copy of each */
-    uint64_t missing;       /* copies that the contract wants, and that cannot be read now */
+    uint64_t chunks, bytes;         /* bytes: of one copy of each */
+    uint64_t coded_bytes, s3_bytes; /* of those: erasure coded; in S3 stores */
+    uint64_t missing; /* copies that the contract wants, and that cannot be read now */
     uint64_t missing_bytes;
     uint64_t damaged;    /* copies that are marked so */
     uint64_t unreadable; /* chunks without a readable copy */

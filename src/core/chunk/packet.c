@@ -46,9 +46,10 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
 
 static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
 {
-    return m->pages <= CHUNK_IO_PAGES && m->page <= CHUNK_PAGES_MAX - m->pages &&
-           m->shard < CHUNK_SHARDS && m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX &&
-           m->available <= m->total && m->n_disks <= CHUNK_DISKS_MAX &&
+    return m->pages <= CHUNK_IO_PAGES && m->page % CHUNK_PAGES_MAX <= CHUNK_PAGES_MAX - m->pages &&
+           m->page / CHUNK_PAGES_MAX <= CHUNK_COPIES_MAX && m->shard < CHUNK_SHARDS &&
+           m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
+           m->n_disks <= CHUNK_DISKS_MAX &&
            (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
 }
 

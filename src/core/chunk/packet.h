@@ -46,7 +46,7 @@ struct chunk_packet {
     uint32_t disk;
     struct chunk_name name;
     uint64_t ino;
-    uint32_t page, pages; /* in the chunk */
+    uint32_t page, pages; /* in the copy; its first page is chunk_copy_base */
     uint32_t shard;
     const struct chunk_name *names;
     uint32_t name_count;

@@ -103,6 +103,7 @@ void placement_tick(struct chunk_keeper *k)
     k->copies = copies;
     k->replace_ns = servers.replace_ns;
     follow_hold(k, servers.holds);
+    cold_set_policy(k->cold, &servers.cold);
     for (uint32_t i = 0; i < servers.count; i++) {
         INVARIANT(i == 0 || servers.nodes[i - 1] < servers.nodes[i]);
         chunk_peer(&k->client, servers.nodes[i], 0);

@@ -73,14 +73,36 @@ static enum verdict plan_balance(struct chunk_keeper *k, struct chunk_wish wish,
     return aim(plan, to, to->pulls >= PULLS_MOST || from->sheds || collect_frees(k, from));
 }
 
-static enum repair_rank rank_of(const struct chunk_keeper *k, const struct health *health)
+static enum repair_rank rank_of(const struct chunk_keeper *k, const struct chunk_record *record,
+                                const struct health *health)
 {
-    uint32_t readable = bits_in(health->readable);
-    if (!readable)
+    uint32_t readable = bits_in(health->readable), needed = health_needed(record);
+    if (readable < needed)
         return RANK_SALVAGE;
-    if (readable >= k->copies)
+    if (readable >= health_wanted(k, record))
         return RANK_MOVE;
-    return (enum repair_rank)(MUTANT(chunk_repairs_in_order) ? 0 : readable - 1); /* Q5 */
+    return (enum repair_rank)(MUTANT(chunk_repairs_in_order) ? 0 : readable - needed); /* Q5 */
+}
+
+/* The first fragment that has to go and finds a place; those that cannot be read come first. */
+static enum verdict plan_fragment(struct chunk_keeper *k, struct chunk_wish wish,
+                                  const struct health *health, struct clone *plan)
+{
+    const struct chunk_record *record = wish.record;
+    enum verdict verdict = NOTHING;
+    if (bits_in(health->sources) < health_needed(record))
+        return NOTHING;
+    for (int readable = 0; readable < 2; readable++) {
+        uint32_t going = ~health->counted & (readable ? health->readable : ~health->readable);
+        for (uint32_t i = 0; i < record->copy_count && verdict == NOTHING; i++) {
+            if (!(going >> i & 1))
+                continue;
+            wish.apart = (health->counted | health->readable) & ~(1u << i);
+            plan->replaces = record->copies[i];
+            verdict = plan_copy(k, wish, plan);
+        }
+    }
+    return verdict;
 }
 
 static enum verdict make_plan(struct chunk_keeper *k, const struct chunk_record *record,
@@ -91,8 +113,10 @@ static enum verdict make_plan(struct chunk_keeper *k, const struct chunk_record 
     struct chunk_wish wish = {.bytes = (uint64_t)health_pages(record) * CHUNK_FRAME,
                               .record = record,
                               .apart = health.counted};
-    *plan = (struct clone){.rank = rank_of(k, &health),
+    *plan = (struct clone){.rank = rank_of(k, record, &health),
                            .replaces = first_of(record, others & ~health.pending)};
+    if (record->encoding == CHUNK_CODED && health.lacking)
+        return plan_fragment(k, wish, &health, plan);
     enum verdict verdict = health.lacking && health.sources ? plan_copy(k, wish, plan) : NOTHING;
     if (verdict != NOTHING)
         return verdict;
@@ -109,7 +133,7 @@ bool planner_offer(struct chunk_keeper *k, const struct chunk_record *record,
                    struct chunk_ids queues[RANKS])
 {
     struct clone plan;
-    if (clones_use(k, record->id))
+    if (clones_use(k, record->id) || cold_uses(k->cold, record->id))
         return true;
     if (make_plan(k, record, &plan) == NOTHING)
         return false;
@@ -130,16 +154,32 @@ static bool may_begin(const struct chunk_keeper *k, uint32_t rank)
     return k->repair.running < CLONES && !yields && keeper_acts(k);
 }
 
+/* A rebuild passes through the primary, so rebalancing waits until no other cold job runs. */
+static enum verdict rebuild(struct chunk_keeper *k, const struct chunk_record *record,
+                            const struct clone *plan)
+{
+    struct health health = health_of(k, record, 0);
+    const struct rebuild wish = {.first = health_bit(record, &plan->replaces),
+                                 .target = plan->target,
+                                 .others = ~health.counted,
+                                 .apart = health.counted | health.readable};
+    if (plan->rank == RANK_BALANCE && cold_jobs(k->cold))
+        return LATER;
+    return cold_rebuild(k->cold, record, &wish) == COLD_STARTED ? NOW : LATER;
+}
+
 static enum verdict try_chunk(struct chunk_keeper *k, uint64_t chunk)
 {
     struct chunk_record record;
     struct clone plan;
     if (keeper_uses(k, chunk) || chunk_record_get(k->options.store, chunk, &record) != OK ||
-        !health_applies(&record))
+        !health_judges(&record))
         return NOTHING;
     enum verdict verdict = make_plan(k, &record, &plan);
     if (verdict != NOW)
         return verdict;
+    if (record.encoding == CHUNK_CODED)
+        return rebuild(k, &record, &plan);
     int source = clone_source(k, &record, 0);
     INVARIANT(source >= 0);
     if (keeper_disk(k, &record.copies[source])->gives >= GIVES_MOST)
@@ -188,7 +228,7 @@ bool planner_rests(const struct chunk_keeper *k, enum repair_rank upto)
     for (const struct clone *clone = r->clones; clone < r->clones + CLONES; clone++)
         if (clone->state != CLONE_FREE && clone->rank <= upto)
             return false;
-    return true;
+    return !cold_rebuilds(k->cold);
 }
 
 /* A moving average over the times in which clones ran. */
@@ -196,7 +236,7 @@ static void measure(struct chunk_keeper *k)
 {
     struct chunk_repair *r = &k->repair;
     uint64_t passed = keeper_now(k) - r->rate_ns, bytes = k->status.cloned_bytes - r->rate_bytes;
-    if (r->running && passed < SECOND / 2)
+    if ((r->running || cold_rebuilds(k->cold)) && passed < SECOND / 2)
         return;
     if (bytes && r->rate_ns) {
         uint64_t rate = bytes * 1000 / (passed / (SECOND / 1000) + 1);

@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/chunk/account.h"
+#include "core/chunk/cold/cold.h"
 #include "core/chunk/keeper.h"
 #include "core/chunk/reader.h"
 #include "core/chunk/repair.h"
@@ -105,6 +106,7 @@ struct chunk_keeper {
     struct job jobs[JOBS];
     struct collector collector;
     struct chunk_repair repair;
+    struct cold *cold;
     uint64_t replace_ns; /* of chunk_servers */
     bool holds;
     uint64_t backlog_pages; /* the limit, for the disk here */

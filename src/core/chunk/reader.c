@@ -12,6 +12,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/mark.h"
+#include "core/chunk/cold/read.h"
 
 #define WINDOW      8u /* parts of one read that are under way */
 #define PART_MOST   ((CHUNK_IO_PAGES - 1) * PAGE_BYTES)
@@ -33,6 +34,7 @@ struct part {
     uint64_t listed;         /* a digest of the copies that those places refer to */
     struct chunk_copy asked;
     uint32_t round;
+    struct cold_read *cold; /* in place of `call`, for a chunk that is not replicated */
 };
 
 struct chunk_fetch {
@@ -160,20 +162,25 @@ static void fail(struct chunk_fetch *f, enum err err)
     INVARIANT(err != OK);
     if (f->err == OK)
         f->err = err;
-    for (uint32_t i = 0; i < f->started; i++)
+    for (uint32_t i = 0; i < f->started; i++) {
         chunk_call_cancel(f->reader->client, &f->parts[i].call);
+        cold_read_cancel(f->parts[i].cold);
+        f->parts[i].cold = NULL;
+    }
     f->running = 0;
 }
 
 static void say(struct chunk_reader *reader, const struct part *part, const char *what)
 {
-    char line[200];
+    char line[400], place[24] = "its S3 store";
     uint64_t now = chunk_client_now(reader->client);
     if (reader->said_ns && now - reader->said_ns < SAY_EVERY * reader->failover_ns)
         return;
     reader->said_ns = now;
-    snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from node %u: %s", part->chunk,
-             part->call.node, what);
+    if (part->call.node)
+        snprintf(place, sizeof place, "node %u", part->call.node);
+    snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from %s: %s", part->chunk,
+             place, what);
     reader->say(reader->ctx, line);
 }
 
@@ -217,6 +224,19 @@ static bool choose(struct part *part, const struct chunk_record *record)
 }
 
 /* D3 */
+static bool may_wait(const struct chunk_fetch *f)
+{
+    uint64_t waited = chunk_client_now(f->reader->client) - f->progress_ns;
+    return waited < PATIENCE * f->reader->failover_ns || waited < PATIENCE_NS;
+}
+
+static uint64_t timeout_of(const struct part *part)
+{
+    return part->fetch->reader->failover_ns / 4
+           << (part->round < DOUBLINGS ? part->round : DOUBLINGS);
+}
+
+/* D3 */
 static enum err next_copy(struct part *part, struct chunk_record *record)
 {
     const struct chunk_fetch *f = part->fetch;
@@ -230,7 +250,7 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
     if (err != OK)
         return err;
     if (record->encoding != CHUNK_REPLICATED)
-        return ERR_CHUNK;
+        return record->encoding <= CHUNK_IN_S3 ? OK : ERR_CHUNK;
     follow_record(part, record);
     if (choose(part, record))
         return OK;
@@ -238,12 +258,11 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
         return ERR_MOVED;
     part->tried = 0;
     part->round++;
-    uint64_t waited = chunk_client_now(reader->client) - f->progress_ns;
-    bool waits = waited < PATIENCE * reader->failover_ns || waited < PATIENCE_NS;
-    return waits && choose(part, record) ? OK : ERR_CHUNK;
+    return may_wait(f) && choose(part, record) ? OK : ERR_CHUNK;
 }
 
 static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
+static void ask_cold(struct part *part, const struct chunk_record *record);
 
 static uint32_t pages_of(const struct part *part)
 {
@@ -259,6 +278,10 @@ static void ask(struct part *part)
         fail(part->fetch, err);
         return;
     }
+    if (record.encoding != CHUNK_REPLICATED) {
+        ask_cold(part, &record);
+        return;
+    }
     const struct chunk_copy *copy = &record.copies[part->copy];
     struct chunk_packet request = {.op = CHUNK_READ,
                                    .disk = copy->disk,
@@ -269,8 +292,7 @@ static void ask(struct part *part)
     part->tried |= 1u << part->copy;
     part->asked = *copy;
     part->call.node = copy->node;
-    part->call.timeout_ns = reader->failover_ns / 4
-                            << (part->round < DOUBLINGS ? part->round : DOUBLINGS);
+    part->call.timeout_ns = timeout_of(part);
     part->call.done = answered;
     chunk_call(reader->client, &part->call, &request);
 }
@@ -355,6 +377,65 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
     go_on(f);
 }
 
+/* --- cold chunks --- */
+
+static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, const char *why)
+{
+    struct part *part = ctx;
+    struct chunk_reader *reader = part->fetch->reader;
+    part->call.node = copy ? copy->node : 0;
+    say(reader, part, why);
+    if (copy)
+        reader->report(reader->ctx, part->chunk, copy, err);
+}
+
+/* D3. What was read may have been deleted because the chunk has moved. */
+static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
+{
+    struct part *part = ctx;
+    struct chunk_fetch *f = part->fetch;
+    struct chunk_record now;
+    INVARIANT(f->err == OK && f->running > 0);
+    part->cold = NULL;
+    if (err == OK) {
+        f->running--;
+        f->progress_ns = chunk_client_now(f->reader->client);
+        if (f->keeps)
+            keep_pages(f->reader, part);
+    } else if (chunk_record_get(f->store, part->chunk, &now) != OK ||
+               !chunk_same_copies(&now, used)) {
+        ask(part);
+    } else if (!f->reader->leads(f->reader->ctx)) {
+        fail(f, ERR_MOVED);
+    } else if (err == ERR_TIMEOUT && may_wait(f)) {
+        part->round++;
+        ask(part);
+    } else {
+        fail(f, ERR_CHUNK);
+    }
+    go_on(f);
+}
+
+static void ask_cold(struct part *part, const struct chunk_record *record)
+{
+    const struct chunk_reader *reader = part->fetch->reader;
+    const struct cold_request request = {.client = reader->client,
+                                         .buckets = reader->buckets,
+                                         .offset = part->offset,
+                                         .length = part->length,
+                                         .into = part->into,
+                                         .timeout_ns = timeout_of(part),
+                                         .forgives = part->round == 0,
+                                         .failed = cold_failed,
+                                         .done = cold_done,
+                                         .ctx = part};
+    INVARIANT(!part->cold && !part->call.active);
+    if (part->offset + part->length > record->length)
+        fail(part->fetch, ERR_CORRUPT);
+    else
+        part->cold = cold_read_begin(&request, record);
+}
+
 /* --- the whole read --- */
 
 static void local_done(struct store_read *local)
@@ -374,6 +455,37 @@ static void begin(struct chunk_fetch *f)
     f->local_busy = f->range_count && !store_read(f->store, &f->local);
     if (!f->local_busy)
         f->err = f->local.err;
+}
+
+/* True: it is over already. */
+static bool launch(struct chunk_fetch *f)
+{
+    if (f->err == OK)
+        begin(f);
+    if (!advance(f)) {
+        LIST_INSERT_HEAD(&f->reader->fetches, f, link);
+        return false;
+    }
+    f->read->err = f->err;
+    fetch_free(f);
+    return true;
+}
+
+bool chunk_read_all(struct store *store, struct store_read *read, const struct chunk_record *record,
+                    uint8_t *into)
+{
+    struct chunk_fetch *f = zalloc(sizeof *f);
+    *f = (struct chunk_fetch){.reader = store_chunk_reader(store), .store = store, .read = read};
+    INVARIANT(f->reader && !read->count);
+    for (uint32_t at = 0; at < record->length; at += PART_MOST) {
+        uint32_t left = record->length - at;
+        plan_part(f, (struct part){.fetch = f,
+                                   .chunk = record->id,
+                                   .offset = at,
+                                   .length = left < PART_MOST ? left : PART_MOST,
+                                   .into = into + at});
+    }
+    return launch(f);
 }
 
 bool chunk_read(struct store *store, struct store_read *read, bool keeps)
@@ -396,15 +508,7 @@ bool chunk_read(struct store *store, struct store_read *read, bool keeps)
     }
     if (f->err == OK && !f->reader)
         f->err = ERR_CHUNK;
-    if (f->err == OK)
-        begin(f);
-    if (!advance(f)) {
-        LIST_INSERT_HEAD(&f->reader->fetches, f, link);
-        return false;
-    }
-    read->err = f->err;
-    fetch_free(f);
-    return true;
+    return launch(f);
 }
 
 bool chunk_reader_waits(const struct chunk_reader *reader, const struct store_read *read)

@@ -17,9 +17,11 @@
 
 struct chunk_fetch;
 struct cached_page;
+struct buckets;
 
 struct chunk_reader {
     struct chunk_client *client;
+    struct buckets *buckets;
     uint64_t failover_ns;
     bool (*leads)(void *ctx);
     void (*say)(void *ctx, const char *line); /* for the node's log */
@@ -36,6 +38,10 @@ struct chunk_reader {
  * chunk of an earlier state was collected). `keeps`: whole pages stay in a small cache, so that an
  * operation that has to run again need not wait again. */
 bool chunk_read(struct store *store, struct store_read *read, bool keeps);
+
+/* Likewise all pages of a chunk, live or not; `read` has no ranges. */
+bool chunk_read_all(struct store *store, struct store_read *read, const struct chunk_record *record,
+                    uint8_t *into);
 
 /* Does this read wait for a chunk server? `reader` may be NULL. */
 bool chunk_reader_waits(const struct chunk_reader *reader, const struct store_read *read);

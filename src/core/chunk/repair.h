@@ -109,7 +109,7 @@ struct scrub_slot {
     struct chunk_call call;
     struct chunk_keeper *keeper;
     struct damage about; /* chunk 0: the slot is free */
-    uint32_t pages, done, tries;
+    uint32_t base, pages, done, tries;
 };
 
 struct scrubber {
@@ -137,6 +137,12 @@ struct chunk_repair {
 
 /* Is this a chunk whose copies are whole and alike, and that no writer has open? */
 bool health_applies(const struct chunk_record *record);
+/* That, or the chunk is erasure coded. Then the rest of health.c applies, but no clone does: a
+ * fragment is no source for another, and keeps its place in the record. cold.h rebuilds it. */
+bool health_judges(const struct chunk_record *record);
+/* How many copies the chunk is to have, and how many a read needs. */
+uint32_t health_wanted(const struct chunk_keeper *k, const struct chunk_record *record);
+uint32_t health_needed(const struct chunk_record *record);
 /* As if the record did not have the copies in `without`. */
 struct health health_of(struct chunk_keeper *k, const struct chunk_record *record,
                         uint32_t without);

@@ -55,7 +55,7 @@ static void verify(struct scrub_slot *slot)
     struct chunk_packet request = {.op = CHUNK_VERIFY,
                                    .disk = slot->about.copy.disk,
                                    .name = {slot->about.chunk, slot->about.copy.id},
-                                   .page = slot->done,
+                                   .page = slot->base + slot->done,
                                    .pages = next_pages(slot)};
     INVARIANT(request.pages > 0);
     slot->call = (struct chunk_call){.node = slot->about.copy.node,
@@ -71,7 +71,7 @@ static bool take_record(struct chunk_keeper *k, const struct chunk_record *recor
     struct scrubber *s = ctx;
     uint32_t slices = k->options.site.limits.scrub_slices;
     uint64_t hash = record->id * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-    if (!health_applies(record) || (!s->all && hash % slices != s->slice % slices))
+    if (!health_judges(record) || (!s->all && hash % slices != s->slice % slices))
         return true;
     s->record = *record;
     s->next = 0;
@@ -90,8 +90,10 @@ static bool next_copy(struct chunk_keeper *k, struct scrub_slot *slot)
         const struct chunk_copy *copy = &s->record.copies[s->next++];
         bool up = keeper_disk(k, copy)->reach == DISK_UP;
         if (up && !copy->pending && !copy->damaged) {
-            *slot = (struct scrub_slot){
-                .keeper = k, .about = {s->record.id, *copy}, .pages = health_pages(&s->record)};
+            *slot = (struct scrub_slot){.keeper = k,
+                                        .about = {s->record.id, *copy},
+                                        .base = chunk_copy_base(&s->record, s->next - 1),
+                                        .pages = health_pages(&s->record)};
             return true;
         }
         if (s->all && !copy->pending)

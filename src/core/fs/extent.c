@@ -6,6 +6,7 @@
 #include "core/fs/extent.h"
 
 #include <chunk.pb-c.h>
+#include <string.h>
 
 #include "core/base/assert.h"
 #include "core/fs/fs.h"
@@ -88,7 +89,8 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
 {
     Pactfs__Chunk__Record message = PACTFS__CHUNK__RECORD__INIT;
     Pactfs__Chunk__Copy copies[CHUNK_COPIES_MAX], *list[CHUNK_COPIES_MAX];
-    INVARIANT(record->copy_count > 0 && record->copy_count <= CHUNK_COPIES_MAX);
+    INVARIANT((record->copy_count == 0) == (record->encoding == CHUNK_IN_S3));
+    INVARIANT(record->copy_count <= CHUNK_COPIES_MAX);
     for (uint32_t i = 0; i < record->copy_count; i++) {
         pactfs__chunk__copy__init(&copies[i]);
         copies[i].id = record->copies[i].id;
@@ -106,17 +108,30 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
     message.first_page = record->first_page;
     message.last_page = record->last_page;
     message.encoding = record->encoding;
+    message.data = record->data;
+    message.object = record->object;
+    message.store = (char *)(uintptr_t)record->store;
     message.n_copies = record->copy_count;
     message.copies = list;
     uint8_t *out = arena_alloc(arena, pactfs__chunk__record__get_packed_size(&message));
     return (struct bytes){out, pactfs__chunk__record__pack(&message, out)};
 }
 
+static bool encoding_is_sound(const Pactfs__Chunk__Record *m)
+{
+    if (m->encoding == CHUNK_IN_S3)
+        return !m->n_copies && m->length && m->object && cold_store_sound(m->store);
+    if (m->encoding == CHUNK_CODED && (!m->length || !m->data || m->data >= m->n_copies ||
+                                       m->n_copies - m->data > COLD_PARITY_MAX))
+        return false;
+    return m->n_copies > 0 && !m->object && !m->store[0];
+}
+
 static bool is_sound(const Pactfs__Chunk__Record *m)
 {
-    return m->n_copies > 0 && m->n_copies <= CHUNK_COPIES_MAX && m->length <= CHUNK_BYTES_MAX &&
-           (uint64_t)m->live * PAGE_BYTES <= m->length && m->first_page <= m->last_page &&
-           m->last_page < PAGES_OF_FILE;
+    return encoding_is_sound(m) && m->n_copies <= CHUNK_COPIES_MAX &&
+           m->length <= CHUNK_BYTES_MAX && (uint64_t)m->live * PAGE_BYTES <= m->length &&
+           m->first_page <= m->last_page && m->last_page < PAGES_OF_FILE;
 }
 
 enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_record *out)
@@ -133,7 +148,11 @@ enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_recor
                                  .live = m->live,
                                  .first_page = m->first_page,
                                  .last_page = m->last_page,
-                                 .encoding = m->encoding};
+                                 .encoding = m->encoding,
+                                 .data = m->data,
+                                 .object = m->object};
+    if (err == OK)
+        memcpy(out->store, m->store, strlen(m->store));
     for (size_t i = 0; err == OK && i < m->n_copies; i++) {
         const Pactfs__Chunk__Copy *copy = m->copies[i];
         out->copies[out->copy_count++] = (struct chunk_copy){
@@ -141,6 +160,18 @@ enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_recor
     }
     pactfs__chunk__record__free_unpacked(m, NULL);
     return err;
+}
+
+bool chunk_same_copies(const struct chunk_record *a, const struct chunk_record *b)
+{
+    if (a->encoding != b->encoding || a->object != b->object || a->copy_count != b->copy_count)
+        return false;
+    for (uint32_t i = 0; i < a->copy_count; i++) {
+        const struct chunk_copy *x = &a->copies[i], *y = &b->copies[i];
+        if (x->id != y->id || x->node != y->node || x->disk != y->disk || x->pending != y->pending)
+            return false;
+    }
+    return true;
 }
 
 enum err chunk_record_get(struct store *store, uint64_t id, struct chunk_record *out)

@@ -17,6 +17,7 @@
 #define PACTFS_FS_EXTENT_H
 
 #include "core/base/arena.h"
+#include "core/contract/cold.h"
 #include "core/store/chunked.h"
 
 #define CHUNK_PAGES_MAX  4096u /* 16 MiB */
@@ -65,7 +66,11 @@ enum err extents_scan(struct store *store, const struct extent_range *range,
                       bool (*each)(void *ctx, const struct extent *extent, struct stamp stamp),
                       void *ctx);
 
-enum chunk_encoding { CHUNK_REPLICATED }; /* each copy has all bytes */
+enum chunk_encoding {
+    CHUNK_REPLICATED, /* each copy has all bytes */
+    CHUNK_CODED,      /* copies[i] is fragment i of an erasure code */
+    CHUNK_IN_S3,      /* it is one object, and has no copies */
+};
 
 struct chunk_copy {
     uint64_t id;         /* the first copies have the chunk's own */
@@ -85,7 +90,27 @@ struct chunk_record {
     uint32_t encoding; /* enum chunk_encoding */
     uint32_t copy_count;
     struct chunk_copy copies[CHUNK_COPIES_MAX];
+    uint32_t data;              /* CODED: so many fragments have the pages, the others parity */
+    uint64_t object;            /* IN_S3: its id, as that of a copy; else 0 */
+    char store[COLD_STORE_MAX]; /* IN_S3 */
 };
+
+/* Of each copy, or of the object. */
+static inline uint32_t chunk_copy_pages(const struct chunk_record *record)
+{
+    uint32_t pages = (record->length + PAGE_BYTES - 1) / PAGE_BYTES;
+    return record->encoding == CHUNK_CODED ? (pages + record->data - 1) / record->data : pages;
+}
+
+/* The number of the first page of copies[i]. Checksums are seeded with these numbers, so no
+ * fragment can pass for another, or for a replica. */
+static inline uint32_t chunk_copy_base(const struct chunk_record *record, uint32_t i)
+{
+    return record->encoding == CHUNK_CODED ? (i + 1) * CHUNK_PAGES_MAX : 0;
+}
+
+/* Do both have the same encoding, and the same copies or object? Marks of damage do not count. */
+bool chunk_same_copies(const struct chunk_record *a, const struct chunk_record *b);
 
 static inline bool chunk_is_sparse(const struct chunk_record *record)
 {

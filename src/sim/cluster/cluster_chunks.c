@@ -15,6 +15,7 @@
 #include "core/contract/traits.h"
 #include "core/replica/primary_backup/chunks.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_cold.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_data_nodes.h"
 #include "sim/cluster/cluster_editor.h"
@@ -30,6 +31,8 @@ struct cluster_chunks {
     uint64_t from_ns; /* new chunks are made from then on */
     uint32_t harms;   /* losses since every chunk was seen whole */
     struct data_nodes *nodes;
+    struct cluster_cold cold;
+    struct chunk_site sites[SCENARIO_NODES_MAX];
     struct chunk_server *servers[SCENARIO_NODES_MAX];
     struct editor *editor;
 };
@@ -51,6 +54,9 @@ const char *cluster_chunks_refuses(const struct scenario *s)
     if (copies > (racks ? racks : s->nodes + data_nodes) || copies > CHUNK_COPIES_MAX)
         return "each copy of a chunk needs a node, or a rack: chunks is at most their number, and "
                "16";
+    if (cluster_cold_refuses(s, racks ? racks : s->nodes + data_nodes))
+        return "cold-data needs chunks from 2 to 5, and a failure domain for each of at most 16 "
+               "fragments";
     struct contract contract = cluster_contract(s, s->nodes);
     if (contract.data != DATA_CHUNKS || contract_traits(&contract)->optimistic ||
         contract.read != READ_PRIMARY || contract.server != SERVER_STATEFUL ||
@@ -69,6 +75,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
         return;
     out->copies = cluster->chunks->copies;
     out->replace_ns = 3000 * MS;
+    out->cold = cluster_cold_policy(&cluster->chunks->cold, sim_now(cluster_run(cluster)->sim));
     data_nodes_list(cluster->chunks->nodes, out);
 }
 
@@ -91,6 +98,7 @@ void cluster_chunks_new(struct cluster *cluster)
                                                   .scrub_ns = 6000 * MS,
                                                   .scrub_slices = 3}};
     chunks->nodes = data_nodes_new(cluster);
+    cluster_cold_init(&chunks->cold, s);
 }
 
 const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct net *net)
@@ -100,7 +108,11 @@ const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct 
         return NULL;
     INVARIANT(!chunks->servers[index_of(node)]);
     chunks->servers[index_of(node)] = chunk_server_new(node->env, net, DISK);
-    return &chunks->site;
+    struct chunk_site *site = &chunks->sites[index_of(node)];
+    *site = chunks->site;
+    site->buckets =
+        sim_buckets_init(&chunks->cold.views[index_of(node)], &chunks->cold.s3, node->env);
+    return site;
 }
 
 void cluster_chunks_bury(struct cluster_node *node)
@@ -138,7 +150,7 @@ static const char *copy_fault(const struct cluster *cluster, const struct chunk_
     const struct chunk_copy *copy = &record->copies[i];
     struct copy_files files = {.disk = DISK};
     char path[COPY_PATH_MAX];
-    size_t len = (size_t)record->length / PAGE_BYTES * CHUNK_FRAME;
+    size_t len = (size_t)chunk_copy_pages(record) * CHUNK_FRAME;
     if (copy->pending || copy->damaged)
         return "a copy stays pending, or marked as damaged";
     for (uint32_t j = 0; j < i; j++)
@@ -150,8 +162,9 @@ static const char *copy_fault(const struct cluster *cluster, const struct chunk_
     uint8_t *frames = allocated(malloc(len));
     bool right =
         sim_disk_peek(data_nodes_disk(nodes, copy->node), path, COPY_HEADER, frames, len) == len &&
-        chunk_frames_verify(&(struct chunk_place){files.volume, record->id, 0},
-                            (struct bytes){frames, len});
+        chunk_frames_verify(
+            &(struct chunk_place){files.volume, record->id, chunk_copy_base(record, i)},
+            (struct bytes){frames, len});
     free(frames);
     return right ? NULL : "a copy is missing or damaged";
 }
@@ -161,8 +174,10 @@ static bool verify(void *ctx, const struct object_key *key, const struct object_
     struct looking *l = ctx;
     struct chunk_record record;
     if (chunk_record_decode(key->sub, version->value, &record) != OK ||
-        record.copy_count != l->cluster->chunks->copies)
+        (record.encoding == CHUNK_REPLICATED && record.copy_count != l->cluster->chunks->copies))
         l->why = "a record has the wrong number of copies";
+    else
+        l->why = cluster_cold_fault(&l->cluster->chunks->cold, l->cluster->identity.uuid, &record);
     for (uint32_t i = 0; !l->why && record.length && i < record.copy_count; i++)
         l->why = copy_fault(l->cluster, &record, i);
     l->chunks++;
@@ -268,7 +283,8 @@ static const char *unrest(struct cluster *cluster)
         l.node = data_nodes_number(nodes, i);
         sim_disk_list(data_nodes_disk(nodes, l.node), is_listed, &l);
     }
-    return l.why;
+    return l.why ? l.why
+                 : cluster_cold_stray(&cluster->chunks->cold, cluster->identity.uuid, l.store);
 }
 
 static bool never(struct cluster *cluster)
@@ -286,6 +302,7 @@ bool cluster_chunks_inspect(struct cluster *cluster)
         return true;
     cluster->chunks->from_ns = 0;
     data_nodes_heal(cluster->chunks->nodes);
+    cluster_cold_heal(&cluster->chunks->cold);
     while ((why = unrest(cluster)) && !run->result->broken && sim_now(run->sim) < end)
         cluster_wait(cluster, never, LOOK_NS);
     if (why) {
@@ -326,8 +343,10 @@ void cluster_chunks_end(struct cluster *cluster)
 
 void cluster_chunks_free(struct cluster *cluster)
 {
-    if (cluster->chunks)
+    if (cluster->chunks) {
         data_nodes_free(cluster->chunks->nodes);
+        sim_s3_free(&cluster->chunks->cold.s3);
+    }
     free(cluster->chunks);
     cluster->chunks = NULL;
 }

@@ -5,7 +5,7 @@
  *
  * Options  chunks           copies of a chunk; it gives the volume data = chunks
  *          chunks-after-ms  the volume lives for so long before that is switched on
- *          and those of cluster_data_nodes.h
+ *          and those of cluster_data_nodes.h and cluster_cold.h
  */
 #ifndef PACTFS_SIM_CLUSTER_CHUNKS_H
 #define PACTFS_SIM_CLUSTER_CHUNKS_H

@@ -140,6 +140,8 @@ static const char *const option_keys[] = {
     "chunks",
     "chunks-after-ms",
     "chunk-faults-ms",
+    "cold-data",
+    "cold-s3",
     "data-nodes",
     "racks",
 };

@@ -8,3 +8,9 @@ test('chunk_repair', executable('chunk_repair_test', chunk_repair_sources, depen
   suite: ['unit', 'computing'])
 chunk_repair_instrumented = executable('chunk_repair_instrumented', chunk_repair_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+
+chunk_cold_sources = files('cold_test.c', 'world.c')
+test('chunk_cold', executable('chunk_cold_test', chunk_cold_sources, dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+chunk_cold_instrumented = executable('chunk_cold_instrumented', chunk_cold_sources, build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

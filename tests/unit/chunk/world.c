@@ -71,8 +71,8 @@ static const struct chunk_owner owner = {reign,     yes,       commit, new_id, s
 static void list_servers(void *ctx, struct chunk_servers *out)
 {
     const struct world *w = ctx;
-    *out =
-        (struct chunk_servers){.copies = w->copies, .replace_ns = w->replace_ns, .holds = w->holds};
+    *out = (struct chunk_servers){
+        .copies = w->copies, .replace_ns = w->replace_ns, .holds = w->holds, .cold = w->cold};
     for (uint32_t i = 0; i < w->count && !w->logs; i++) {
         out->nodes[out->count] = i + 1;
         out->racks[out->count] = w->servers[i].rack;
@@ -175,7 +175,13 @@ void world_new(struct world *w)
                                   .scrub_ns = 200 * FAILOVER,
                                   .scrub_slices = 4};
     w->keeper = chunk_keeper_new(&(struct chunk_keeper_options){
-        w->env, net, w->store, FAILOVER, {list_servers, w, limits}, &owner, w});
+        w->env,
+        net,
+        w->store,
+        FAILOVER,
+        {list_servers, w, limits, sim_buckets_init(&w->buckets, &w->s3, w->env)},
+        &owner,
+        w});
     replica_set_chunks(w->replica, w->keeper);
     net->ops->listen(net, to_keeper, w);
     tick(&w->tick);
@@ -194,6 +200,7 @@ void world_free(struct world *w)
         chunk_server_free(w->servers[i].server);
     }
     sim_free(w->sim);
+    sim_s3_free(&w->s3);
     for (uint32_t i = 0; i < w->count; i++)
         sim_disk_free(w->servers[i].disk);
     sim_disk_free(w->disk);

@@ -10,6 +10,7 @@
 #include "core/chunk/keeper.h"
 #include "core/chunk/server.h"
 #include "core/replica/execute.h"
+#include "sim/buckets.h"
 #include "sim/sim.h"
 
 #define MS           UINT64_C(1000000)
@@ -41,6 +42,9 @@ struct world {
     uint32_t count, copies; /* SERVERS and COPIES at first */
     uint64_t replace_ns;
     bool holds;
+    struct cold_policy cold;
+    struct sim_s3 s3;
+    struct sim_buckets buckets;
     uint64_t reign;
     struct stamp stable; /* ZERO: every commit is stable at once */
     bool logs;           /* data = log */

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cold.h: the primary's part in cold chunks. It gives old chunks the encoding that the contract
+ * asks for (cooling.c), by jobs that also rebuild fragments (transcode.c), and it deletes the
+ * objects that no record lists (objects.c).
+ *
+ * Invariants, beside those of keeper.h
+ *   CC1  A record has one encoding, and lists only what is complete. The copies of a coded chunk
+ *        are its fragments in order, in different failure domains. A chunk in S3 has no copies.
+ *   CC2  What a job writes has a new id, which is stable first. No record lists it until all of it
+ *        is durable, so after a failure it is a stray. The inventory spares it while the job runs.
+ *   CC3  One commit replaces the copies, and only if they are those that the job began with.
+ *   CC4  An object is deleted as a copy is (K6). A listing that ends with an error deletes nothing.
+ */
+#ifndef PACTFS_CHUNK_COLD_COLD_H
+#define PACTFS_CHUNK_COLD_COLD_H
+
+#include "core/chunk/cold/bucket.h"
+
+struct chunk_keeper;
+struct cold;
+
+/* --- for the rest of the keeper --- */
+
+struct cold *cold_new(struct chunk_keeper *k);
+/* After the reader has been freed. */
+void cold_free(struct cold *cold);
+/* The reign is over. */
+void cold_end(struct cold *cold);
+void cold_set_policy(struct cold *cold, const struct cold_policy *policy);
+void cold_tick(struct cold *cold);
+/* Lets jobs go on. True: one waits for a commit. */
+bool cold_advance(struct cold *cold);
+
+uint32_t cold_jobs(const struct cold *cold);
+uint32_t cold_rebuilds(const struct cold *cold); /* those of the jobs that rebuild fragments */
+bool cold_uses(const struct cold *cold, uint64_t chunk);
+/* Is a job writing this copy or object? */
+bool cold_writes(const struct cold *cold, struct chunk_name name);
+
+enum cold_start { COLD_STARTED, COLD_BUSY, COLD_NO_PLACE };
+
+/* Bit i is about fragment i. */
+struct rebuild {
+    uint32_t first;           /* this one is written anew, */
+    struct chunk_copy target; /* on this disk; */
+    uint32_t others;          /* these too, as far as there are places */
+    uint32_t apart;           /* whose failure domains are taken, while they stay */
+};
+enum cold_start cold_rebuild(struct cold *cold, const struct chunk_record *record,
+                             const struct rebuild *rebuild);
+
+/* The last commit has dropped the record's object, if it has one: it is deleted when that is
+ * stable. */
+void cold_doom(struct cold *cold, const struct chunk_record *record);
+
+#endif
