@@ -28,6 +28,8 @@ struct talk { /* a call on its way */
     struct http *http;
     CURL *easy;
     struct curl_slist *address; /* of a host that has a name */
+    struct curl_slist *headers; /* of a call with a method */
+    struct bytes body;
     size_t sent;
     bool touched; /* body bytes were given to the connection */
     bool fresh;   /* something came that `part` was not told of */
@@ -62,9 +64,10 @@ struct http {
 static size_t on_body_wanted(char *into, size_t size, size_t count, void *ctx)
 {
     struct talk *talk = ctx;
-    size_t left = strlen(talk->call->body) - talk->sent;
+    size_t left = talk->body.len - talk->sent;
     size_t len = left < size * count ? left : size * count;
-    memcpy(into, talk->call->body + talk->sent, len);
+    if (len)
+        memcpy(into, talk->body.data + talk->sent, len);
     talk->sent += len;
     talk->touched |= len > 0;
     return len;
@@ -104,6 +107,35 @@ static void set_tls(const struct http *http, CURL *easy)
     curl_easy_setopt(easy, CURLOPT_SSLKEY, http->key);
 }
 
+static void set_post(const struct http *http, struct talk *talk)
+{
+    talk->body = bytes_from(talk->call->body);
+    curl_easy_setopt(talk->easy, CURLOPT_POST, 1L);
+    curl_easy_setopt(talk->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)talk->body.len);
+    curl_easy_setopt(talk->easy, CURLOPT_HTTPHEADER, http->headers);
+}
+
+static void set_signed(struct talk *talk)
+{
+    CURL *easy = talk->easy;
+    const struct http_call *call = talk->call;
+    talk->body = call->payload;
+    if (strcmp(call->method, "PUT") == 0) {
+        curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+        curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)talk->body.len);
+    } else {
+        curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
+    }
+    for (const char *const *header = call->headers; *header; header++)
+        talk->headers = allocated(curl_slist_append(talk->headers, *header));
+    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, talk->headers);
+    curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, call->signer.provider);
+    curl_easy_setopt(easy, CURLOPT_USERNAME, call->signer.key_id);
+    curl_easy_setopt(easy, CURLOPT_PASSWORD, call->signer.secret);
+    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1024L);
+    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)call->stall_s);
+}
+
 static void set_options(struct http *http, struct talk *talk)
 {
     CURL *easy = talk->easy;
@@ -115,9 +147,10 @@ static void set_options(struct http *http, struct talk *talk)
     curl_easy_setopt(easy, CURLOPT_PROXY, ""); /* whatever the environment says */
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* for a look-up's thread, not the process */
-    curl_easy_setopt(easy, CURLOPT_POST, 1L);
-    curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(call->body));
-    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, http->headers);
+    if (call->method)
+        set_signed(talk);
+    else
+        set_post(http, talk);
     curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_body_wanted);
     curl_easy_setopt(easy, CURLOPT_READDATA, talk);
     curl_easy_setopt(easy, CURLOPT_SEEKFUNCTION, on_rewind);
@@ -160,6 +193,7 @@ static void talk_free(struct talk *talk)
     curl_multi_remove_handle(talk->http->multi, talk->easy);
     curl_easy_cleanup(talk->easy);
     curl_slist_free_all(talk->address);
+    curl_slist_free_all(talk->headers);
     *talk->link = talk->next;
     if (talk->next)
         talk->next->link = talk->link;
@@ -194,7 +228,7 @@ static void explain(const struct talk *talk, CURLcode code, char *why, size_t si
     bool hung_up = code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR ||
                    code == CURLE_GOT_NOTHING ||
                    (code == CURLE_OPERATION_TIMEDOUT && !strstr(said, "time"));
-    if (code == CURLE_PEER_FAILED_VERIFICATION)
+    if (code == CURLE_PEER_FAILED_VERIFICATION && !talk->call->method)
         snprintf(why, size, "its certificate is not good for the authority in ca.crt (%.120s)",
                  said);
     else if (talk->http->tls && !talk->call->status && hung_up) /* RFC 8446: it may come so late */

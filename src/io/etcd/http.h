@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * http.h: HTTP requests (libcurl's multi interface) on a libuv loop; what the client of etcd needs
- * of them.
+ * http.h: HTTP requests (libcurl's multi interface) on a libuv loop; what the clients of etcd and
+ * S3 need of them.
  *
  * Law
  *   H1  `done` runs once for each call, on the loop, never from inside a function of this header,
@@ -34,6 +34,14 @@ struct http_call {
     const char *url, *body;          /* must live until done */
     uint32_t timeout_ms, connect_ms; /* timeout_ms 0: no end */
     bool once;
+    /* NULL: `body` is posted as JSON, and the next four are not used. They live until done. */
+    const char *method;
+    struct bytes payload;       /* of a PUT */
+    const char *const *headers; /* ended by NULL */
+    struct {
+        const char *provider, *key_id, *secret;
+    } signer;         /* see CURLOPT_AWS_SIGV4 */
+    uint32_t stall_s; /* it ends when less than 1 KiB/s have moved for so long */
     void (*part)(struct http_call *call); /* NULL, or: more of a long answer has come; takes
                                                  what it wants out of `answer` */
     void (*done)(struct http_call *call); /* may begin it again, or free it */

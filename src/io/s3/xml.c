@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * xml.c: see xml.h.
+ */
+#include "io/s3/xml.h"
+
+#include <expat.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/assert.h"
+
+struct parsing {
+    XML_Parser parser;
+    struct text path, content; /* "/Error/Code"; the text since the last tag */
+    void (*element)(void *ctx, const char *path, const char *content);
+    void *ctx;
+};
+
+static void on_start(void *ctx, const XML_Char *name, const XML_Char **attributes)
+{
+    struct parsing *p = ctx;
+    const char *colon = strchr(name, ':');
+    (void)attributes;
+    text_add(&p->path, "/%s", colon ? colon + 1 : name);
+    text_clear(&p->content);
+}
+
+static void on_text(void *ctx, const XML_Char *text, int len)
+{
+    text_add_bytes(&((struct parsing *)ctx)->content, text, (size_t)len);
+}
+
+static void on_end(void *ctx, const XML_Char *name)
+{
+    struct parsing *p = ctx;
+    char *last = memrchr(p->path.data, '/', p->path.len);
+    (void)name;
+    INVARIANT(last != NULL);
+    p->element(p->ctx, p->path.data, text_string(&p->content));
+    text_clear(&p->content);
+    *last = '\0';
+    p->path.len = (size_t)(last - p->path.data);
+}
+
+/* S3 declares no entities, and so none can be expanded. */
+static void on_doctype(void *ctx, const XML_Char *name, const XML_Char *system,
+                       const XML_Char *public, int subset)
+{
+    (void)name, (void)system, (void)public, (void)subset;
+    XML_StopParser(((struct parsing *)ctx)->parser, XML_FALSE);
+}
+
+/* Calls `element` at each end tag. False: it is no whole document. */
+static bool parse(struct bytes xml, void (*element)(void *, const char *, const char *), void *ctx)
+{
+    struct parsing p = {
+        .parser = allocated(XML_ParserCreate(NULL)), .element = element, .ctx = ctx};
+    XML_SetUserData(p.parser, &p);
+    XML_SetElementHandler(p.parser, on_start, on_end);
+    XML_SetCharacterDataHandler(p.parser, on_text);
+    XML_SetStartDoctypeDeclHandler(p.parser, on_doctype);
+    bool whole = xml.len > 0 && xml.len <= INT_MAX &&
+                 XML_Parse(p.parser, (const char *)xml.data, (int)xml.len, 1) == XML_STATUS_OK;
+    XML_ParserFree(p.parser);
+    text_free(&p.path);
+    text_free(&p.content);
+    return whole;
+}
+
+/* --- listings --- */
+
+struct listing {
+    const char *folder;
+    struct s3_page *page;
+    bool last, truncated;
+};
+
+static void of_listing(void *ctx, const char *path, const char *content)
+{
+    struct listing *l = ctx;
+    size_t skip = strlen(l->folder);
+    if (strcmp(path, "/ListBucketResult/Contents/Key") == 0) {
+        if (strncmp(content, l->folder, skip) == 0)
+            text_add_bytes(&l->page->keys, content + skip, strlen(content + skip) + 1);
+    } else if (strcmp(path, "/ListBucketResult/IsTruncated") == 0) {
+        l->last = strcmp(content, "false") == 0;
+        l->truncated = strcmp(content, "true") == 0;
+    } else if (strcmp(path, "/ListBucketResult/NextContinuationToken") == 0) {
+        text_clear(&l->page->next);
+        text_add(&l->page->next, "%s", content);
+    }
+}
+
+bool s3_page_parse(struct bytes xml, const char *folder, struct s3_page *page)
+{
+    struct listing l = {.folder = folder, .page = page};
+    bool whole = parse(xml, of_listing, &l);
+    if (l.last)
+        text_clear(&page->next);
+    return whole && (l.last || (l.truncated && page->next.len));
+}
+
+void s3_page_free(struct s3_page *page)
+{
+    text_free(&page->keys);
+    text_free(&page->next);
+}
+
+/* --- errors --- */
+
+static void of_error(void *ctx, const char *path, const char *content)
+{
+    size_t len = strspn(content, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
+    if (strcmp(path, "/Error/Code") == 0 && !content[len] && len < S3_CODE_MAX)
+        memcpy(ctx, content, len + 1);
+}
+
+void s3_error_code(struct bytes xml, char code[S3_CODE_MAX])
+{
+    code[0] = '\0';
+    if (!parse(xml, of_error, code))
+        code[0] = '\0';
+}

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""The S3 client against a server that throttles, fails, stalls and cuts its answers."""
+import json
+import os
+import socket
+import subprocess
+import unittest
+
+import s3_server
+
+ATTEMPTS = 4
+DATA = os.urandom(3 << 20)
+PASSING = [(503, 'SlowDown'), (500, 'InternalError'), (502, ''), (504, ''), (429, ''), (400, 'RequestTimeout'),
+           (409, 'OperationAborted'), 'hang up']
+
+
+class Client(unittest.TestCase):
+    def setUp(self):
+        self.server = self.new_server()
+        self.server.objects['in/a'] = DATA
+        self.store = {'endpoint': self.server.endpoint, 'bucket': s3_server.BUCKET, 'region': s3_server.REGION,
+                      'key_id': s3_server.KEY_ID, 'secret': s3_server.SECRET}
+
+    def new_server(self):
+        server = s3_server.Server()
+        self.addCleanup(server.end)
+        return server
+
+    def call(self, *words, faults=(), stall=60, body=b'', **env):
+        self.server.faults, self.server.requests = list(faults), []
+        return subprocess.run([os.environ['S3_TOOL'], json.dumps(self.store), str(stall), *map(str, words)], input=body,
+                              capture_output=True, timeout=200, check=False, env={**os.environ, **env})
+
+    def good(self, *words, **options):
+        done = self.call(*words, **options)
+        self.assertEqual((done.returncode, done.stderr), (0, b''))
+        return done.stdout
+
+    def bad(self, says, requests, *words, **options):
+        done = self.call(*words, **options)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertRegex(done.stderr.decode(), says)
+        self.assertEqual(len(self.server.requests), requests)
+        for key in (s3_server.KEY_ID, s3_server.SECRET):
+            self.assertNotIn(key.encode(), done.stderr)
+        return done.stdout
+
+    def test_objects(self):
+        self.good('put', 'b', body=DATA)
+        self.assertEqual(self.server.objects['in/b'], DATA)
+        self.assertEqual(self.good('get', 'b', 4100, 1 << 20), DATA[4100:][:1 << 20])
+        self.good('delete', 'b')
+        self.good('delete', 'b', faults=[(404, 'NoSuchKey')])
+        self.bad('^NOENT', 1, 'get', 'b', 0, 1)
+
+    def test_what_may_pass_is_repeated(self):
+        for fault in PASSING:
+            with self.subTest(fault):
+                self.assertEqual(self.good('get', 'a', 1, 9, faults=[fault] * (ATTEMPTS - 1)), DATA[1:10])
+                self.assertEqual(self.bad('^TIMEOUT', ATTEMPTS, 'get', 'a', 1, 9, faults=[fault] * 9), b'')
+        self.assertEqual(self.good('get', 'a', 1, 9000, faults=['cut']), DATA[1:9001])
+        self.good('put', 'b', body=DATA, faults=[(503, 'SlowDown'), 'hang up'])
+        self.assertEqual(self.server.objects['in/b'], DATA)
+
+    def test_a_silent_server(self):
+        self.assertEqual(self.good('get', 'a', 1, 9, faults=['silence'], stall=2), DATA[1:10])
+
+    def test_no_server(self):
+        with socket.socket() as taken:
+            taken.bind(('127.0.0.1', 0))
+            self.store['endpoint'] = f'http://127.0.0.1:{taken.getsockname()[1]}'
+            self.bad('^TIMEOUT.*connect', 0, 'get', 'a', 1, 9)
+
+    def test_refusals_are_not_repeated_and_are_no_absence(self):
+        self.bad('^ACCES.*AccessDenied', 1, 'get', 'a', 1, 9, faults=[(403, 'AccessDenied')])
+        self.bad('^ACCES.*404', 1, 'delete', 'a', faults=[(404, '')])
+        self.bad('^ACCES.*Range', 1, 'get', 'a', 1, 9, faults=['no ranges'])
+        self.bad('^CORRUPT', 1, 'get', 'a', len(DATA) - 1, 2)
+        self.bad('^CORRUPT', 1, 'get', 'a', len(DATA), 2)
+        self.store['bucket'] = 'other'
+        self.bad('^ACCES.*NoSuchBucket', 1, 'get', 'a', 1, 9)
+        self.store['secret'] = 'wrong'
+        self.bad('^ACCES.*secret key is wrong', 1, 'get', 'a', 1, 9)
+
+    def test_only_the_endpoint_is_asked(self):
+        other = self.new_server()
+        self.bad('^ACCES.*region', 1, 'get', 'a', 1, 9, faults=[(301, 'PermanentRedirect', [('Location', other.endpoint + '/bucket/in/a')])])
+        self.good('get', 'a', 1, 9, http_proxy=other.endpoint, all_proxy=other.endpoint, no_proxy='', NO_PROXY='')
+        self.assertEqual(other.requests, [])
+
+    def test_listings(self):
+        self.server.objects.update({f'in/v/{i}': b'' for i in range(5)})
+        first = b'v/0\0v/1\0'
+        whole = first + b'v/2\0v/3\0v/4\0'
+        self.assertEqual(self.good('list', 'v/'), whole)
+        self.assertEqual(len(self.server.requests), 3)
+        self.assertEqual(self.good('list', 'none/'), b'')
+        self.assertEqual(self.good('list', 'v/', faults=['empty page']), whole)
+        self.bad('does not advance', 2, 'list', 'v/', faults=[None, 'empty page'])
+        for fault in ('cut', 'half a document', 'no token', 'no verdict', (503, 'SlowDown'), (200, 'InternalError')):
+            with self.subTest(fault):
+                self.assertEqual(self.good('list', 'v/', faults=[None, fault, fault]), whole)
+                self.server.fault = lambda _, query, fault=fault: fault if 'continuation-token' in query else None
+                done = self.call('list', 'v/')
+                del self.server.fault
+                self.assertEqual((done.returncode, done.stdout, done.stderr[:7]), (1, first, b'TIMEOUT'))
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: MIT
+s3_tool = executable('s3_tool', 'tool.c', dependencies: [s3_dep, env_uv_dep])
+test('s3_client', python, suite: 'cell', args: files('client_test.py'), depends: s3_tool, timeout: 300,
+  env: {'S3_TOOL': s3_tool.full_path()})
