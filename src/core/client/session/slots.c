@@ -584,12 +584,22 @@ void slots_give_up(struct remote *remote)
 
 /* --- time --- */
 
+/* After a failover, a stateless primary grants no lock during its grace period. That is no outage,
+ * and may last nearly as long as the patience itself. */
+static uint64_t patience_for(const struct remote *remote, const struct asked *asked)
+{
+    bool may_meet_grace = remote->options.stateless && asked->request->op.code == FS_LOCK;
+    INVARIANT(remote->options.patience_ns > 0);
+    return remote->options.patience_ns +
+           (may_meet_grace ? remote->timing.visit + remote->timing.failover : 0);
+}
+
 /* `moved_ns`: when data last moved for it. */
 static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t moved_ns)
 {
     uint64_t since = asked->at_ns > moved_ns ? asked->at_ns : moved_ns;
     return !asked->sequence && remote->options.patience_ns &&
-           remote_now(remote) - since >= remote->options.patience_ns;
+           remote_now(remote) - since >= patience_for(remote, asked);
 }
 
 /* A request that is still crossing a slow link, or whose answer is, is not late. */
