@@ -5,6 +5,7 @@
 #include "core/client/options.h"
 
 #include "core/client/routing/jury.h"
+#include "core/contract/delegation.h"
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/fs/closed.h"
@@ -44,6 +45,9 @@ static void set_caching(struct remote_options *client, const struct contract *co
     bool files = use == CLIENT_FILES;
     bool leases = contract->access != ACCESS_REMOTE || contract_traits(contract)->independent;
     client->caches = files && leases && contract->cache != CACHE_EXPIRE;
+    client->delegations = client->caches && contract_delegates_locks(contract);
+    client->leased_reads = client->caches && contract_leases_reads(contract);
+    client->backup_reads = client->caches && contract_reads_at_backups(contract);
     client->behind = files && contract->cache == CACHE_WRITE_BACK;
     client->tokens = client->behind && contract_has_tokens(contract);
     client->total = client->tokens && contract_has_total_tokens(contract);

@@ -73,7 +73,7 @@ static struct world *begin_world_with(struct remote_options options)
                              .name = {(const uint8_t *)"f", 1},
                              .mode = S_IFREG | 0644});
     managers_view(w.all, 1, 1);
-    options.caches = true;
+    options.caches = options.leased_reads = options.backup_reads = true;
     options.recalled = on_recalled;
     options.ctx = &w;
     managers_agent(w.all, options);

@@ -196,7 +196,7 @@ static struct managers *delegated(void)
     struct managers *all = managers_new(1, 3);
     struct fs_op op = trusted_lock(LOCK_SHARED);
     managers_view(all, 1, 1);
-    managers_agent(all, (struct remote_options){.caches = true});
+    managers_agent(all, (struct remote_options){.caches = true, .delegations = true});
     assert_int_equal(begin(all, SECOND), OK);
     all->nodes[1].swallows = true;
     for (uint64_t number = 1; number <= 4; number++) {

@@ -29,12 +29,10 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/open_version.h"
 
-/* With read_one a replica nearby answers anyway; with an heir, the machine's own copy. */
+/* With an heir, the machine's own copy answers. */
 static bool applies(const struct remote *remote)
 {
-    const struct remote_options *options = &remote->options;
-    return options->caches && !options->read_one && !options->stateless && !options->leased &&
-           !remote->write_back.heir.ready;
+    return remote->options.leased_reads && !remote->write_back.heir.ready;
 }
 
 static bool is_plain_read(const struct fs_op *op)
@@ -122,12 +120,11 @@ void leased_read_note_change(struct remote *remote, const struct fs_op *op)
 
 /* --- answered by the backup on this machine --- */
 
-/* Replicas that vote would relay the read to the primary. */
 static bool has_backup(const struct remote *remote)
 {
     const struct route *route = &remote->route;
     uint32_t near = remote->options.near;
-    return !remote->options.any && near && near != route->view.primary &&
+    return remote->options.backup_reads && near && near != route->view.primary &&
            view_has(&route->view, near) && remote_now(remote) >= route->near_ns; /* LR3 */
 }
 

@@ -152,13 +152,9 @@ bool delegations_in_use(const struct remote *remote)
 
 /* --- requesting --- */
 
-/* It needs a lease, and locks that live as long as the session. With tokens, locks also decide when
- * others' changes are seen (cache/acquired.c). */
 static bool is_delegable(const struct remote *remote, const struct fs_op *op)
 {
-    const struct remote_options *options = &remote->options;
-    return options->caches && !options->stateless && !options->leased && !options->tokens &&
-           op->cred.checked && !op->txn;
+    return remote->options.delegations && op->cred.checked && !op->txn;
 }
 
 /* True: this acquisition is one of many. */

@@ -57,7 +57,10 @@ struct remote_options {
     bool alone;              /* with read_one: `near` answers whatever becomes of the others */
     bool hosted;             /* transactions run at `near`, and not only at the primary */
     bool caches;             /* answers under leases what it was told before */
-    bool behind;             /* and changes, before they are made: see write_back.c */
+    bool delegations;        /* with `caches`: see core/contract/delegation.h */
+    bool leased_reads;       /* likewise */
+    bool backup_reads;       /* likewise */
+    bool behind;             /* answers changes before they are made: see write_back.c */
     bool tokens;             /* with `behind`: and others go on reading meanwhile; see tokens.c */
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */

@@ -12,22 +12,14 @@
  */
 #include "core/replica/clients/backup_reads.h"
 
-#include "core/contract/traits.h"
+#include "core/contract/delegation.h"
 #include "core/replica/clients/private.h"
-
-/* A voter's log may end in records that never count; reintegration gives files other versions;
- * only the primary reads chunks. */
-static bool contract_allows(const struct contract *contract)
-{
-    return !contract_traits(contract)->quorum && !contract->apart &&
-           !contract_reads_any(contract) && contract->data == DATA_LOG;
-}
 
 bool backup_read_takes(struct clients *c, uint32_t from, const struct message *m)
 {
     bool leased = m->lease.epoch && m->op.code == FS_READ && !m->op.flags && !m->op.txn &&
                   m->op.cred.checked && m->op.ino < FS_VERSIONS_INO && !m->durable;
-    if (!leased || leads(c) || !contract_allows(&c->contract) ||
+    if (!leased || leads(c) || !contract_reads_at_backups(&c->contract) ||
         m->number != c->group->view.number || !c->group->ops->answers_reads(c->group))
         return false;
     struct message asked = *m;

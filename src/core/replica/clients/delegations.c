@@ -18,6 +18,7 @@
 
 #include <stdlib.h>
 
+#include "core/contract/delegation.h"
 #include "core/lock/delegation.h"
 #include "core/replica/clients/private.h"
 
@@ -46,14 +47,6 @@ static void forget(struct clients *c, uint64_t ino)
 }
 
 /* --- delegating --- */
-
-/* Not where a lock has other duties: to order reads at any replica, to stop an offline client's
- * changes, or to be renewed. */
-static bool contract_delegates(const struct contract *contract)
-{
-    return contract->server == SERVER_STATEFUL && !contract->apart &&
-           (!contract_reads_any(contract) || contract_reads_here(contract));
-}
 
 /* DP5. True: another session has asked about the file lately. */
 static bool note_use(struct clients *c, uint64_t session, uint64_t ino)
@@ -98,7 +91,7 @@ void delegated_executed(struct call *call, struct session *session)
         session->lock_number = op->offset2;
     /* Without `caches` its kernel is not trusted to check permissions. */
     if ((op->flags & (FS_LOCK_DELEGATE | FS_LOCK_TEST)) != FS_LOCK_DELEGATE || !call->caches ||
-        !granted || contended || overtaken || !contract_delegates(&c->contract) ||
+        !granted || contended || overtaken || !contract_delegates_locks(&c->contract) ||
         c->locks.delegated.files.count == DELEGATED_MAX)
         return;
     if (!is_sole_user(c, session->id, op->ino) && !MUTANT(delegation_of_shared_file))
