@@ -53,10 +53,9 @@ static enum wait awaits(const struct clients *c, const struct call_list *list)
     return list == &c->parked ? WAIT_LEASES : WAIT_NONE;
 }
 
-void call_enlist(struct call_list *list, struct call *before, struct call *call)
+static void list_add(struct call_list *list, struct call *before, struct call *call)
 {
     INVARIANT(!call->list);
-    waited_begin(&call->request.waited, awaits(call->clients, list), now_ns(call->clients));
     call->list = list;
     call->wait_prev = before;
     call->wait_next = before ? before->wait_next : list->first;
@@ -64,15 +63,33 @@ void call_enlist(struct call_list *list, struct call *before, struct call *call)
     *(before ? &before->wait_next : &list->first) = call;
 }
 
-void call_leave(struct call *call)
+static void list_remove(struct call *call)
 {
     struct call_list *list = call->list;
-    if (!list)
-        return;
-    waited_end(&call->request.waited, now_ns(call->clients));
     *(call->wait_next ? &call->wait_next->wait_prev : &list->last) = call->wait_prev;
     *(call->wait_prev ? &call->wait_prev->wait_next : &list->first) = call->wait_next;
     call->list = NULL;
+}
+
+void call_enlist(struct call_list *list, struct call *before, struct call *call)
+{
+    waited_begin(&call->request.waited, awaits(call->clients, list), now_ns(call->clients));
+    list_add(list, before, call);
+}
+
+void call_leave(struct call *call)
+{
+    if (!call->list)
+        return;
+    waited_end(&call->request.waited, now_ns(call->clients));
+    list_remove(call);
+}
+
+/* Its wait goes on, so the clock is not read. */
+static void move_to(struct call_list *list, struct call *call)
+{
+    list_remove(call);
+    list_add(list, list->last, call);
 }
 
 /* To be executed anew, as if for the first time. */
@@ -104,16 +121,15 @@ void calls_go_on(struct clients *c)
     struct call *call;
     if (c->resuming.first)
         return;
-    while ((call = c->parked.first)) {
-        call_leave(call);
-        call_enlist(&c->resuming, c->resuming.last, call);
-    }
+    while ((call = c->parked.first))
+        move_to(&c->resuming, call);
     while ((call = c->resuming.first)) {
+        if (is_blocked(call)) {
+            move_to(&c->parked, call);
+            continue;
+        }
         call_leave(call);
-        if (is_blocked(call))
-            call_enlist(&c->parked, c->parked.last, call);
-        else
-            call_execute(call);
+        call_execute(call);
     }
 }
 

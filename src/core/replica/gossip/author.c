@@ -503,6 +503,9 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     uint32_t copy = op->code == FS_RENAME || op->code == FS_MKDIR ? op->flags & FS_NAME_COPY : 0;
     op->flags &= ~copy;
     level_take(j, op);
+    if (op->code == FS_WRITE && !(op->flags & FS_WRITE_APPEND) &&
+        undo_want(j, ws, op->ino, (struct apart_piece){op->offset, op->value}))
+        return ERR_NEED;
     enum err err = plan_begin(j, ws);
     if (err == OK && fs_takes_number(op))
         err = take_number(j, ws, &op->new_ino);

@@ -143,11 +143,15 @@ static void sort(struct journal *j)
         qsort(j->records, j->count, sizeof *j->records, by_order);
 }
 
-/* Those that are gone. */
-static void sweep(struct journal *j)
+/* Removes the records that are gone. Those of a withdrawn plan are near the end. */
+static void sweep(struct journal *j, uint32_t gone)
 {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < j->count; i++)
+    uint32_t kept = j->count;
+    while (gone) {
+        INVARIANT(kept > 0);
+        gone -= j->records[--kept]->plan.gone;
+    }
+    for (uint32_t i = kept; i < j->count; i++)
         if (j->records[i]->plan.gone)
             record_free(j->records[i]);
         else
@@ -195,7 +199,8 @@ static void copy_state(struct state *to, const struct state *from)
 
 void plan_forget(struct journal *j)
 {
-    bool fresh = false, moved = false;
+    uint32_t fresh = 0;
+    bool moved = false;
     for (uint32_t i = 0; i < j->planned_count; i++) {
         struct record *record = j->planned[i];
         if (record->plan.touches.list != record->touches.list)
@@ -207,11 +212,10 @@ void plan_forget(struct journal *j)
         record->plan.number = record->number;
         record->plan.differs = false;
         record->plan.gone = record->plan.fresh;
-        fresh |= record->plan.fresh;
+        fresh += record->plan.fresh;
     }
     j->planned_count = 0;
-    if (fresh)
-        sweep(j);
+    sweep(j, fresh);
     if (moved)
         sort(j);
     j->low = j->unapplied ? 0 : j->count;
@@ -280,7 +284,7 @@ void plan_end(struct journal *j, struct workspace *ws)
 
 void journal_committed(struct journal *j)
 {
-    bool gone = false;
+    uint32_t gone = 0;
     if (j->plan.commits == j->state.commits)
         return; /* it was none of the journal's */
     j->attempt.reruns = 0;
@@ -295,11 +299,10 @@ void journal_committed(struct journal *j)
         record->applied = record->plan.applied;
         record->number = record->plan.number;
         record->plan.differs = record->plan.fresh = false;
-        gone |= record->plan.gone;
+        gone += record->plan.gone;
     }
     j->planned_count = 0;
-    if (gone)
-        sweep(j);
+    sweep(j, gone);
     copy_state(&j->state, &j->plan);
 }
 
@@ -455,8 +458,8 @@ static enum err take_bundle(struct workspace *ws, const struct update *update,
     return err == OK && bundle.when.node == update->id.node ? OK : ERR_INVAL;
 }
 
-/* LZ2 */
-static enum err take_one(struct journal *j, struct workspace *ws, struct bytes bytes)
+/* LZ2. Sets *missing if the pages that it overwrites have yet to be read. */
+static enum err take_one(struct journal *j, struct workspace *ws, struct bytes bytes, bool *missing)
 {
     struct apart_change change = {.when.time = 0};
     struct update update;
@@ -494,6 +497,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
     j->plan.stepping.seq = 0; /* it may come before that one */
     j->status.taken++;
     journal_saw(j, change.when.time);
+    *missing |= !j->defers && undo_want_change(j, ws, &change);
     return j->options.judges ? verdict_note(j, ws, record, &update) : OK;
 }
 
@@ -532,7 +536,7 @@ static enum err take(struct journal *j, struct workspace *ws, struct bytes bytes
                      struct fs_result *result)
 {
     struct updates updates = {0};
-    bool all = false;
+    bool all = false, missing = false;
     *result = (struct fs_result){0};
     enum err err = plan_begin(j, ws);
     j->parted = j->unapplied > 0;
@@ -540,7 +544,9 @@ static enum err take(struct journal *j, struct workspace *ws, struct bytes bytes
         err = ERR_INVAL;
     uint32_t taken = 0; /* the others with the next commit */
     while (err == OK && taken < updates.count && ws->bytes < j->options.most_bytes)
-        err = take_one(j, ws, updates.list[taken++]);
+        err = take_one(j, ws, updates.list[taken++], &missing);
+    if (err == OK && missing)
+        return ERR_NEED;
     bool later = j->defers || taken < updates.count;
     if (err == OK && !later)
         err = take_effect(j, ws, &all);

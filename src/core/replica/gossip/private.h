@@ -219,6 +219,13 @@ bool level_is_unknown(const struct fs_op *op);
 enum err read_committed(struct journal *j, struct workspace *ws, const struct fs_op *op,
                         struct fs_result *result);
 
+/* --- undo.c --- */
+
+/* Asks for the pages that a write will replace, which undo_note needs. True: some have yet to be
+ * read. Each read begins the commit anew, so they are asked for before the work, and together. */
+bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apart_piece write);
+bool undo_want_change(struct journal *j, struct workspace *ws, const struct apart_change *change);
+
 /* --- order.c --- */
 
 /* Those behind this one that touch what it touches, and the record itself. *all: no more is left

@@ -107,6 +107,38 @@ enum err undo_note(struct journal *j, struct workspace *ws, const struct write_s
     return err;
 }
 
+/* --- reading ahead --- */
+
+/* Other errors are left to undo_note. */
+bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apart_piece write)
+{
+    const uint64_t end = write.offset + write.bytes.len;
+    bool missing = false;
+    if (!write.bytes.len || write.offset > FS_FILE_MAX)
+        return false;
+    for (uint64_t page = write.offset / PAGE_BYTES; page * PAGE_BYTES < end; page++) {
+        const struct object_key block = {OBJECT_BLOCK, ino, page / BLOCK_PAGES};
+        struct object_version version;
+        const uint8_t *data;
+        enum err err = look(j, ws, block, &version);
+        if (err == OK && version.present)
+            err = ws_get_page(ws, block, (uint32_t)(page % BLOCK_PAGES), &data);
+        missing |= err == ERR_NEED;
+    }
+    return missing;
+}
+
+bool undo_want_change(struct journal *j, struct workspace *ws, const struct apart_change *change)
+{
+    const struct apart_contents *contents = change->contents;
+    if (change->op.code != FS_WRITE || !contents || contents->count != 1)
+        return false;
+    struct apart_piece write = contents->pieces[0];
+    if (contents->appends) /* where it was for its author */
+        write.offset = contents->size - write.bytes.len;
+    return undo_want(j, ws, change->op.ino, write);
+}
+
 /* --- putting it back --- */
 
 static bool get_item(struct cursor *c, struct undo_item *out)
