@@ -6,8 +6,12 @@
  *
  * Of a message of PACKED_LESS bytes the head is no matter, and it would have to be copied.
  * That of a multicast packet says only its kind: packing it would add latency, and save little.
+ * Between a client and the node on its machine there is no link to spare, and packing would take a
+ * tenth of the processor time of a small read.
  */
+#include <netinet/in.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "core/wire/message.h"
 #include "core/wire/multicast.h"
@@ -27,8 +31,31 @@ static bool is_selected(const struct conn *conn, const char *protocol)
     return len == (unsigned)protocol[0] && memcmp(name, protocol + 1, len) == 0;
 }
 
+static bool ends_share_address(int fd)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } own, other;
+    socklen_t own_len = sizeof own, other_len = sizeof other;
+    if (getsockname(fd, &own.any, &own_len) != 0 || getpeername(fd, &other.any, &other_len) != 0)
+        return false;
+    if (own.any.sa_family == AF_INET)
+        return own.v4.sin_addr.s_addr == other.v4.sin_addr.s_addr;
+    return own.any.sa_family == AF_INET6 &&
+           IN6_ARE_ADDR_EQUAL(&own.v6.sin6_addr, &other.v6.sin6_addr);
+}
+
+static bool is_worth_packing(const struct conn *conn)
+{
+    bool of_client = !conn->transport->net.self || conn->peer >= TRANSPORT_GUESTS;
+    return conn->packed.agreed && !(of_client && conn->packed.same_machine);
+}
+
 void packed_agree(struct conn *conn)
 {
+    conn->packed.same_machine = ends_share_address(conn->fd);
     if (is_selected(conn, BULK_PROTOCOL))
         bulk_begin(conn);
     conn->packed.agreed = conn->in.packs = conn->bulk.agreed || is_selected(conn, PACKED_PROTOCOL);
@@ -52,7 +79,7 @@ bool packed_put(struct conn *conn, bool bulk, const struct env_iov *pieces, int 
     struct bytes head = {0};
     struct outbox *out = bulk ? &conn->bulk.queue : &conn->plain;
     struct pack_last *last = bulk ? &conn->packed.bulk_sent : &conn->packed.sent;
-    if (conn->packed.agreed && conn->state == CONN_OPEN && len < PACKED_LESS && count > 0)
+    if (is_worth_packing(conn) && conn->state == CONN_OPEN && len < PACKED_LESS && count > 0)
         head = head_of(&pieces[0]);
     if (!head.len)
         return false;

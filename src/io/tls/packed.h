@@ -19,7 +19,8 @@ struct conn;
 
 /* Of a connection. */
 struct packed_end {
-    bool agreed; /* both ends can do it */
+    bool agreed;       /* both ends can do it */
+    bool same_machine; /* both ends have one address */
     struct pack_last sent, received;
     struct pack_last bulk_sent, bulk_received; /* each stream has its own order */
 };

@@ -69,6 +69,24 @@ static void heads_are_packed(void **state)
     arena_free(&arena);
 }
 
+static void heads_stay_unpacked_on_one_machine(void **state)
+{
+    (void)state;
+    struct arena arena;
+    struct end *node = ends_open(0, "node-1", 1), *agent = ends_open(1, "client", 0);
+    const struct message message = {.kind = MESSAGE_HELD, .volume = {9}, .session = UINT64_MAX};
+    arena_init(&arena);
+    ends_place(agent, node, 1);
+    assert_int_equal(ends_send(agent, 1, "before there is a connection"), OK);
+    ENDS_UNTIL(node->got == 1);
+    const uint64_t before = ends_status(agent).bytes_out;
+    for (uint32_t i = 0; i < 200; i++)
+        assert_int_equal(wire_send(agent->net, 1, &message, NULL, 0, &arena), OK);
+    ENDS_UNTIL(node->got == 201);
+    assert_true(ends_status(agent).bytes_out - before > 200 * wire_encode(&message, &arena).len);
+    arena_free(&arena);
+}
+
 static void unknown_nodes(void **state)
 {
     (void)state;
@@ -316,6 +334,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_talk, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(heads_are_packed, ends_begin, ends_end),
+        cmocka_unit_test_setup_teardown(heads_stay_unpacked_on_one_machine, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(unknown_nodes, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(to_oneself, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(in_order, ends_begin, ends_end),
