@@ -170,12 +170,24 @@ static const char *node_unrest(struct cluster_node *node, const struct view *vie
     return status.member ? NULL : "a node takes no part";
 }
 
+static const char *agents_unrest(const struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->agent_count; i++) {
+        struct remote_status agent;
+        remote_status(cluster->agents[i].remote, &agent);
+        if (agent.in_flight)
+            return "an agent has not written back";
+    }
+    return NULL;
+}
+
 const char *cluster_unrest(struct cluster *cluster)
 {
     struct rm_status status;
     struct view view;
+    const char *unsent = agents_unrest(cluster);
     if (cluster_is_lazy(cluster))
-        return cluster_lazy_unrest(cluster);
+        return unsent ? unsent : cluster_lazy_unrest(cluster);
     const struct cluster_node *primary = cluster_primary(cluster);
     if (!primary)
         return "no node serves";
@@ -184,12 +196,8 @@ const char *cluster_unrest(struct cluster *cluster)
         return "the view has not all nodes";
     if (!status.writes)
         return "the primary takes no writes";
-    for (uint32_t i = 0; i < cluster->agent_count; i++) {
-        struct remote_status agent;
-        remote_status(cluster->agents[i].remote, &agent);
-        if (agent.in_flight)
-            return "an agent has not written back";
-    }
+    if (unsent)
+        return unsent;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const char *why = node_unrest(&cluster->nodes[i], &view, status.last);
         if (why)
