@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: MIT
 """systems.py SYSTEM FOLDER PACTFS COMMAND...: sets up one file system in the empty FOLDER, and runs COMMAND with its mount point.
 
-SYSTEM is glusterfs, moosefs, passthrough, or a preset of the program PACTFS. Replicated systems get three replicas. Everything runs in
-process, mount and network namespaces of its own, which end with the command. Needs root.
+SYSTEM is glusterfs, glusterfs-arbiter, moosefs, passthrough, or a preset of the program PACTFS, to which contract keys can be added:
+mirror,cache=write-back. Replicated systems get three replicas; one of them has no data in glusterfs-arbiter and mirror. Everything runs
+in process, mount and network namespaces of its own, which end with the command. Needs root.
 """
 import os
 import subprocess
@@ -42,14 +43,18 @@ def folder(path: Path) -> Path:
     return path
 
 
-def glusterfs(top: Path, mount: Path) -> None:
+def glusterfs(top: Path, mount: Path, *layout: object) -> None:
     for place in ('/var/lib/glusterd', '/var/log/glusterfs', '/run'):
         run('mount', '--bind', folder(top / Path(place).name), place)
     run('glusterd')
     bricks = [f'{ADDRESS}:{folder(top / f"brick{number}")}' for number in range(3)]
-    retry(lambda: run('gluster', '--mode=script', 'volume', 'create', 'bench', 'replica', 3, *bricks, 'force'))
+    retry(lambda: run('gluster', '--mode=script', 'volume', 'create', 'bench', 'replica', 3, *layout, *bricks, 'force'))
     run('gluster', '--mode=script', 'volume', 'start', 'bench')
     retry(lambda: run('mount', '-t', 'glusterfs', f'{ADDRESS}:/bench', mount))
+
+
+def glusterfs_arbiter(top: Path, mount: Path) -> None:
+    glusterfs(top, mount, 'arbiter', 1)
 
 
 def moosefs_daemon(program: str, home: Path, **settings: object) -> None:
@@ -85,21 +90,22 @@ def passthrough(top: Path, mount: Path) -> None:
     run(top / 'passthrough', '-o', f'source={folder(top / "source")},cache=always,writeback', mount)
 
 
-def pactfs(program: str, preset: str, top: Path, mount: Path) -> None:
+def pactfs(program: str, contract: str, top: Path, mount: Path) -> None:
     os.environ['PACTFS_CELLS'] = str(top / 'cells')
-    if preset == 'local':
+    if contract == 'local':
         run(program, 'up', top / 'home', '--mount', mount)
     else:
-        run(program, 'demo', '--dir', top / 'demo', '--mount', mount, '--contract', preset)
+        run(program, 'demo', '--dir', top / 'demo', '--mount', mount, *(word for part in contract.split(',') for word in ('--contract', part)))
 
 
 def inside(system: str, top: Path, program: str, command: list[str]) -> int:
     run('ip', 'link', 'set', 'lo', 'up')
     run('ip', 'address', 'add', f'{ADDRESS}/32', 'dev', 'lo')
     mount = folder(top / 'mnt')
-    peer = {'glusterfs': glusterfs, 'moosefs': moosefs, 'passthrough': passthrough}.get(system)
-    if peer:
-        peer(top, mount)
+    peers: dict[str, Callable[[Path, Path], None]] = {
+        'glusterfs': glusterfs, 'glusterfs-arbiter': glusterfs_arbiter, 'moosefs': moosefs, 'passthrough': passthrough}
+    if system in peers:
+        peers[system](top, mount)
     else:
         pactfs(program, system, top, mount)
     return subprocess.run([*command, mount]).returncode
