@@ -48,6 +48,7 @@ FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', '
            'multicast.py': '`pactfs group` beside corosync', 'labels.py': 'selecting among a thousand volumes', 'liars.py': '`bft` with a faulty replica',
            'jobs.py': 'a trivial job, and a search behind a slow link with and without `--near`',
            'records.py': 'loading a million records, beside the local disk',
+           'conflict_space.py': 'disk space of a conflict copy of a large file',
            'reintegration.py': 'time and memory to merge 1,000 commands after a partition'}
 
 

@@ -10,6 +10,7 @@
 #include "core/chunk/keeper.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
+#include "core/replica/reconcile/kinship.h"
 #include "core/replica/reconcile/travellers.h"
 #include "core/store/snapshots.h"
 
@@ -56,6 +57,7 @@ enum err replica_new_member(struct env *env, struct store *store, uint32_t node,
     execute_init(replica, ways);
     quotas_init(&replica->quotas);
     arena_init(&replica->cuts);
+    kinship_deduplicate(store);
     *out = replica;
     return OK;
 }

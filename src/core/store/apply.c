@@ -479,6 +479,8 @@ enum err apply_entry(struct store *store, const struct entry *entry)
     if (!err && !nothing)
         err = object_kind_is_block(entry->key.kind) ? apply_block(store, entry)
                                                     : apply_small(store, entry);
+    if (!err)
+        dedup_noted(store, entry);
     return err || !object_is_snapshot(&entry->key) ? err : snapshots_noted(store, &entry->key);
 }
 

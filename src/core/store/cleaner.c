@@ -24,6 +24,7 @@
  *       had, older segments are cleaned in order, however little they give back themselves.
  *   G7  Versions that are kept for a time go soon after it, also when commits never pause.
  *   G8  So do segments in which nothing is left: they cost no more than a checkpoint.
+ *   G9  A cleaning that was asked for begins when deduplication has ended, and frees its pages too.
  */
 #include "core/store/cleaner.h"
 
@@ -668,6 +669,8 @@ void cleaner_kick(struct store *store)
     if (store->opening || store->failed || store->read_only || cleaner->stop || cleaner->busy ||
         cleaner->waits_for_checkpoint)
         return;
+    if (store->clean_waiting && dedup_busy(store) && !space_is_short(store))
+        return; /* G9 */
     bool ages = store->policy.keep_ns && store->old_versions;
     store->sweep_wanted |= ages && sweep_in(store) == 0;
     enum need how = need(store);

@@ -125,14 +125,26 @@ static bool entry_well_formed(const Pactfs__Entry *e)
     }
 }
 
+static bool may_share(const Pactfs__Entry *e, const Pactfs__Entry *before)
+{
+    return e->action == WRITE_PAGES && before->action == WRITE_PAGES &&
+           e->first_page == before->first_page && e->length == before->length;
+}
+
 static bool record_well_formed(const Pactfs__Record *message, const struct record_in *record)
 {
     uint64_t payload = 0;
+    uint32_t sharers = 0;
     for (size_t i = 0; i < message->n_entries; i++) {
-        if (!entry_well_formed(message->entries[i]))
+        const Pactfs__Entry *e = message->entries[i];
+        sharers = e->shares ? sharers + 1 : 1;
+        if (!entry_well_formed(e) || sharers > SHARERS_MOST)
             return false;
-        if (message->entries[i]->action == WRITE_PAGES)
-            payload += message->entries[i]->length;
+        if (e->shares && (i == 0 || !(record->frame.flags & FRAME_MOVED) ||
+                          !may_share(e, message->entries[i - 1])))
+            return false;
+        if (e->action == WRITE_PAGES && !e->shares)
+            payload += e->length;
     }
     return payload == record->frame.payload_len;
 }
@@ -153,6 +165,7 @@ enum err record_decode(const struct record_in *record, struct arena *arena,
         const Pactfs__Entry *e = message->entries[i];
         struct object_key key = {(uint8_t)e->kind, e->ino, e->sub};
         bool first = !last || !object_key_equal(last, &key);
+        uint32_t at = e->shares ? entry.payload.offset : payload;
         entry = (struct entry){.action = (enum write_action)e->action,
                                .key = key,
                                .value = {e->value.data, e->value.len},
@@ -163,15 +176,15 @@ enum err record_decode(const struct record_in *record, struct arena *arena,
                                             ? (struct stamp){e->time, e->node}
                                             : (struct stamp){message->time, message->node},
                                .frame = record->at,
-                               .payload = {record->at.segment, payload},
+                               .payload = {record->at.segment, at},
                                .weight = (uint32_t)pactfs__entry__get_packed_size(e),
                                .moved = (flags & FRAME_MOVED) != 0,
+                               .shares = e->shares != 0,
                                .replaces = first && (flags & FRAME_ADOPTED),
                                .follows = !first && (flags & FRAME_ADOPTED)};
         last = &entry.key;
         each(ctx, &entry);
-        if (e->action == WRITE_PAGES)
-            payload += e->length;
+        payload += entry_payload(&entry);
     }
     return OK;
 }
@@ -239,6 +252,7 @@ static void entry_to_message(const struct entry *entry, bool own_stamp, Pactfs__
     if (entry->action == WRITE_PAGES) {
         e->n_sums = entry_pages(entry);
         e->sums = (uint32_t *)(uintptr_t)entry->sums;
+        e->shares = entry->shares;
     }
     if (own_stamp) {
         e->time = entry->stamp.time;

@@ -82,10 +82,17 @@ struct entry {
     struct place payload; /* PAGES: of the first byte */
     uint32_t weight;      /* bytes of the encoded entry */
     bool moved;
+    bool shares;   /* moved PAGES: the same pages as the entry before, and its payload (dedup.h) */
     bool replaces; /* adopted: no version of the object that was there before stays */
     bool follows;  /* adopted: a later version than that of the entry before, which stays */
 };
+#define SHARERS_MOST 8u /* entries with one payload */
 uint32_t entry_pages(const struct entry *entry);
+/* The bytes that it adds to the record's payload. */
+static inline uint32_t entry_payload(const struct entry *entry)
+{
+    return entry->action == WRITE_PAGES && !entry->shares ? entry->length : 0;
+}
 
 /* Decodes a record's head and calls each(ctx, entry) for every entry, in order; the entry's memory
  * is valid during the call. DECODE when it is not a valid Record (nothing was called then). `at` is

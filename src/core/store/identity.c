@@ -31,7 +31,7 @@ static enum err decode(const uint8_t *data, size_t len, struct store_identity *o
     ProtobufCAllocator allocator = arena_allocator(&arena);
     Pactfs__Format *message = pactfs__format__unpack(&allocator, len, data);
     enum err err = ERR_NOT_A_STORE;
-    if (message && message->version > FORMAT_CHUNKS) {
+    if (message && message->version > FORMAT_DEDUPLICATED) {
         err = ERR_NEWER_FORMAT;
     } else if (message && message->uuid.len == 16 &&
                message->checksum == format_checksum(message) && message->segment_bytes >= 65536 &&
@@ -106,7 +106,7 @@ enum err store_identity_write(struct env *env, const char *path,
     return err ? err : env->ops->dir_sync(env, path);
 }
 
-/* --- the version grows with the first snapshot, and the first chunk --- */
+/* --- the version grows with the first snapshot, chunk and shared page --- */
 
 struct marking {
     struct env_job job;
@@ -148,7 +148,9 @@ static void marking_done(struct env_job *job)
 
 void identity_mark(struct store *store)
 {
-    uint32_t format = store->chunked.used ? FORMAT_CHUNKS : FORMAT_SNAPSHOTS;
+    uint32_t format = dedup_wants_format(store) ? FORMAT_DEDUPLICATED
+                      : store->chunked.used     ? FORMAT_CHUNKS
+                                                : FORMAT_SNAPSHOTS;
     if (store->opening || store->closing || store->read_only || store->snapshots.marks ||
         store->identity.format >= format)
         return;

@@ -189,8 +189,7 @@ static uint32_t payload_length(const struct append *append)
 {
     uint32_t len = 0;
     for (uint32_t i = 0; i < append->count; i++)
-        if (append->entries[i].action == WRITE_PAGES)
-            len += append->entries[i].length;
+        len += entry_payload(&append->entries[i]);
     return len;
 }
 
@@ -212,9 +211,10 @@ static void place_entries(struct store *store, struct append *append, struct pla
     for (uint32_t i = 0; i < append->count; i++) {
         struct entry *entry = &append->entries[i];
         entry->frame = at;
-        entry->payload = (struct place){at.segment, payload};
+        INVARIANT(!entry->shares || (i > 0 && entry[-1].length == entry->length));
+        entry->payload = entry->shares ? entry[-1].payload : (struct place){at.segment, payload};
         entry->moved = (append->flags & FRAME_MOVED) != 0;
-        payload += entry->action == WRITE_PAGES ? entry->length : 0;
+        payload += entry_payload(entry);
         segments_append(&store->segments, head, entry_log_weight(entry));
         head->tombs += entry->action == WRITE_DELETE || entry->action == WRITE_PUNCH;
     }
@@ -254,7 +254,7 @@ static void append_record(struct store *store, struct append *append, const stru
     if (append->payload.data)
         append_run(log, append, (struct place){at.segment, at.offset + used});
     for (uint32_t i = 0; i < append->count && !append->payload.data; i++)
-        if (append->entries[i].action == WRITE_PAGES)
+        if (entry_payload(&append->entries[i]))
             append_payload(log, append, i);
     used += frame->payload_len;
     uint32_t pad = (uint32_t)(frame_record_len(frame) - used);

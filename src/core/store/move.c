@@ -17,6 +17,7 @@
  *   V5  A deletion that was taken along (V3) leaves one behind that says the same, beside an old
  *       version that would take it along again. So that one is nothing that cleaning gives back
  *       (segments.h, S2): a cleaner that thought so would never end.
+ *   V6  Pages that several entries share (dedup.h) are written once, for all that still have them.
  */
 #include <string.h>
 
@@ -75,15 +76,15 @@ static void add(struct cleaner *cleaner, const struct entry *entry, const uint8_
     if (MUTANT(cleaner_moves_dead))
         batch->entries[batch->count].stamp = store_last_stamp(cleaner->store);
     batch->payloads[batch->count++] = payload;
-    batch->bytes += entry->action == WRITE_PAGES ? entry->length : (uint32_t)entry->value.len;
+    batch->bytes += entry_payload(entry) + (uint32_t)entry->value.len;
 }
 
 /* What goes with one entry goes into one record: V3 holds after a crash, too. */
-static enum err make_room(struct cleaner *cleaner)
+static enum err make_room(struct cleaner *cleaner, uint32_t sharers)
 {
     const struct move_batch *batch = &cleaner->batch;
     uint32_t most = cleaner->store->log.segment_size / 2;
-    bool full = batch->count + TOGETHER_MOST > MOVE_ENTRIES ||
+    bool full = batch->count + sharers * TOGETHER_MOST > MOVE_ENTRIES ||
                 batch->bytes >= (most < BATCH_BYTES ? most : BATCH_BYTES);
     return full ? flush(cleaner) : OK;
 }
@@ -285,34 +286,80 @@ static enum err move_block(struct cleaner *cleaner, const struct entry *entry,
     return OK;
 }
 
+/* V6: a run of pages ends where the set of entries that have them changes. */
+static enum err move_shared(struct cleaner *cleaner, const struct entry *entries, uint32_t count,
+                            const uint8_t *payload)
+{
+    struct version newest[SHARERS_MOST];
+    uint32_t bits[SHARERS_MOST], edges = 0;
+    for (uint32_t k = 0; k < count; k++) {
+        enum err err = live_pages(cleaner->store, &entries[k], &bits[k], &newest[k]);
+        if (err)
+            return err;
+        edges |= bits[k] ^ bits[k] << 1;
+    }
+    for (uint32_t first = 0, end; first < BLOCK_PAGES; first = end) {
+        bool written = false;
+        for (end = first + 1; end < BLOCK_PAGES && !(edges >> end & 1);)
+            end++;
+        for (uint32_t k = 0; k < count; k++) {
+            struct entry entry = entries[k];
+            if (!(bits[k] >> first & 1))
+                continue;
+            entry.shares = written;
+            add_run(cleaner, &entry, payload, first, end - first);
+            written = true;
+        }
+    }
+    for (uint32_t k = 0; k < count; k++)
+        move_holes_along(cleaner, &entries[k].key, &newest[k], bits[k]);
+    return OK;
+}
+
 struct moving {
     struct cleaner *cleaner;
     const struct clean_record *record;
+    struct entry entries[SHARERS_MOST]; /* the last one, and those that share its payload */
+    uint32_t count;
     enum err err;
 };
 
-static void each_entry(void *ctx, const struct entry *entry)
+static void move_gathered(struct moving *moving)
 {
-    struct moving *moving = ctx;
-    if (!moving->err)
-        moving->err = make_room(moving->cleaner);
-    if (moving->err)
+    const struct entry *entry = moving->entries;
+    uint32_t count = moving->count;
+    moving->count = 0;
+    if (!moving->err && count)
+        moving->err = make_room(moving->cleaner, count);
+    if (moving->err || !count)
         return;
     const uint8_t *payload =
         moving->record->bytes + (entry->payload.offset - moving->record->offset);
-    if (object_kind_is_block(entry->key.kind))
+    if (count > 1)
+        moving->err = move_shared(moving->cleaner, entry, count, payload);
+    else if (object_kind_is_block(entry->key.kind))
         moving->err = move_block(moving->cleaner, entry, payload);
     else
         moving->err = move_small(moving->cleaner, entry);
 }
 
+static void each_entry(void *ctx, const struct entry *entry)
+{
+    struct moving *moving = ctx;
+    if (!entry->shares)
+        move_gathered(moving);
+    INVARIANT(moving->count < SHARERS_MOST);
+    moving->entries[moving->count++] = *entry;
+}
+
 enum err move_record(struct cleaner *cleaner, const struct clean_record *record)
 {
-    struct moving moving = {cleaner, record, OK};
+    struct moving moving = {.cleaner = cleaner, .record = record};
     struct record_in in = {
         record->frame, record->bytes + FRAME_SIZE, {cleaner->victim->number, record->offset}};
     arena_init(&cleaner->arena);
     enum err err = record_decode(&in, &cleaner->arena, each_entry, &moving);
+    move_gathered(&moving);
     err = err ? err : moving.err;
     /* what was gathered points into the record: it goes before the record does */
     err = err ? err : flush(cleaner);

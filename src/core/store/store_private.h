@@ -19,6 +19,7 @@
 #include "core/base/mark.h"
 #include "core/store/chunked.h"
 #include "core/store/damage.h"
+#include "core/store/dedup.h"
 #include "core/store/frame.h"
 #include "core/store/identity.h"
 #include "core/store/log.h"
@@ -59,15 +60,13 @@ void index_put(struct store *store, const struct object_key *key, const struct v
 
 /* --- apply.c: what an entry does to the index --- */
 
-/* Applies one entry (M2). Accounting included. */
-enum err apply_entry(struct store *store, const struct entry *entry);
+enum err apply_entry(struct store *store, const struct entry *entry); /* M2, with accounting */
 bool page_same(const struct page *a, const struct page *b); /* the same bytes, once in the log */
 /* The bytes that this version has, and `next`, the one behind it, has not. */
 uint64_t version_alone(const struct version *version, const struct version *next);
 /* Forgets a version that is not the newest (policy), or a deletion that hides nothing any more. */
 void apply_forget(struct store *store, const struct object_key *key, struct stamp stamp);
-/* What an entry adds to its segment's `appended`. */
-uint32_t entry_log_weight(const struct entry *entry);
+uint32_t entry_log_weight(const struct entry *entry); /* what it adds to a segment's `appended` */
 
 /* --- tail.c --- */
 
@@ -214,6 +213,7 @@ struct store {
     struct store_pin *pins;
     struct snapshots snapshots;
     struct chunked chunked;
+    struct dedup *dedup;            /* or NULL */
     uint64_t old_versions;          /* versions behind the newest that the index holds */
     struct object_key sweep_at;     /* where the next sweep for versions to forget goes on */
     bool sweep_wanted, sweep_again; /* again: also for what this one has passed */

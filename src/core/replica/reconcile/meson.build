@@ -14,6 +14,7 @@ core_sources += files(
   'write.c',
   'fold.c',
   'ino_set.c',
+  'kinship.c',
   'late.c',
   'links.c',
   'merge.c',
