@@ -331,6 +331,32 @@ static void only_the_primary_ends_a_session(void **state)
     managers_free(all);
 }
 
+/* The patience of a client that reads alone runs only while no primary can take the change. */
+static void a_slow_primary_is_no_partition(void **state)
+{
+    (void)state;
+    struct managers *all = managers_new(7, 3);
+    struct ask slow = {0}, refused = {0};
+    managers_view(all, 1, 1);
+    managers_agent(all, (struct remote_options){.alone = true, .patience_ns = 3 * SECOND});
+    assert_int_equal(begin(all, SECOND), OK);
+    all->nodes[1].swallows = true;
+    ask(all, &slow, FS_SETATTR, 1);
+    sim_advance(all->sim, 20 * SECOND);
+    assert_int_equal(slow.done, 0);
+    all->nodes[1].mute = true;
+    sim_advance(all->sim, 5 * SECOND);
+    assert_int_equal(slow.request.err, ERR_IO);
+    all->nodes[1].mute = all->nodes[1].swallows = false;
+    all->nodes[1].few = true;
+    ask(all, &refused, FS_SETATTR, 2);
+    sim_advance(all->sim, 5 * SECOND);
+    assert_int_equal(refused.done, 1);
+    ask_end(&slow);
+    ask_end(&refused);
+    managers_free(all);
+}
+
 static void patience_ends(void **state)
 {
     (void)state;
@@ -740,6 +766,7 @@ int main(void)
         cmocka_unit_test(reads_go_on_while_changes_wait),
         cmocka_unit_test(a_new_view_of_the_same_primary_is_asked_soon),
         cmocka_unit_test(only_the_primary_ends_a_session),
+        cmocka_unit_test(a_slow_primary_is_no_partition),
         cmocka_unit_test(patience_ends),
         cmocka_unit_test(a_lost_session_is_begun_anew),
         cmocka_unit_test(a_session_is_kept_while_idle),

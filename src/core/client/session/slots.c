@@ -584,22 +584,14 @@ void slots_give_up(struct remote *remote)
 
 /* --- time --- */
 
-/* After a failover, a stateless primary grants no lock during its grace period. That is no outage,
- * and may last nearly as long as the patience itself. */
-static uint64_t patience_for(const struct remote *remote, const struct asked *asked)
-{
-    bool may_meet_grace = remote->options.stateless && asked->request->op.code == FS_LOCK;
-    INVARIANT(remote->options.patience_ns > 0);
-    return remote->options.patience_ns +
-           (may_meet_grace ? remote->timing.visit + remote->timing.failover : 0);
-}
+#define SLOW_MOST 60u /* times the patience */
 
 /* `moved_ns`: when data last moved for it. */
 static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t moved_ns)
 {
     uint64_t since = asked->at_ns > moved_ns ? asked->at_ns : moved_ns;
     return !asked->sequence && remote->options.patience_ns &&
-           remote_now(remote) - since >= patience_for(remote, asked);
+           remote_now(remote) - since >= remote->options.patience_ns;
 }
 
 /* A request that is still crossing a slow link, or whose answer is, is not late. */
@@ -617,6 +609,21 @@ static void note_progress(struct remote *remote, struct slot *slot, uint64_t now
     progress->moved_ns = remote->drain.moved_ns = remote->asked_ns = now;
     if (remote->route.ops->speaks(remote, slot->to))
         remote->route.heard_ns = now;
+}
+
+/* The short patience of options.alone is for partitions. While a primary that takes changes is
+ * heard, a request is only slow: the replicas are busy, or locks wait for a grace period. */
+static void note_working_primary(struct remote *remote, struct slot *slot, uint64_t now)
+{
+    const struct route *route = &remote->route;
+    INVARIANT(remote->options.alone);
+    if (!route->serves || route->cautious || route->refusing_ns ||
+        now - slot->asked.at_ns > SLOW_MOST * remote->options.patience_ns)
+        return;
+    if (slot->progress.moved_ns < route->heard_ns)
+        slot->progress.moved_ns = route->heard_ns;
+    if (remote->drain.moved_ns < route->heard_ns)
+        remote->drain.moved_ns = route->heard_ns;
 }
 
 /* Some may be behind changes that were answered, and wait for ever. `done` may ask for more. */
@@ -645,6 +652,8 @@ void slots_tick(struct remote *remote, uint64_t now)
             continue;
         if (slot->sent)
             note_progress(remote, slot, now);
+        if (remote->options.alone)
+            note_working_primary(remote, slot, now);
         if (too_long(remote, &slot->asked, slot->progress.moved_ns))
             fail(remote, slot);
         else if (slot->sent && now >= slot->due_ns && remote->route.ops->late(remote, slot))
