@@ -106,6 +106,9 @@ All presets but *local* and *strong* are experimental.
 *failover* = a time, as 2s
 	The longest pause until another replica takes over. It is fixed when the volume is created.
 
+*lease* = a time, as 30s, auto
+	How long clients keep their caches without hearing from the primary. It is fixed when the volume is created.
+
 *replace* = a time, as 10m, never
 	How long a replica may be away before a spare node replaces it.
 
@@ -252,14 +255,21 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
 names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
-overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix*, *apart = no* and, for its full effect,
-Linux 6.6. New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
+overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix* and *apart = no*; before
+Linux 6.6 fewer names are cached. New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
 
 ## failover
 
 500ms to 5m. The default is 2s, and 500ms in *mirror*. Leases and failure detection derive from it: a primary serves for two
 fifths of this time after it last heard from the others, and a replica that is silent for half of it counts as failed. Below
 500ms, an election in the registry would make healthy replicas look dead.
+
+## lease
+
+*auto*, or a duration longer than two fifths of *failover* and at most 1m: how long clients keep their caches through a pause. Set
+it, to 30s for example, on a volume that is mostly read. Changes then wait up to 1.25 times as long after the primary is lost, and
+for a client that has failed, as do its locks. A planned handover takes that long, too. The key is legal in *strong*, *vm*,
+*mirror* and *fast-read*, with leases and *apart = no*.
 
 ## replace
 

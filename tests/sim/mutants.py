@@ -71,6 +71,8 @@ PRIMARY = (
     'request_gets_new_serial',
     'lease_on_what_is_wanted',
     'expired_promise_used',
+    'long_lease_not_inherited',
+    'long_lease_ends_with_session',
     'late_supply_taken',
     'epoch_ignored',
     'own_change_not_doubted',

@@ -21,6 +21,8 @@
     X(old_resignation_counts, "a resignation counts though its primary has gone on since")      \
     X(joint_ends_within_leases, "the old voters are dropped while leases rest on their word")   \
     X(deposed_primary_informs, "a primary that may be deposed says that a transaction is gone") \
+    X(long_lease_not_inherited, "a new primary waits only for leases of the usual length")      \
+    X(long_lease_ends_with_session, "a silent lock holder's long lease ends with its session")  \
     X(gossip_tells_unasked, "a replica sends updates unasked, whatever `propagate` says")       \
     X(gossip_tells_only_asked, "a replica sends updates only when it is asked")                 \
     X(gossip_never_asks, "a replica never asks for updates")                                    \

@@ -11,6 +11,7 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/lease.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
 #include "core/contract/votes.h"
@@ -123,7 +124,7 @@ uint32_t contract_since(const struct contract *contract)
                contract->conflict == CONFLICT_SERIAL;
     if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
-    if (contract->page_cache || contract->data == DATA_CHUNKS)
+    if (contract->page_cache || contract->data == DATA_CHUNKS || contract->lease_ns)
         return 3;
     if (contract->replicate == REPLICATE_QUORUM &&
         (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
@@ -296,6 +297,8 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
                                                 : values[c->propagate];
     case KEY_FAILOVER:
         return duration_print(c->failover_ns, buf);
+    case KEY_LEASE:
+        return c->lease_ns ? duration_print(c->lease_ns, buf) : "auto";
     case KEY_SIZE:
         return c->size_bytes ? size_print(c->size_bytes, buf) : "unlimited";
     case KEY_VERSIONS:
@@ -322,6 +325,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->guests != GUESTS_NONE;
     if (key == KEY_PAGES) /* likewise */
         return c->page_cache;
+    if (key == KEY_LEASE) /* likewise */
+        return c->lease_ns > 0;
     if (key == KEY_DATA) /* likewise */
         return c->data != DATA_LOG;
     if (key == KEY_APART) /* likewise */
@@ -404,6 +409,8 @@ enum err contract_change_legal(const struct contract *before, const struct contr
                       "replicas derive from it, and while some knew the old one and some the new, "
                       "two could take themselves for the primary; make a new volume and copy the "
                       "files");
+    if (before->lease_ns != after->lease_ns)
+        return refuse(fault, LEASE_IS_FIXED);
     if (before->durable != after->durable)
         return refuse(fault,
                       "'durable' cannot be changed while the volume lives: a replica that starts "

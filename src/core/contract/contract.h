@@ -24,7 +24,6 @@
 #ifndef PACTFS_CONTRACT_CONTRACT_H
 #define PACTFS_CONTRACT_CONTRACT_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "core/base/bytes.h"
@@ -135,6 +134,7 @@ struct contract {
     uint32_t least;         /* with fewer members in the view, writes wait: 1 to replicas */
     uint64_t expire_ns;     /* CACHE_EXPIRE: how old an answer may be; else 0 */
     uint64_t failover_ns;   /* see membership/view.h; 0 for one copy */
+    uint64_t lease_ns;      /* of clients (lease.h); 0: it follows from failover_ns */
     uint64_t replace_ns;    /* a replica away so long is replaced by a spare node; 0: never */
     uint64_t versions_ns;   /* a version stays so long after the next one; VERSIONS_NONE: 0 */
     uint32_t versions_last; /* VERSIONS_CLOSE: so many of each file, however old they are; or 0 */

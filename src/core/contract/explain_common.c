@@ -35,9 +35,13 @@ void explain_operations(struct speaker *s, const struct contract *c)
         "seen elsewhere from msync(MS_SYNC), fsync or munmap on, or when the kernel writes it "
         "back.");
     if (c->read != READ_ONE && c->cache != CACHE_EXPIRE)
-        say(s, "On a Linux before 6.6, a program may see another's write on its own machine while "
-               "that is still under way, a moment before anybody else can, and miss what another "
-               "machine has just written, while others here look at the file.");
+        say(s,
+            "On a Linux before 6.6, a program may see another's write on its own machine while "
+            "that is still under way, a moment before anybody else can, and miss %s.",
+            c->page_cache ? "another machine's change of a file's size, while a program here "
+                            "extends that file without a pause"
+                          : "what another machine has just written, while others here look at "
+                            "the file");
 }
 
 void explain_stateless(struct speaker *s, const struct contract *c)

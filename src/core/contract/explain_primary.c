@@ -12,6 +12,7 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/lease.h"
 #include "core/contract/pages.h"
 #include "core/contract/sessions.h"
 #include "core/membership/view.h"
@@ -26,7 +27,7 @@ static struct times times_of(const struct contract *c)
     struct times t;
     struct timing timing = contract_session_timing(c);
     rounded(timing.failover, t.failover);
-    rounded(timing.lease, t.lease);
+    rounded(timing_of(c->failover_ns).lease, t.lease);
     rounded(timing.suspect, t.suspect);
     rounded(timing.silence, t.silence);
     rounded(timing.lease + timing.lease / 4, t.recall);
@@ -140,7 +141,7 @@ static void say_transactions(struct speaker *s, const struct contract *c, const 
 static void say_kernel_cache(struct speaker *s, const struct contract *c)
 {
     if (c->page_cache)
-        say(s, "From Linux 6.6 on, the kernel caches directories, and files that are opened "
+        say(s, "The kernel caches directories, and files that are opened "
                "read-only, once they have not changed for 2s (page-cache = on). No call that "
                "begins after a change sees an older state because of that. A read that overlaps a "
                "change can mix both versions, or contain zeros; splice and sendfile can lag behind "
@@ -164,6 +165,7 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
             "another machine waits until these are called back (access = %s). A machine that "
             "does not answer is waited for until its lease has ended, for %s at most.",
             c->access == ACCESS_CACHE ? "cache" : "whole-file", t->recall);
+    lease_explain(s, c);
     say_kernel_cache(s, c);
     if (c->access == ACCESS_WHOLE_FILE)
         explain_whole_file(s, c);

@@ -93,6 +93,8 @@ bool contract_next_key(enum contract_preset preset, unsigned *place, struct cont
             taken(key, preset, examples[i], &choice);
         if (rule->kind == RULE_DURATION && taken(key, preset, "never", &choice))
             add_value(key, rule->kind, "never");
+        if (rule->kind == RULE_DURATION && taken(key, preset, "auto", &choice))
+            add_value(key, rule->kind, "auto");
         if (rule->kind == RULE_SIZE && taken(key, preset, "unlimited", &choice))
             add_value(key, rule->kind, "unlimited");
         if (choice)

@@ -14,6 +14,7 @@
 #include "core/base/settings.h"
 #include "core/contract/duration.h"
 #include "core/contract/keys.h"
+#include "core/contract/lease.h"
 #include "core/contract/nearest.h"
 #include "core/contract/pages.h"
 #include "core/contract/rules.h"
@@ -154,6 +155,17 @@ static enum err take_failover(struct reading *r, const struct line *line)
     if (ns > FAILOVER_MOST)
         return not_legal(r, line, "programs would stand still for longer than they bear", "5m");
     r->contract.failover_ns = ns;
+    return OK;
+}
+
+static enum err take_lease(struct reading *r, const struct line *line)
+{
+    uint64_t ns = 0;
+    if (strcmp(line->value, "auto") != 0 && (!duration_parse(line->value, &ns) || ns == 0))
+        return not_legal(r, line, "it is neither a duration like 30s nor auto", "30s");
+    if (ns > LEASE_MOST_NS)
+        return not_legal(r, line, "a failed client would block changes for too long", "1m");
+    r->contract.lease_ns = ns;
     return OK;
 }
 
@@ -392,6 +404,8 @@ static enum err take_value(struct reading *r, enum rule_key key, const struct li
         return take_snapshots(r, line);
     case KEY_FAILOVER:
         return take_failover(r, line);
+    case KEY_LEASE:
+        return take_lease(r, line);
     case KEY_REPLACE:
         return take_replace(r, line);
     case KEY_CACHE:
@@ -663,6 +677,8 @@ static enum err compose(struct reading r, struct bytes text, const char *const *
         err = check_pages(&r);
     if (err == OK)
         err = check_replace(&r);
+    if (err == OK)
+        err = lease_check(&r);
     if (err == OK)
         *out = r.contract;
     return err;

@@ -23,6 +23,7 @@ enum rule_key {
     KEY_CACHE,
     KEY_PAGES,
     KEY_FAILOVER,
+    KEY_LEASE,
     KEY_REPLACE,
     KEY_VERSIONS,
     KEY_SNAPSHOTS,

@@ -90,6 +90,7 @@ const struct scheme scheme_active = {
             [KEY_CACHE] = {LEGAL(CACHE_WRITE_BACK), "a client has no read cache, because a replica "
                                                     "is near; it may only buffer its writes"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
+            [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL & ~LEGAL(VERSIONS_CLOSE),
                               "only the newest version of a file is kept, or (write(7d)) each for "

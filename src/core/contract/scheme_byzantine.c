@@ -54,6 +54,7 @@ const struct scheme scheme_byzantine = {
             [KEY_CACHE] = {0, "a client has no cache (access = remote), because no single replica "
                               "is trusted to grant a lease"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
+            [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_REPLACE] = {0, "only the volume's owner can replace a replica: pactfs volume set "
                                 "NAME --on NODE,NODE..."},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},

@@ -111,6 +111,7 @@ const struct scheme scheme_copies = {
                            "a replica answers reads by itself, so each change has to be there "
                            "before it is answered"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
+            [KEY_LEASE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},

@@ -26,6 +26,7 @@ const struct scheme scheme_one = {
             [KEY_CACHE] = {LEGAL(CACHE_WRITE_BACK),
                            "the kernel of the one mount writes back what programs wrote"},
             [KEY_FAILOVER] = {0, ONE "nothing can take over"},
+            [KEY_LEASE] = {0, "the kernel always caches a local volume"},
             [KEY_REPLACE] = {0, ONE "there is none to replace"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "only the newest version of a file is kept"},
             [KEY_SNAPSHOTS] = {0, ONE "snapshots are taken by hand: mkdir .snapshots/NAME"},

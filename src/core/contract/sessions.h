@@ -10,7 +10,8 @@
 /* As contract_timing, except for stateful replicas that vote. These suspect one another quickly,
  * because a wrong election costs little, whereas a client that is wrongly taken for dead loses its
  * locks and unsent changes. There only `lease` and `retry`, which bound the pause of a failover,
- * follow the contract's `failover`; the rest is at least that of preset strong. */
+ * follow the contract's `failover`; the rest is at least that of preset strong. The key `lease`
+ * replaces `lease`, which may then exceed `suspect`. */
 struct timing contract_session_timing(const struct contract *contract);
 
 #endif

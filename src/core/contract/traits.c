@@ -155,6 +155,7 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
     contract->access = ACCESS_CACHE;
     contract->cache = CACHE_EXPIRE;
     contract->page_cache = false;
+    contract->lease_ns = 0;
     contract->expire_ns = expire_ns;
     contract->server = SERVER_STATEFUL;
     contract->durable = DURABLE_ANSWERED;
@@ -162,8 +163,10 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
 
 bool contract_for_old_mount(struct contract *contract)
 {
+    const bool long_leases = contract->lease_ns > 0;
+    contract->lease_ns = 0; /* each reply tells the client how long its lease lasts */
     if (!contract_traits(contract)->quorum || contract_since(contract) <= 2)
-        return false;
+        return long_leases;
     contract->preset = PRESET_STRONG;
     contract->replicate = REPLICATE_PRIMARY;
     contract->read = READ_PRIMARY;

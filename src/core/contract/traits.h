@@ -56,7 +56,8 @@ enum err contract_offers(const struct contract *contract, enum feature feature, 
 void contract_for_guest(struct contract *contract, uint64_t expire_ns);
 
 /* Release 0.2 cannot read the contract of stateful replicas that vote, but its mounts can use them
- * like any other primary. True: the contract was one, and is now what such a mount is told. */
+ * like any other primary. Nor does it know `lease`, which its mounts follow all the same. True: the
+ * contract was such, and is now what such a mount is told. */
 bool contract_for_old_mount(struct contract *contract);
 
 #endif

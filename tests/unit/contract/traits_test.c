@@ -14,6 +14,7 @@
 #include "core/contract/keys.h"
 #include "core/contract/pages.h"
 #include "core/contract/rules.h"
+#include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 
 static bool compose(const char *text, const char *word, struct contract *out)
@@ -178,6 +179,30 @@ static void page_cache_is_a_comment_to_older_programs(void **state)
     assert_true(compose("# page-cache = on\n" PAGES_LINE "e day", NULL, &c) && !c.page_cache);
 }
 
+static void long_leases_need_a_primary_that_grants_them(void **state)
+{
+    static const char *const legal[] = {"preset = strong", "preset = mirror", "preset = fast-read"};
+    static const char *const obstacles[] = {
+        "preset = offline", "preset = edge",   "preset = config",    "preset = bft",
+        "preset = local",   "access = remote", "cache = expire(5s)", "failover = 2m"};
+    static const char *const values[] = {"lease=800ms", "lease=61s", "lease=0s", "lease=long"};
+    struct contract c, usual;
+    struct contract_fault fault;
+    (void)state;
+    for (size_t i = 0; i < sizeof legal / sizeof *legal; i++) {
+        assert_true(compose(legal[i], "lease=auto", &usual) && usual.lease_ns == 0);
+        assert_true(compose(legal[i], "lease=30s", &c) && contract_portable_since(&c) == 3);
+        assert_int_equal(contract_session_timing(&c).lease, UINT64_C(30000000000));
+        assert_int_equal(contract_change_legal(&usual, &c, &fault), ERR_CONTRACT);
+        assert_int_equal(contract_change_legal(&c, &usual, &fault), ERR_CONTRACT);
+        assert_true(contract_for_old_mount(&c) && contract_portable_since(&c) <= 2);
+    }
+    for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++)
+        assert_true(compose(obstacles[i], NULL, &c) && !compose(obstacles[i], "lease=30s", &c));
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+        assert_false(compose("", values[i], &c));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +213,7 @@ int main(void)
         cmocka_unit_test(chunks_are_refused_where_they_would_be_wrong),
         cmocka_unit_test(page_cache_needs_leases_and_one_version),
         cmocka_unit_test(page_cache_is_a_comment_to_older_programs),
+        cmocka_unit_test(long_leases_need_a_primary_that_grants_them),
         cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

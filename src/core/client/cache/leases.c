@@ -471,10 +471,13 @@ static uint64_t renew_at(const struct remote *remote)
 static bool is_used(const struct remote *remote, uint64_t now)
 {
     const struct leases *leases = &remote->leases;
+    uint64_t lately = LATELY * remote->timing.failover;
     if (!remote->session || !remote->route.serves)
         return false;
+    if (lately < remote->timing.lease) /* the contract's key `lease` */
+        lately = remote->timing.lease;
     return remote->write_back.able || /* others would end the session */
-           (leases->until && now - leases->used_ns < LATELY * remote->timing.failover);
+           (leases->until && now - leases->used_ns < lately);
 }
 
 void leases_wake(struct remote *remote)

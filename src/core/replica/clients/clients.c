@@ -110,6 +110,7 @@ void clients_reign(struct clients *c)
 {
     lessees_forget_all(c);
     c->server->load(c);
+    client_leases_reign(c);
     locks_begin(c);
 }
 
@@ -180,7 +181,10 @@ static void renews(struct clients *c, uint32_t from, const struct message *m)
 
 static void closes(struct clients *c, uint32_t from, const struct message *m)
 {
+    struct session *session = session_find(c, m->session);
     (void)from;
+    if (session && c->contract.lease_ns)
+        session->promised_until = 0; /* its client has let go: client_leases.c, H8 */
     session_end(c, m->session);
     lessees_close(c, m->session);
 }

@@ -120,6 +120,7 @@ static void end(struct clients *c, struct session *session)
         err = replica_commit(c->replica, &(struct write_set){doomed.writes, doomed.count}, true);
     if (err != OK || doomed.count == sizeof doomed.writes / sizeof *doomed.writes)
         return; /* another time */
+    client_leases_outlive(c, session);
     session_drop(c, session);
     locks_session_ended(c, id, store_last_stamp(c->store));
     c->group->ops->recorded(c->group);
@@ -262,7 +263,7 @@ static struct session *locker(struct call *call)
 /* K4: whom others wait for, or whose claim. */
 static bool is_doomed(struct clients *c, const struct session *session)
 {
-    if (!session_is_silent(c, session))
+    if (!session_is_silent(c, session) || client_leases_protect(c, session))
         return false;
     if (session->marked && !session->claimed)
         return c->locks.wanted;

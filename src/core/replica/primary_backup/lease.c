@@ -224,6 +224,14 @@ uint64_t lease_left(const struct primary *p)
     return left;
 }
 
+/* clients/client_leases.c, H7 */
+uint64_t lease_for_clients(const struct primary *p)
+{
+    uint64_t left = lease_left(p), longer = p->contract.lease_ns;
+    INVARIANT(!longer || longer > p->timing.lease);
+    return left && longer ? left + (longer - p->timing.lease) : left;
+}
+
 void lease_tick(struct primary *p)
 {
     uint64_t now = now_ns(p);

@@ -52,6 +52,8 @@ bool lease_held(const struct primary *p);
 bool lease_serves(const struct primary *p);
 /* For how long it lasts whatever happens; 0 also when the disk here is slow: it may be resigned. */
 uint64_t lease_left(const struct primary *p);
+/* For how long clients may rely on a promise that is given now. */
+uint64_t lease_for_clients(const struct primary *p);
 void lease_heartbeat(struct primary *p); /* to everybody, now */
 void lease_tell(struct primary *p);      /* to the members: what is committed */
 void lease_heard(struct primary *p, uint32_t from, const struct message *message);
