@@ -55,8 +55,9 @@ leaves the control group of its caller.
 	As for other file systems. *mount -o remount* changes only these. A guest's mounts are always nosuid and nodev.
 
 *nolock*
-	With *ro*: locks hold on this machine only. With _page-cache = on_ and Linux 6.6, the kernel then opens, reads and closes cached
-	files without a request to the mount. All files are read through the page cache, also those that are changing, and a mapping
+	With *ro*: locks hold on this machine only. With _page-cache = on_, the kernel then opens, reads and closes cached
+	files without a request to the mount; before Linux 6.6 it still looks up their names.
+	All files are read through the page cache, also those that are changing, and a mapping
 	sees a change only after the next *read*, *stat* or *open*. A remount changes none of this.
 
 Options for other programs are ignored, such as *\_netdev*, *nofail*, *noauto*, *user*, *comment=* and *x-systemd.automount*. Unknown

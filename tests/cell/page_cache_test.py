@@ -16,7 +16,9 @@ import cell
 from mount_test import Mounting
 
 SIZE = 4 << 20
-CHANGES, DIRECTORIES = (10000, 1000) if os.environ.get('PACTFS_SOAK') else (50, 20)
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
+CHANGES, ANSWERS, DIRECTORIES = (4000, 150000, 1000) if SOAK else (50, 0, 20)  # of each race
+KINDS = ('append', 'overwrite', 'truncate', 'rename')
 FILES = 200
 REST_S, LEASE_S = 2.1, 1.6
 # A node that starves must not look dead: a failover can end a session with write-back.
@@ -36,6 +38,11 @@ def ps(column, pid):
 def notifiers(mount):
     found = subprocess.run(['pgrep', '-f', f'^pactfs-notifier {mount.process.pid} *$'], stdout=subprocess.PIPE, check=False).stdout
     return list(map(int, found.split()))
+
+
+def has_ended(race):
+    """The readers too, which are in its session."""
+    return race.poll() is not None and subprocess.run(['pgrep', '-s', str(race.pid), '-r', 'RSD'], stdout=subprocess.DEVNULL, check=False).returncode == 1
 
 
 def read(path):
@@ -147,6 +154,23 @@ class PageCache(Mounting):
         self.assert_requests('imports', imports, 2 * FILES + 2)
         self.assert_requests('small files after a pause', read_after_a_pause, 3 * FILES + 20)
 
+    def test_requests_in_a_snapshot(self):
+        os.mkdir(f'{self.writer.where}/d')
+        for number in range(20):
+            write(f'{self.writer.where}/d/{number}', b'old', 'wb')
+        os.mkdir(f'{self.writer.where}/.snapshots/s')
+        write(self.written, b'new')
+        write(f'{self.writer.where}/d/0', b'new')
+        top = f'{self.reader.where}/.snapshots/s'
+        self.read = f'{top}/file'
+        fd = self.open()
+        self.assert_requests('a large file', lambda: self.assertEqual({os.pread(fd, 4096, at) for at in range(0, SIZE, 4096)}, {b'a' * 4096}), 0)
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(f'{top}/d')
+        self.assert_requests('small files', lambda: self.assertEqual({read(str(number)) for number in range(20)}, {b'old'}), 2 * 20)
+        os.rmdir(f'{self.writer.where}/.snapshots/s')
+        self.assertFalse(os.path.exists(f'{top}/d/0'))
+
     def test_flush_ends_after_the_last_lock(self):
         with open(self.read, 'rb') as locked:
             fcntl.flock(locked, fcntl.LOCK_SH)
@@ -161,11 +185,11 @@ class PageCache(Mounting):
             os.mkdir(folders[0])
             races.append(subprocess.Popen([os.environ['RACE_NAMES'], str(DIRECTORIES), *folders]))
             self.addCleanup(races[-1].kill)
-        for change in ('append', 'overwrite', 'truncate', 'rename'):
+        for change in KINDS:
             for writer in self.mounts:
                 folders = [os.path.join(mount.where, f'{change}-{writer.process.pid}') for mount in (writer, self.reader)]
                 os.mkdir(folders[0])
-                races.append(subprocess.Popen([os.environ['RACE'], change, str(CHANGES), *folders]))
+                races.append(subprocess.Popen([os.environ['RACE'], change, str(CHANGES), *folders, str(ANSWERS)]))
                 self.addCleanup(races[-1].kill)
         self.assertEqual([race.args for race in races if race.wait() != 0], [])
 
@@ -175,7 +199,7 @@ class PageCache(Mounting):
         for name in range(20):
             write(f'{self.writer.where}/rests/{name}', b'x', 'wb')
         races = [subprocess.Popen([os.environ['RACE'], change, str(CHANGES), self.writer.where, self.reader.where])
-                 for change in ('append', 'overwrite', 'truncate', 'rename')]
+                 for change in KINDS]
         for race in races:
             self.addCleanup(race.kill)
         self.assertEqual([race.args for race in races if race.wait() != 0], [])
@@ -230,6 +254,7 @@ class PageCache(Mounting):
         self.addCleanup(os.kill, notifier, signal.SIGCONT)
         os.rename(f'{there}/stuck/stuck', f'{there}/stuck/other')
         self.assertEqual(subprocess.run(['test', '-e', f'{here}/stuck/stuck'], timeout=cell.PATIENCE_S, check=False).returncode, 1)
+        self.assert_requests('a lease after the stuck recall', lambda: os.fstat(empty), 0)
 
     def test_a_detached_mount_is_not_stale(self):
         fd = self.open()
@@ -255,6 +280,19 @@ class PageCache(Mounting):
         self.wait_for('the notifier waits for a page', lambda: b'D' in ps('state=', notifier))
         self.reader.process.kill()
         self.wait_for('all have ended', lambda: self.reader.process.poll() is not None and held.poll() is not None and not notifiers(self.reader))
+
+    def test_a_mount_is_killed_among_races(self):
+        for turn in range(20 if SOAK else 1):
+            reader = self.mount(self.nodes[1])
+            folders = [os.path.join(mount.where, str(turn)) for mount in (self.writer, reader)]
+            os.mkdir(folders[0])
+            races = [subprocess.Popen([os.environ['RACE'], change, '1000000', *folders], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                                      start_new_session=True) for change in KINDS]
+            for race in races:
+                self.addCleanup(race.kill)
+            self.wait_for('the races are under way', lambda: os.path.exists(f'{folders[0]}/append') and os.path.getsize(f'{folders[0]}/append') > 80)
+            reader.process.kill()
+            self.wait_for('all have ended', lambda: all(has_ended(race) for race in races) and reader.process.poll() is not None and not notifiers(reader))
 
 
 def run_alone(name):

@@ -2,11 +2,13 @@
  *
  * race.c: readers with open descriptors race against a writer, who is usually on another mount.
  *
- *   race append|overwrite|truncate|rename CHANGES WRITER_DIR READER_DIR
+ *   race append|overwrite|truncate|rename CHANGES WRITER_DIR READER_DIR [ANSWERS]
  *
- * The writer counts in shared memory the changes that it has begun and finished. A read is stale if
- * it shows a state older than the last change that had finished when the read began. Exits with 1
- * after a stale read or an error, and with 77 if the file is never read through the page cache.
+ * The writer counts in shared memory the changes that it has begun and finished. An answer is a
+ * read or stat that is checked against the last change that had finished when it began; it is stale
+ * if it shows an older state. After each BURST of changes the writer waits for that burst's share of
+ * ANSWERS, so the next change meets readers of cached pages. Exits with 1 after a stale answer or
+ * an error, and with 77 if the file is never read through the page cache.
  */
 #include <dirent.h>
 #include <err.h>
@@ -28,6 +30,7 @@
 #define READERS     3
 #define WORDS       1500u /* of 8 bytes: several pages, the last one partial */
 #define REPEATS     64u   /* reads of one reader in the same state */
+#define BURST       4u
 #define CACHE_TRIES 1200u
 #define SKIPPED     77
 
@@ -35,7 +38,7 @@ enum change { APPEND, OVERWRITE, TRUNCATE, RENAME, CHANGES };
 static const char *const names[CHANGES] = {"append", "overwrite", "truncate", "rename"};
 
 struct score {
-    _Atomic uint64_t begun, done, reads, stale, zeros;
+    _Atomic uint64_t begun, done, answers, wanted, stale, zeros;
     atomic_bool stop;
 };
 
@@ -132,7 +135,7 @@ static void read_once(const struct race *race, int kept)
     if (size < 0)
         err(1, "read");
     race->score->stale += is_stale(race, words, (uint64_t)size, before);
-    race->score->reads++;
+    race->score->answers++;
     if (fd != kept)
         close(fd);
 }
@@ -142,8 +145,16 @@ static void look_around(const struct race *race)
 {
     struct stat status;
     DIR *dir = opendir(race->reader_dir);
+    const uint64_t before = race->score->done;
     if (!dir || stat(race->read, &status) != 0)
         err(1, "%s", race->read);
+    const uint64_t size = (uint64_t)status.st_size;
+    if (race->change == APPEND || race->change == TRUNCATE) {
+        race->score->stale += race->change == APPEND
+                                  ? size < 8 * before
+                                  : is_stale_size(size, before, race->score->begun);
+        race->score->answers++;
+    }
     while (readdir(dir))
         ;
     closedir(dir);
@@ -160,7 +171,8 @@ static _Noreturn void read_on(const struct race *race, int fd, bool curious)
     uint64_t version = 0, repeats = 0;
     for (uint64_t i = 1; !race->score->stop; i++) {
         /* Readers that spin while a change is slow would starve the mounts, and slow it further. */
-        while (repeats >= REPEATS && version == progress(race) && !race->score->stop)
+        while (repeats >= REPEATS && version == progress(race) && !race->score->stop &&
+               race->score->answers >= race->score->wanted)
             pause_us(200);
         repeats = version == progress(race) ? repeats + 1 : 0;
         version = progress(race);
@@ -203,7 +215,7 @@ static bool has_ended_child(void)
     return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0 || child.si_pid != 0;
 }
 
-static bool run(const struct race *race, uint64_t changes)
+static bool run(const struct race *race, uint64_t changes, uint64_t answers)
 {
     const int flags = O_WRONLY | O_CREAT | O_EXCL | (race->change == APPEND ? O_APPEND : 0);
     const int writer = open_or_exit(race->written, flags);
@@ -217,12 +229,16 @@ static bool run(const struct race *race, uint64_t changes)
         if (child == 0)
             read_on(race, reader, i == 0);
     }
-    for (uint64_t version = 2; version <= changes; version++) {
-        const uint64_t reads = race->score->reads;
+    for (uint64_t version = 2; version <= changes && !has_ended_child(); version++) {
+        const uint64_t reads = race->score->answers;
         make_change(race, writer, version);
         /* With write-back the writer could finish before a reader has had a turn. */
-        while (version % 2 && race->score->reads < reads + READERS && !has_ended_child())
+        while (version % 2 && race->score->answers < reads + READERS && !has_ended_child())
             pause_us(100);
+        if (version % BURST == 0 || version == changes)
+            race->score->wanted = answers * version / changes;
+        while (race->score->answers < race->score->wanted && !has_ended_child())
+            pause_us(2000);
         /* Most changes meet readers that wait; a few meet a lease, and pages at rest. */
         pause_us(truncated_size(version) % (version % 64 ? 400 : 30000));
     }
@@ -235,10 +251,13 @@ static bool run(const struct race *race, uint64_t changes)
 int main(int count, char **words)
 {
     struct race race = {0};
-    while (count == 5 && race.change < CHANGES && strcmp(words[1], names[race.change]) != 0)
+    const bool usable = count == 5 || count == 6;
+    while (usable && race.change < CHANGES && strcmp(words[1], names[race.change]) != 0)
         race.change++;
-    if (count != 5 || race.change == CHANGES)
-        errx(2, "usage: race append|overwrite|truncate|rename CHANGES WRITER_DIR READER_DIR");
+    if (!usable || race.change == CHANGES)
+        errx(
+            2,
+            "usage: race append|overwrite|truncate|rename CHANGES WRITER_DIR READER_DIR [ANSWERS]");
     race.reader_dir = words[4];
     snprintf(race.written, sizeof race.written, "%s/%s", words[3], words[1]);
     snprintf(race.temporary, sizeof race.temporary, "%s/%s.new", words[3], words[1]);
@@ -247,9 +266,10 @@ int main(int count, char **words)
         mmap(NULL, sizeof *race.score, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (race.score == MAP_FAILED)
         err(1, "mmap");
-    const bool ended_well = run(&race, strtoull(words[2], NULL, 10));
-    printf("%s: %llu changes, %llu reads, %llu stale, %llu words of zeros\n", words[1],
-           (unsigned long long)race.score->done, (unsigned long long)race.score->reads,
+    const bool ended_well =
+        run(&race, strtoull(words[2], NULL, 10), count == 6 ? strtoull(words[5], NULL, 10) : 0);
+    printf("%s: %llu changes, %llu answers, %llu stale, %llu words of zeros\n", words[1],
+           (unsigned long long)race.score->done, (unsigned long long)race.score->answers,
            (unsigned long long)race.score->stale, (unsigned long long)race.score->zeros);
-    return ended_well && race.score->reads > 0 && race.score->stale == 0 ? 0 : 1;
+    return ended_well && race.score->answers > 0 && race.score->stale == 0 ? 0 : 1;
 }

@@ -5,9 +5,9 @@
  *   race_names DIRECTORIES WRITER_DIR READER_DIR WITNESS_DIR
  *
  * The kernel caches names only in directories that have rested, so each directory is changed once.
- * A change is done when the writer's call has returned, or the witness has seen it. An answer is
- * stale if its call began after that, and it shows the state before. Exits with 1 after a stale
- * answer or an error.
+ * A change is done when the writer's call has returned, or the witness has seen it. A call that
+ * began after that must show the new state, and one that ended before the change began the old one.
+ * Only these count as answers. Exits with 1 after a stale answer or an error.
  */
 #include <dirent.h>
 #include <err.h>
@@ -45,7 +45,7 @@ static const off_t after[CHANGES][NAMES] = {[UNLINK] = {0, 2, 0},
 
 /* Directories are numbered from 1. */
 struct score {
-    _Atomic uint32_t current, done;
+    _Atomic uint32_t current, begun, done;
     _Atomic uint32_t checked[READERS]; /* the last directory that was read after its change */
     _Atomic uint64_t answers, stale;
     atomic_bool stop, failed;
@@ -103,6 +103,7 @@ static void make_change(const char *top, uint32_t dir)
     const enum change change = dir % CHANGES;
     for (uint32_t name = 0; name < NAMES; name++)
         path_of(paths[name], top, dir, names[name]);
+    score->begun = dir;
     const int result = change == UNLINK    ? unlink(paths[OLD])
                        : change == LINK    ? link(paths[OTHER], paths[NEW])
                        : change == RENAME  ? rename(paths[OLD], paths[NEW])
@@ -132,7 +133,8 @@ static void list(DIR *stream, uint32_t dir)
             found[name] = found[name] || strcmp(entry->d_name, names[name]) == 0;
     for (uint32_t name = 0; name < NAMES; name++)
         stale = stale || found[name] != (after[dir % CHANGES][name] != 0);
-    judge("the listing", dir, done && stale);
+    if (done)
+        judge("the listing", dir, stale);
 }
 
 /* Reader 0 keeps the directory open, reader 1 opens it for each listing, reader 2 does not list. */
@@ -149,7 +151,9 @@ static void read_directory(const char *top, uint32_t dir, uint32_t reader)
             pause_us(500);
         for (uint32_t name = 0; name < NAMES; name++) {
             const bool late = score->done >= dir;
-            judge(names[name], dir, size_of(top, dir, name) != after[dir % CHANGES][name] && late);
+            const off_t size = size_of(top, dir, name);
+            if (late || score->begun < dir)
+                judge(names[name], dir, size != (late ? after[dir % CHANGES] : before)[name]);
         }
         if (reader < 2 && !stream && !(stream = opendir(path_of(path, top, dir, ""))))
             err(1, "%s", path);

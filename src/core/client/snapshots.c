@@ -103,7 +103,8 @@ static void show(struct snapshots_view *view, struct request *request)
     if (request->result.attr.ino)
         request->result.attr.ino = shown(slot, request->result.attr.ino);
     show_entries(request, slot);
-    request->keep_ns = 0;
+    op->txn = 0;
+    request->keep_ns = view->keep_ns; /* V4 */
 }
 
 static void looked_back(struct request *request)

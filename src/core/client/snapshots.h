@@ -16,6 +16,8 @@
  *       others as there are numbers: then another gets that of the one nobody has looked at for the
  *       longest time. A volume has far fewer at a time.
  *   V3  Nothing in a snapshot is changed, or linked to from outside (READ_ONLY).
+ *   V4  So what is found in one may be kept without a lease, for keep_ns. The list is never kept: a
+ *       path through it fails as soon as the snapshot is deleted.
  */
 #ifndef PACTFS_AGENT_SNAPSHOTS_H
 #define PACTFS_AGENT_SNAPSHOTS_H
@@ -30,6 +32,7 @@
 struct snapshots_view {
     struct executor executor;        /* comes first */
     int64_t since;                   /* when it was made: the time of `.snapshots` */
+    uint64_t keep_ns;                /* V4; 0 at first, and the owner may set it */
     uint64_t times[SNAPSHOTS_SLOTS]; /* which snapshot a number stands for: V2; 0: none yet */
     uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
 };

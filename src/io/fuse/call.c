@@ -313,6 +313,7 @@ void reply_entry(struct call *call)
     bool links = op->code == FS_LINK;
     shm_named(call->mount, &call->request.result.attr, links ? op->ino2 : op->ino,
               links ? op->name2 : op->name);
+    aliases_told(call, links ? op->name2 : op->name, ino);
     place_found(call);
     entry_param(call->mount, &call->request.result.attr, &e);
     e.attr_timeout = change_keep(call, &call->request.result.attr);

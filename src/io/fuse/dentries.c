@@ -23,8 +23,10 @@
  *   DE7  A renamed entry keeps its timeout, so it is recorded at its new place. If there is no
  *        lease on that, or the kernel may not learn the change's outcome, the directory is revoked
  *        behind the closed gate.
- *   DE8  A kernel without FUSE_EXPIRE_ONLY would detach what is mounted on a name, and call running
- *        programs deleted. It caches only missing names.
+ *   DE8  A kernel without FUSE_EXPIRE_ONLY can only drop a name, which detaches what is mounted on
+ *        it, and makes /proc call an open file deleted. So it caches no name of a directory, of an
+ *        empty file (the usual mount point) or of an open one. A file that was opened since keeps
+ *        its name until it is closed, or the name times out behind the gate, within DROPPED_MOST.
  */
 #include "io/fuse/dentries.h"
 
@@ -33,13 +35,15 @@
 
 #include "core/base/assert.h"
 #include "core/client/refs.h"
+#include "io/fuse/mutants.h"
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 
-#define PATIENCE_NS UINT64_C(20000000)
-#define POLL_NS     UINT64_C(1000000)
-#define KEEP_MOST   UINT64_C(10000000000) /* bounds DE5 where `failover` is long */
-#define NAMES_ALL   (UINT32_C(1) << 18)   /* beyond it nothing is renewed, so all time out */
+#define PATIENCE_NS  UINT64_C(20000000)
+#define POLL_NS      UINT64_C(1000000)
+#define KEEP_MOST    UINT64_C(10000000000) /* bounds DE5 where `failover` is long */
+#define DROPPED_MOST UINT64_C(1000000000)
+#define NAMES_ALL    (UINT32_C(1) << 18) /* beyond it nothing is renewed, so all time out */
 
 struct dentry {
     struct bytes name;
@@ -190,6 +194,21 @@ bool dentries_allowed(const struct mount *mount, uint64_t nodeid)
            (!dir || (!dir->revoking && now_ns(mount) >= dir->rests));
 }
 
+/* DE8. */
+static bool may_drop(const struct mount *mount, const struct fs_attr *attr)
+{
+    return S_ISLNK(attr->mode) || (S_ISREG(attr->mode) && attr->size > 0 &&
+                                   !mount->rounds.all_open && !pages_is_open(mount, attr->ino));
+}
+
+static uint64_t longest_keep(const struct mount *mount, const struct fs_attr *attr)
+{
+    const uint64_t lease = mount->options.lease_ms * UINT64_C(1000000);
+    if (attr && !mount->direct)
+        return DROPPED_MOST;
+    return lease > KEEP_MOST ? lease : KEEP_MOST;
+}
+
 /* The agent's promise covers a name only if it covers the inode. */
 static bool may_cache(const struct call *call, const struct fs_attr *attr)
 {
@@ -197,7 +216,7 @@ static bool may_cache(const struct call *call, const struct fs_attr *attr)
     if (!attr)
         return true;
     const bool needs_receipt = call->request.op.code == FS_LOOKUP;
-    return mount->direct /* DE8 */ && (call->who || !needs_receipt) &&
+    return (mount->direct || may_drop(mount, attr)) && (call->who || !needs_receipt) &&
            kept_since(mount, attr->ino, call->began) && !own_version_varies(mount, attr->ino);
 }
 
@@ -205,7 +224,8 @@ double dentries_keep(struct call *call, struct bytes name, const struct fs_attr 
 {
     struct mount *mount = call->mount;
     const struct fs_op *op = &call->request.op;
-    const uint64_t keep = call->request.keep_ns < KEEP_MOST ? call->request.keep_ns : KEEP_MOST;
+    const uint64_t most = longest_keep(mount, attr);
+    const uint64_t keep = call->request.keep_ns < most ? call->request.keep_ns : most;
     struct dentry cached = {name, attr ? attr->ino : 0, 0, attr && S_ISDIR(attr->mode)};
     if (op->code != FS_LOOKUP && op->code != FS_READDIR)
         return 0;
@@ -248,6 +268,8 @@ static void notify(struct directory *dir, uint64_t now)
         const struct dentry *dentry = &((struct dentry *)dir->names.entries)[dir->next];
         if (now >= dentry->until)
             continue;
+        if (!dir->mount->direct && dentry->ino && pages_is_open(dir->mount, dentry->ino))
+            break; /* DE8 */
         memcpy(dir->batch + used, dentry->name.data, dentry->name.len);
         used += dentry->name.len;
         dir->batch[used++] = 0;
@@ -266,9 +288,12 @@ static void go_on_revoking(struct directory *dir, uint64_t now)
 {
     INVARIANT(dir->revoking);
     if (now < dir->until && !dir->notifying &&
-        receipts_given(&dir->mount->dentries.receipts, dir->receipts)) /* DE3 */
+        (KERNEL_MUTANT(expiry_without_receipt) ||
+         receipts_given(&dir->mount->dentries.receipts, dir->receipts))) /* DE3 */
         notify(dir, now);
     const bool expired = !dir->notifying && dir->next == dir->names.count;
+    if (!expired && KERNEL_MUTANT(recall_without_bound))
+        return;
     if (expired || now >= dir->until) /* DE5 */
         forget_names(dir);
     else if (now - dir->since >= PATIENCE_NS)

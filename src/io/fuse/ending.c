@@ -113,6 +113,7 @@ static void handle_closed(uv_handle_t *handle)
         shared_unref(&mount->current->shared);
     pages_free(mount);
     dentries_free(mount);
+    aliases_free(mount);
     listings_free(mount);
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);

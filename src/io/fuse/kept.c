@@ -10,7 +10,8 @@
  * Law
  *   K1  Attributes are kept for as long as they were promised, less KEPT_MARGIN_NS. Not those of
  *       files that are read through the kernel's pages (shared.c): there, asking for them is what
- *       drops old pages; but with options.expire_ms, which is the promise then.
+ *       drops old pages; but with options.expire_ms, which is the promise then, or
+ *       with page-cache = on (pages.c, PG6).
  *   K2  A recall is over when the kernel has dropped the attributes, and those in answers that it
  *       has not taken in yet: it says that it does not know an inode of which it was told, and is
  *       asked again until it does, or has forgotten it. It is not made to drop pages of mappings:
@@ -85,7 +86,7 @@ double kept_attributes(struct call *call, const struct fs_attr *attr)
     uint64_t keep_ns =
         expires ? mount->options.expire_ms * UINT64_C(1000000) : call->request.keep_ns;
     bool told = code == FS_LOOKUP || code == FS_GETATTR || code == FS_READDIR;
-    bool may = mount->direct || expires || (pages_are_on(mount) && !S_ISREG(attr->mode));
+    bool may = mount->direct || expires || pages_are_on(mount);
     if (!may || keep_ns <= KEPT_MARGIN_NS ||
         !(told ? kept_since(mount, attr->ino, call->began) : may_keep_own(call, attr)) ||
         own_version_varies(mount, attr->ino) || dentries_are_changing(mount, attr->ino))

@@ -78,7 +78,7 @@ static struct listing *begin(struct mount *mount, uint64_t ino, struct ref_note 
 /* NULL: the descriptor does not cache. */
 static struct listing *listing_to_open(struct mount *mount, uint64_t nodeid)
 {
-    if (!mount->direct || !dentries_allowed(mount, nodeid))
+    if (!dentries_allowed(mount, nodeid))
         return NULL;
     struct ref_note *note = agent_note(mount->agent, nodeid);
     struct listing *listing = find(mount, nodeid);

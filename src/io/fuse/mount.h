@@ -50,6 +50,7 @@ struct mount_options {
     struct file_cache *cache;  /* is told which files are open (io/cache); or NULL */
     uint32_t expire_ms;    /* shared: so long the kernel may keep what it was told, whatever others
                               change; 0: as long as the agent promises */
+    uint32_t lease_ms;     /* shared: the contract's `lease`; 0: it has none */
     bool renews;           /* shared: what others have changed is asked for again at once */
     bool caches_links;     /* shared: the kernel keeps the target of a symbolic link's inode */
     bool no_writeback;     /* every write(2) waits for this process: slower, for debugging */
@@ -124,6 +125,10 @@ void mount_number_closes(struct mount *mount, const char *machine);
  * (pages.h), names (dentries.h) and listings (listings.h). Only for a volume on which all open
  * files of an inode show the same version. */
 void mount_cache_pages(struct mount *mount, bool on);
+
+/* These inodes have no name left. The kernel is made to drop the names that it still has for them,
+ * so that it forgets them soon, unless they are in use. */
+void mount_evict(struct mount *mount, const uint64_t *inos, uint32_t count);
 
 struct mount_status {
     uint64_t messages; /* from the kernel */

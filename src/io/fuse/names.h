@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "core/fs/fs.h"
+#include "io/fuse/aliases.h"
 
 /* Powers of two. */
 #define NAMES_RESTING 1024u
@@ -32,6 +33,7 @@ struct names {
         uint64_t ino, since;
     } resting[NAMES_RESTING];      /* by inode; one may take another's place */
     struct named kept[NAMES_MOST]; /* by key: there, or beside it */
+    struct aliases aliases;        /* also those that have timed out */
 };
 
 /* For how many seconds the kernel may keep this name of the call's directory, which is answered

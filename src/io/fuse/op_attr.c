@@ -24,10 +24,12 @@ static void reply_lookup(struct call *call)
     kept_looked(call, call->request.err == OK ? &call->request.result.attr : NULL);
     /* Inode 0: the kernel remembers that the name is not there. */
     struct fuse_entry_param none = {0};
-    if (call->request.err == ERR_NOENT)
+    if (call->request.err == ERR_NOENT) {
+        aliases_told(call, call->request.op.name, 0);
         none.entry_timeout = call->mount->options.shared
                                  ? dentries_keep(call, call->request.op.name, NULL)
                                  : FOREVER_S;
+    }
     if (none.entry_timeout == 0) {
         reply_entry(call);
         return;

@@ -63,6 +63,7 @@ static size_t add_known(struct call *call, const struct fs_entry *entry, char *a
         return add_plus(call, entry, at, room, (struct keep){always, always});
     agent_ref(call->mount->agent, entry->attr.ino);
     shm_named(call->mount, &entry->attr, call->request.op.ino, entry->name);
+    aliases_told(call, entry->name, entry->attr.ino);
     struct keep keep = {names_keep(call, entry->name, &entry->attr),
                         change_keep(call, &entry->attr)};
     size_t took = add_plus(call, entry, at, room, keep);

@@ -37,7 +37,9 @@ static void reply_create(struct call *call)
     entry_param(mount, &call->request.result.attr, &e);
     agent_ref(mount->agent, ino);
     shm_named(mount, &call->request.result.attr, call->request.op.ino, call->request.op.name);
+    aliases_told(call, call->request.op.name, ino);
     pages_told(mount, &call->request.result.attr);
+    pages_opened(mount, ino, &fi);
     if (pages_are_on(mount))
         e.attr_timeout = kept_attributes(call, &call->request.result.attr);
     making_begun(mount, fi.fh, ino);
@@ -48,6 +50,7 @@ static void reply_create(struct call *call)
         making_ended(mount, fi.fh);
         session_closed(mount, fi.fh);
         closing_ended(mount, fi.fh);
+        pages_release(mount, ino, fi.fh);
         agent_forget(mount->agent, ino, 1);
     }
     call_end(call);
@@ -116,17 +119,24 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
     call_run(call, reply_entry);
 }
 
+static void reply_removed(struct call *call)
+{
+    if (call->request.err == OK)
+        aliases_told(call, call->request.op.name, 0);
+    reply_status(call);
+}
+
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     struct call *call = call_new(req, FS_UNLINK, parent);
     call_name(call, name);
-    names_leave(call, reply_status);
+    names_leave(call, reply_removed);
 }
 
 static void reply_rmdir(struct call *call)
 {
     place_removed(call);
-    reply_status(call);
+    reply_removed(call);
 }
 
 void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -140,6 +150,7 @@ void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void reply_rename(struct call *call)
 {
     place_renamed(call);
+    aliases_renamed(call);
     reply_status(call);
 }
 

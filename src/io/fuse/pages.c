@@ -17,6 +17,10 @@
  *        every POLL_NS, POLL_FILES of them at a time.
  *   PG5  A read-only mount without cluster locks needs no OPEN. Then PG2 holds for every file that
  *        the kernel knows, and PG1 and PG4 for none.
+ *   PG6  Before Linux 6.6 there is no direct I/O (shared.c), so every descriptor that can read is
+ *        cached. Its OPEN does not wait: if the file is not covered, the kernel drops pages and
+ *        attributes, and the first read is held. Replies to own changes are not held either, but
+ *        get no timeout: they have gone through the pages, and may hold the lock of one.
  */
 #include "io/fuse/pages.h"
 
@@ -30,6 +34,7 @@
 #include "core/base/assert.h"
 #include "core/base/hash_table.h"
 #include "core/client/refs.h"
+#include "io/fuse/mutants.h"
 #include "io/fuse/rounds.h"
 #include "io/os/clock.h"
 
@@ -182,7 +187,7 @@ bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info 
 {
     struct mount *mount = fuse_req_userdata(req);
     const struct ref_note *note = agent_note(mount->agent, ino);
-    if (mount->options.read_only && mount->direct && pages_are_on(mount)) {
+    if (mount->options.read_only && pages_are_on(mount)) {
         mount->rounds.all_open = true; /* PG5 */
         fuse_reply_err(req, ENOSYS);
         return true;
@@ -202,6 +207,27 @@ bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info 
     call->reply = reply_open;
     round_hold(file, call); /* PG3 */
     return true;
+}
+
+/* PG6. */
+void pages_opened(struct mount *mount, uint64_t ino, struct fuse_file_info *fi)
+{
+    const struct ref_note *note = agent_note(mount->agent, ino);
+    if (mount->direct || !pages_are_on(mount) || !note || (fi->flags & O_ACCMODE) == O_WRONLY)
+        return;
+    INVARIANT(!(fi->fh & OPENED_CACHED));
+    struct cached_file *file = find_or_add(mount, ino, note);
+    file->opens++;
+    fi->fh |= OPENED_CACHED;
+    fi->keep_cache = round_covers(file, note->version, true);
+    if (!fi->keep_cache)
+        kept_drop(mount, ino);
+}
+
+bool pages_is_open(const struct mount *mount, uint64_t ino)
+{
+    const struct cached_file *file = find(mount, ino);
+    return file && file->opens > 0;
 }
 
 /* --- replies --- */
@@ -253,6 +279,12 @@ bool pages_hold(struct call *call)
                                       : NULL;
     if (!file || round_covers(file, attr->ctime, call->reads_pages))
         return false;
+    const enum fs_code code = call->request.op.code;
+    if (!mount->direct && code != FS_LOOKUP && code != FS_GETATTR && code != FS_LINK) { /* PG6 */
+        call->request.keep_ns = 0;
+        file->overtaken += file->phase != ROUND_NONE;
+        return false;
+    }
     round_hold(file, call); /* PG2 */
     return true;
 }
@@ -279,6 +311,8 @@ bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name)
     entry_param(mount, target, &entry);
     /* A recall may have come since the target was fetched. */
     INVARIANT(entry.attr_timeout == 0 && entry.entry_timeout == 0);
+    if (KERNEL_MUTANT(size_with_timeout))
+        entry.attr_timeout = (double)round_of(job)->request.keep_ns / 1e9;
     agent_ref(mount->agent, target->ino);
     pages_told(mount, target);
     if (fuse_reply_entry(req, &entry) != 0)
@@ -288,14 +322,21 @@ bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name)
 
 /* --- the mount --- */
 
+struct notifier *pages_notifier(struct mount *mount)
+{
+    INVARIANT(!mount->severed);
+    if (!mount->rounds.notifier)
+        mount->rounds.notifier = notifier_new(mount->loop, mount->fd, mount->dir);
+    return mount->rounds.notifier;
+}
+
 static void start(struct mount *mount)
 {
     char line[200];
     mount->pages = zalloc(sizeof *mount->pages);
     mount->pages->mount = mount;
     mount->pages->poll.fire = poll_files;
-    mount->rounds.notifier = notifier_new(mount->loop, mount->fd, mount->dir);
-    const int error = notifier_start(mount->rounds.notifier);
+    const int error = notifier_start(pages_notifier(mount));
     if (!error)
         return;
     snprintf(line, sizeof line, "the page cache stays off: its notifier process cannot start: %s",
@@ -320,11 +361,11 @@ void pages_sever(struct mount *mount)
 {
     struct notifier *notifier = mount->rounds.notifier;
     INVARIANT(mount->severed);
-    if (!mount->pages)
-        return;
-    mount->env->ops->timer_stop(mount->env, &mount->pages->poll);
+    if (mount->pages)
+        mount->env->ops->timer_stop(mount->env, &mount->pages->poll);
     mount->rounds.notifier = NULL;
-    notifier_free(notifier);
+    if (notifier)
+        notifier_free(notifier);
 }
 
 void pages_free(struct mount *mount)

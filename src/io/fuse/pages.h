@@ -28,7 +28,7 @@ struct rounds {
     bool broken;   /* it cannot start, or cannot reach the mount: no open is cached */
 };
 
-/* Is the key on, and is there a notifier? Before Linux 6.6 it concerns only dentries.h. */
+/* Is the key on, and is there a notifier? */
 bool pages_are_on(const struct mount *mount);
 /* By the version that the kernel was told last: the inode's change time. */
 bool pages_has_rested(const struct ref_note *note);
@@ -36,6 +36,10 @@ bool pages_has_rested(const struct ref_note *note);
 /* Answers an OPEN so that the file is read through the page cache, now or later. False: the
  * file does not qualify, and the caller answers. */
 bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info *fi);
+/* Before the reply that opens a file in any other way; it may add to fi->fh. */
+void pages_opened(struct mount *mount, uint64_t ino, struct fuse_file_info *fi);
+/* Has the file a cached descriptor? Never where the kernel sends no OPEN. */
+bool pages_is_open(const struct mount *mount, uint64_t ino);
 /* RELEASE of any open file. */
 void pages_release(struct mount *mount, uint64_t ino, uint64_t file);
 
@@ -49,6 +53,9 @@ bool pages_may_list(const struct mount *mount, const struct fs_attr *attr);
 void pages_told(struct mount *mount, const struct fs_attr *attr);
 /* Answers a LOOKUP of the notifier's. False: it is an ordinary one. */
 bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name);
+
+/* Also in a mount without the key; its process may not have been started. */
+struct notifier *pages_notifier(struct mount *mount);
 
 /* The kernel is gone: all held calls end, and so do the rounds, as soon as the agent answers. */
 void pages_sever(struct mount *mount);

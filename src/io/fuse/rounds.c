@@ -20,6 +20,9 @@
  *        most. Then only a read that overlaps the change can see zeros.
  *   RO4  A held reply has no timeout: its promise may have run out meanwhile.
  *   RO5  While a call is held, a round runs.
+ *   RO6  The kernel takes no size while an own change may alter it. Where such changes are not held
+ *        (pages.c, PG6), a writer that never pauses would starve step 3. So RO2 ends after
+ *        OVERTAKEN_MOST of them: the readers get the size that those changes have left.
  */
 #include "io/fuse/rounds.h"
 
@@ -28,11 +31,13 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "io/fuse/mutants.h"
 
-#define BOUND_NS      UINT64_C(100000000)
-#define PAUSE_NS      UINT64_C(1000000)
-#define PROMPT_TRIES  3u
-#define RESTARTS_MOST 3u /* of a notifier that is killed, in one round */
+#define BOUND_NS       UINT64_C(100000000)
+#define PAUSE_NS       UINT64_C(1000000)
+#define OVERTAKEN_MOST 16u
+#define PROMPT_TRIES   3u
+#define RESTARTS_MOST  3u /* of a notifier that is killed, in one round */
 
 static void fetch(struct cached_file *file);
 
@@ -144,7 +149,7 @@ static void finish(struct cached_file *file, enum err err)
         release_others(file);
     release(take_all(&file->readers.noted), NULL, err); /* RO2 */
     INVARIANT(file->others.noted == NULL);
-    file->tries = 0;
+    file->tries = file->overtaken = 0;
     if (file->readers.waiting || file->others.waiting) {
         again(file, 0); /* RO5 */
         return;
@@ -199,12 +204,16 @@ static void sized(struct notifier_job *job)
     struct cached_file *file = round_of(job);
     if (job->error) {
         notifier_failed(file, job->error);
-    } else if (!job->looked || job->size != target_of(file)->size) {
-        again(file, file->tries++ < PROMPT_TRIES ? 0 : PAUSE_NS);
-    } else {
+    } else if (job->looked && job->size == target_of(file)->size) {
         INVARIANT(file->version == target_of(file)->ctime);
         file->sized = true;
         finish(file, OK);
+    } else if (file->overtaken >= OVERTAKEN_MOST) {
+        INVARIANT(!file->mount->direct);
+        release(take_all(&file->readers.noted), NULL, OK); /* RO6 */
+        finish(file, OK);
+    } else {
+        again(file, file->tries++ < PROMPT_TRIES ? 0 : PAUSE_NS);
     }
 }
 
@@ -214,6 +223,7 @@ static void size(struct cached_file *file)
     INVARIANT(file->version == target_of(file)->ctime);
     const bool for_others = file->others.noted != NULL;
     release(take_all(&file->others.noted), target_of(file), OK); /* RO3 */
+    file->sized = file->sized || KERNEL_MUTANT(round_without_size);
     if (file->sized || (for_others && !file->readers.noted && !file->mount->rounds.all_open))
         finish(file, OK);
     else

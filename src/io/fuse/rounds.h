@@ -33,6 +33,7 @@ struct cached_file {
     /* The round */
     enum round_phase phase;
     uint32_t tries;
+    uint32_t overtaken;     /* by so many own changes that were not held: RO6 */
     struct request request; /* its result is the round's target */
     struct notifier_job job;
     struct env_timer pause;

@@ -37,7 +37,7 @@
  * machine while that is still under way, a moment before anybody else can; an append across the end
  * of a page may be sent in two pieces, between which others may append; the kernel reads ahead; and
  * a read may miss what another machine has just written, when other programs here ask about the
- * file at that moment (kept.c).
+ * file at that moment (kept.c). page-cache = on prevents that: pages.c, PG6.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -115,6 +115,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         return;
     } else if (mount->options.shared) {
         shared_opened(mount, fi);
+        pages_opened(mount, ino, fi);
         if (making_is_finished(mount, ino))
             fi->direct_io = !(fi->keep_cache = 1);
         const struct fuse_ctx *ctx = fuse_req_ctx(req);
@@ -123,6 +124,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         closing_begun(mount, fi, ino, (uint32_t)ctx->pid);
         if (reply_opened(req, fi) == 0)
             fetching_begun(mount, fi->fh, fi->flags, &opener);
+        else
+            pages_release(mount, ino, fi->fh);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);
     } else {

@@ -102,8 +102,11 @@ static void reply_tmpfile(struct call *call)
         out.entry.generation = handle_generation(&call->request.result.attr);
         attr_to_wire(&call->request.result.attr, &out.entry.attr);
         agent_ref(mount->agent, ino);
-        making_begun(mount, out.open.fh, ino);
         struct fuse_file_info fi = {.fh = out.open.fh, .flags = call->opens, .noflush = 1};
+        pages_told(mount, &call->request.result.attr);
+        pages_opened(mount, ino, &fi);
+        out.open.fh = fi.fh;
+        making_begun(mount, out.open.fh, ino);
         session_made(call, &fi);
         closing_begun(mount, &fi, ino, call->who);
         out.open.open_flags &= fi.noflush ? UINT32_MAX : ~(uint32_t)FOPEN_NOFLUSH;
@@ -114,6 +117,7 @@ static void reply_tmpfile(struct call *call)
         making_ended(mount, out.open.fh);
         session_closed(mount, out.open.fh);
         closing_ended(mount, out.open.fh);
+        pages_release(mount, ino, out.open.fh);
         agent_forget(mount->agent, ino, 1);
     }
 }

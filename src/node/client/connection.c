@@ -183,7 +183,7 @@ static void begin(struct connection *connection)
     INVARIANT(err == OK);
     whence_free(&connection->whence); /* of a try before */
     whence_init(&connection->whence, remote_executor(connection->remote));
-    connection->whence.holds = connection->events.holds;
+    connection->whence.holds = connection->knows ? connection->knows : connection->events.holds;
     connection->whence.ctx = connection->events.ctx;
     if (within < 2 * connection->contract.failover_ns)
         within = 2 * connection->contract.failover_ns;

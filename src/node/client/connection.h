@@ -58,7 +58,7 @@ struct question {
 };
 
 /* Zero, but for these, which stay the caller's: home, volume, loop, env, events, quiet,
- * patience_ns, waits, known, heard. */
+ * patience_ns, waits, known, heard, knows. */
 struct connection {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     uv_loop_t *loop;
@@ -79,6 +79,8 @@ struct connection {
     void (*ready)(void *ctx, enum err err);
     /* failed, holds, recalled, renewed, locks_lost, forgot, ctx: handed on to the agent. */
     struct remote_options events;
+    /* As events.holds, about inodes that may have names. NULL: events.holds is asked. */
+    uint32_t (*knows)(void *ctx, uint64_t *inos, uint32_t count);
 
     char tls[HOME_PATH_MAX + 8];
     bool guest; /* the cell does not know this machine: it only reads, and keeps no session there */

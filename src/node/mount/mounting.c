@@ -330,7 +330,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .ctx = connection};
 }
 
-static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
+static uint32_t knows(void *ctx, uint64_t *inos, uint32_t count)
 {
     struct mounting *mounting = ctx;
     uint32_t kept = 0;
@@ -338,6 +338,16 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
         if (agent_knows(mounting->agent, inos[i]))
             inos[kept++] = inos[i];
     return kept;
+}
+
+/* Of inodes without a name. The primary asks again about those that are held. */
+static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
+{
+    struct mounting *mounting = ctx;
+    const uint32_t known = knows(ctx, inos, count);
+    if (mounting->mount)
+        mount_evict(mounting->mount, inos, known);
+    return known;
 }
 
 static void forgotten(void *ctx, uint64_t token)
@@ -483,6 +493,7 @@ static enum err open_mount(struct mounting *mounting)
     options.machine = sharing_closer(mounting);
     options.activity = &mounting->activity;
     options.expire_ms = expire_ms(mounting);
+    options.lease_ms = (uint32_t)(mounting->connection.contract.lease_ns / 1000000);
     options.caches_links = mounting->connection.contract.page_cache;
     options.renews = mounting->connection.contract.cache == CACHE_UPDATE;
     options.spin_us = asks_always(mounting) ? UINT32_MAX : 0;
@@ -652,8 +663,9 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
                                                           .locks_lost = locks_lost,
                                                           .forgot = forgot,
                                                           .ctx = mounting};
-    if (options->at_ns)
-        mounting->connection.events.holds = NULL; /* what it knows may be long gone */
+    mounting->connection.knows = knows;
+    if (options->at_ns) /* what it knows may be long gone */
+        mounting->connection.events.holds = mounting->connection.knows = NULL;
     snprintf(mounting->connection.volume, sizeof mounting->connection.volume, "%s",
              options->volume);
 }

@@ -15,6 +15,9 @@
 #include "io/cache/file_cache.h"
 #include "node/mount/mounting_private.h"
 
+/* A program that is inside a deleted snapshot can read cached parts of it for so long. */
+#define SNAPSHOT_KEEP_NS UINT64_C(10000000000)
+
 /* Before 6.6 files are read through pages that all who have them open share (io/fuse/shared.c). */
 static bool kernel_can(void)
 {
@@ -43,9 +46,11 @@ const char *sharing_closer(const struct mounting *mounting)
 
 void sharing_follow(struct mounting *mounting)
 {
+    const bool caches = mounting->connection.contract.page_cache;
     /* A transaction's mount, and one of an earlier state, have no leases. */
     if (!mounting->transacting && !mounting->as_of)
-        mount_cache_pages(mounting->mount, mounting->connection.contract.page_cache);
+        mount_cache_pages(mounting->mount, caches);
+    mounting->snapshots.keep_ns = caches ? SNAPSHOT_KEEP_NS : 0;
     if (mounting->editions)
         editions_number(mounting->editions,
                         mounting->connection.contract.versions == VERSIONS_CLOSE);
