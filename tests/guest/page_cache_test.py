@@ -62,10 +62,10 @@ class PageCache(unittest.TestCase):
     def test_a_killed_mount_leaves_no_process(self):
         for turn in range(KILLS):
             self.run_script(f'''mkdir /srv/k{turn} /srv/a/k{turn}; pactfs mount v /srv/k{turn} >/dev/null
-                mount=$(pgrep -f "agent .* /srv/k{turn}$"); pgrep -f "^pactfs-notifier $mount *$" >/dev/null
+                mount=$(pgrep -f "^[^ ]* agent .* /srv/k{turn}$"); pgrep -f "^pactfs-notifier $mount *$" >/dev/null
                 for kind in {' '.join(KINDS)}; do race $kind 1000000 /srv/a/k{turn} /srv/k{turn}/k{turn} >/dev/null 2>&1 & done
                 under_way() {{ [ "$(stat -c %s /srv/a/k{turn}/append 2>/dev/null || echo 0)" -gt 80 ]; }}
-                ended() {{ ! pgrep -r RSD -f "^race |^pactfs-notifier $mount *$|agent .* /srv/k{turn}$" >/dev/null; }}
+                ended() {{ ! pgrep -r RSD -f "^race |^pactfs-notifier $mount *$|^[^ ]* agent .* /srv/k{turn}$" >/dev/null; }}
                 await under_way; kill -9 $mount; await ended; umount /srv/k{turn}''', 120)
 
 

@@ -135,6 +135,32 @@ void locks_of_one_that_is_silent(void **state)
     assert_int_equal(locks(m, own, 0, LOCK_NONE), ERR_SESSION);
 }
 
+/* client_leases.c, H8: a silent client may still grant delegated locks, and read its cache. */
+void locks_last_as_long_as_a_long_lease(void **state)
+{
+    struct manager *m = *state;
+    struct asked look = {.slot = 2, .serial = ++serials[2], .caches = true};
+    struct message reply;
+    m->contract.lease_ns = 4 * FAILOVER;
+    manager_restart(m);
+    manager_pass(m, 6 * FAILOVER);
+    uint64_t other = another(m);
+    look.op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred.checked = true};
+    assert_int_equal(locks(m, m->session, 0, LOCK_EXCLUSIVE), OK);
+    assert_int_equal(manager_do(m, &look, &reply), OK);
+    assert_true(reply.lease.left_ns > 3 * FAILOVER && reply.lease.left_ns <= 4 * FAILOVER);
+    for (uint64_t passed = 0; passed < reply.lease.left_ns; passed += HEARTBEAT) {
+        renews(m, other);
+        manager_pass(m, HEARTBEAT);
+        assert_int_equal(locks(m, other, 1, LOCK_EXCLUSIVE), ERR_HELD);
+    }
+    for (int i = 0; locks(m, other, 1, LOCK_EXCLUSIVE) != OK; i++) {
+        assert_true(i < 20);
+        renews(m, other);
+        manager_pass(m, HEARTBEAT);
+    }
+}
+
 /* K5: the request comes again when what it took has been given back. Its answer says once more
  * which changes are to be seen behind it. */
 void locks_asked_for_long_ago(void **state)

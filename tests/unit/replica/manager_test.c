@@ -594,6 +594,30 @@ static void change_waits_for_a_lease(void **state)
     assert_int_equal(reply.err, OK);
 }
 
+/* H7: the primary's resignation does not shorten the wait either. */
+static void successor_owes_a_long_lease(void **state)
+{
+    struct manager *m = *state;
+    struct message reply, resign = {.kind = MESSAGE_RESIGN};
+    uint64_t ino = make_file(m, "f");
+    struct asked change = ask_for(0, 1, FS_UNLINK, FS_ROOT_INO, "f");
+    m->contract.lease_ns = 4 * FAILOVER;
+    manager_restart(m);
+    manager_pass(m, FAILOVER);
+    follow(m);
+    manager_pass(m, HEARTBEAT);
+    manager_give(m, 2, &resign);
+    manager_view(m, m->view.number + 1, SELF, BIT(1));
+    manager_forget(m);
+    manager_pass(m, 10 * MS);
+    assert_int_equal(other(m, FS_GETATTR, ino, NULL), OK);
+    manager_ask(m, &change);
+    manager_pass(m, 4 * FAILOVER);
+    assert_false(manager_reply(m, &change, &reply));
+    manager_pass(m, FAILOVER + HEARTBEAT);
+    assert_true(manager_reply(m, &change, &reply));
+}
+
 /* Nobody waits longer than a promise lasts; and who was passed over has to give back first. */
 static void holder_that_is_silent(void **state)
 {
@@ -713,11 +737,13 @@ int main(int argc, char **argv)
         TEST(change_waits_for_a_lease),
         TEST(holder_that_is_silent),
         TEST(successor_owes_what_was_promised),
+        TEST(successor_owes_a_long_lease),
         TEST(hands_over_when_promises_have_ended),
         TEST(cut_off_primary_lets_others_go_first),
         TEST(locks_outlive_a_reign),
         TEST(locks_wait_for_the_end_of_their_holder),
         TEST(locks_of_one_that_is_silent),
+        TEST(locks_last_as_long_as_a_long_lease),
         TEST(locks_asked_for_long_ago),
         TEST(locks_that_are_waited_for),
         TEST(locks_on_a_store_that_has_stopped),
