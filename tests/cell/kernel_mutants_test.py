@@ -14,7 +14,7 @@ import cell
 import page_cache_test
 from mount_test import Mounting
 
-ROUNDS = 20
+ROUNDS, TRIES = 20, 3
 
 
 @cell.unittest.skipUnless(page_cache_test.SOAK, 'PACTFS_SOAK=1')
@@ -40,6 +40,16 @@ class KernelMutants(Mounting):
                 return
         self.fail(f'no stale answer in {ROUNDS} rounds')
 
+    def must_fail(self, mutant, test, words):
+        for _ in range(TRIES):
+            result = cell.unittest.TestResult()
+            with mock.patch.dict(os.environ, PACTFS_MUTANT=mutant), mock.patch.object(cell, 'PATIENCE_S', 20):
+                page_cache_test.PageCache(test).run(result)
+            if any(words in said.rstrip().rsplit('AssertionError', 1)[-1] for _, said in result.failures):
+                print(f'{mutant}: caught by {test}', flush=True)
+                return
+        self.fail(f'{test} did not fail at "{words}": {result.failures + result.errors}')
+
     def race_contents(self):
         return [[os.environ['RACE'], change, '500', *self.folders(), '20000'] for change in ('append', 'truncate', 'overwrite')]
 
@@ -51,8 +61,7 @@ class KernelMutants(Mounting):
         self.catch(self.race_contents)
 
     def test_size_with_timeout(self):
-        self.begin('size_with_timeout')
-        self.catch(self.race_contents)
+        self.must_fail('size_with_timeout', 'test_a_change_overtakes_a_round', 'a read after both changes')
 
     def test_expiry_without_receipt(self):
         self.begin('expiry_without_receipt')
@@ -60,10 +69,7 @@ class KernelMutants(Mounting):
 
     def test_recall_without_bound(self):
         """The primary stops waiting when the lease ends; the mount, whose recall is stuck, gets no other."""
-        result = cell.unittest.TestResult()
-        with mock.patch.dict(os.environ, PACTFS_MUTANT='recall_without_bound'), mock.patch.object(cell, 'PATIENCE_S', 20):
-            page_cache_test.PageCache('test_names_behind_the_gate').run(result)
-        self.assertIn('a lease after the stuck recall', ''.join(said for _, said in result.failures), result.errors)
+        self.must_fail('recall_without_bound', 'test_names_behind_the_gate', 'a lease after the stuck recall')
 
 
 if __name__ == '__main__':

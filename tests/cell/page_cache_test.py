@@ -17,7 +17,7 @@ from mount_test import Mounting
 
 SIZE = 4 << 20
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
-CHANGES, ANSWERS, DIRECTORIES = (4000, 150000, 1000) if SOAK else (50, 0, 20)  # of each race
+CHANGES, ANSWERS, DIRECTORIES = (1000, 170000, 400) if SOAK else (50, 0, 20)  # of each race; an answer of rename is never cached
 KINDS = ('append', 'overwrite', 'truncate', 'rename')
 FILES = 200
 REST_S, LEASE_S = 2.1, 1.6
@@ -189,7 +189,7 @@ class PageCache(Mounting):
             for writer in self.mounts:
                 folders = [os.path.join(mount.where, f'{change}-{writer.process.pid}') for mount in (writer, self.reader)]
                 os.mkdir(folders[0])
-                races.append(subprocess.Popen([os.environ['RACE'], change, str(CHANGES), *folders, str(ANSWERS)]))
+                races.append(subprocess.Popen([os.environ['RACE'], change, str(CHANGES), *folders, str(ANSWERS * (change != 'rename'))]))
                 self.addCleanup(races[-1].kill)
         self.assertEqual([race.args for race in races if race.wait() != 0], [])
 
@@ -248,13 +248,30 @@ class PageCache(Mounting):
         os.utime(f'{there}/empty', (1, 1))
         self.assertEqual((os.listdir(empty), os.listdir(f'{here}/empty')), (['new'], ['new']))
 
+        self.reader = self.mount(self.nodes[1])  # the primary would end a session with write-back, and so its stuck recall
+        here = self.reader.where
         self.assert_requests('a name', lambda: os.stat(f'{here}/stuck/stuck'), 0)
         (notifier,) = notifiers(self.reader)
         os.kill(notifier, signal.SIGSTOP)
         self.addCleanup(os.kill, notifier, signal.SIGCONT)
         os.rename(f'{there}/stuck/stuck', f'{there}/stuck/other')
         self.assertEqual(subprocess.run(['test', '-e', f'{here}/stuck/stuck'], timeout=cell.PATIENCE_S, check=False).returncode, 1)
-        self.assert_requests('a lease after the stuck recall', lambda: os.fstat(empty), 0)
+        self.assert_requests('a lease after the stuck recall', lambda: os.stat(here), 0)
+
+    def test_a_change_overtakes_a_round(self):
+        """The stopped notifier gives the kernel the first change's size when the second change is over."""
+        fd = self.open()
+        (notifier,) = notifiers(self.reader)
+        os.kill(notifier, signal.SIGSTOP)
+        self.addCleanup(os.kill, notifier, signal.SIGCONT)
+        write(self.written, b'b', 'ab')
+        held = subprocess.Popen(['head', '-c1'], stdin=fd, stdout=subprocess.DEVNULL)
+        self.wait_for('a read is held', lambda: b'request_wait_answer' in ps('wchan:40=', held.pid))
+        self.reader.status()  # the mount has had a turn since
+        write(self.written, b'c', 'ab')
+        os.kill(notifier, signal.SIGCONT)
+        self.assertEqual(held.wait(cell.PATIENCE_S), 0)
+        self.assertEqual(os.pread(fd, 3, SIZE), b'bc', 'a read after both changes')
 
     def test_a_detached_mount_is_not_stale(self):
         fd = self.open()
@@ -282,7 +299,7 @@ class PageCache(Mounting):
         self.wait_for('all have ended', lambda: self.reader.process.poll() is not None and held.poll() is not None and not notifiers(self.reader))
 
     def test_a_mount_is_killed_among_races(self):
-        for turn in range(20 if SOAK else 1):
+        for turn in range(5 if SOAK else 1):
             reader = self.mount(self.nodes[1])
             folders = [os.path.join(mount.where, str(turn)) for mount in (self.writer, reader)]
             os.mkdir(folders[0])

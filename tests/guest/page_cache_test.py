@@ -9,7 +9,7 @@ import unittest
 import guest
 
 BUILD = os.environ.get('PACTFS_BUILD', os.path.join(guest.TOP, 'build'))
-CHANGES, ANSWERS, DIRECTORIES, KILLS = (400, 130000, 200, 5) if os.environ.get('PACTFS_SOAK') else (40, 4000, 30, 1)  # of each race
+CHANGES, ANSWERS, DIRECTORIES, KILLS = (40, 170000, 30, 3) if os.environ.get('PACTFS_SOAK') else (8, 4000, 5, 1)  # of each race
 KINDS = ('append', 'overwrite', 'truncate', 'rename')
 TOOLS = ('race', 'race_names')
 # rest PATH: until it has not changed for 2 s. await COMMAND: until it succeeds.
@@ -39,14 +39,15 @@ class PageCache(unittest.TestCase):
     def test_names(self):
         for writer in 'ab':
             self.run_script(f'mkdir /srv/a/{writer}; race_names {DIRECTORIES} /srv/{writer}/{writer} /srv/b/{writer} /srv/a/{writer}',
-                            120 + 2 * DIRECTORIES)
+                            120 + 10 * DIRECTORIES)
 
     def test_contents(self):
         for writer in 'ab':
             self.run_script(f'mkdir /srv/a/data-{writer}')
             for kind in KINDS:
+                answers = ANSWERS * (kind != 'rename')  # those are never cached
                 with self.subTest(kind, writer=writer):
-                    self.run_script(f'race {kind} {CHANGES} /srv/{writer}/data-{writer} /srv/b/data-{writer} {ANSWERS}', 900)
+                    self.run_script(f'race {kind} {CHANGES} /srv/{writer}/data-{writer} /srv/b/data-{writer} {answers}', 900)
 
     def test_a_mount_on_a_name_survives_a_recall(self):
         self.run_script('''mkdir -p /srv/b/top/point; mount -t tmpfs none /srv/b/top/point

@@ -6,9 +6,9 @@
  *
  * The writer counts in shared memory the changes that it has begun and finished. An answer is a
  * read or stat that is checked against the last change that had finished when it began; it is stale
- * if it shows an older state. After each BURST of changes the writer waits for that burst's share of
- * ANSWERS, so the next change meets readers of cached pages. Exits with 1 after a stale answer or
- * an error, and with 77 if the file is never read through the page cache.
+ * if it shows an older state. After each BURST of changes the writer waits for that burst's share
+ * of ANSWERS, so the next change meets readers of cached pages. Exits with 1 after a stale answer
+ * or an error, and with 77 if the file is never read through the page cache.
  */
 #include <dirent.h>
 #include <err.h>
@@ -177,6 +177,8 @@ static _Noreturn void read_on(const struct race *race, int fd, bool curious)
         repeats = version == progress(race) ? repeats + 1 : 0;
         version = progress(race);
         read_once(race, fd);
+        if (repeats > REPEATS && i % 1024) /* the writer waits for answers */
+            continue;
         if (curious && i % 8 == 0)
             look_around(race);
         if (i % 32 == 0) /* leaves the processors to the mounts, and shifts the phase */

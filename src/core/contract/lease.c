@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * lease.c: see lease.h. The replicas' side is H7 and H8 of replica/clients/client_leases.c.
+ * lease.c: see lease.h. The replicas' side is HL1 and HL2 of replica/clients/client_leases.c.
  */
 #include "core/contract/lease.h"
 

@@ -472,14 +472,14 @@ static void lists_keys(void **state)
     char is[512] = "";
     struct contract_key key;
     for (unsigned place = 0; contract_next_key(PRESET_STRONG, &place, &key);) {
-        size_t used = strlen(is);
-        snprintf(is + used, sizeof is - used, "%s%s ", key.name, key.changes ? "*" : "");
+        snprintf(is + strlen(is), sizeof is - strlen(is), key.changes ? "%s* " : "%s ", key.name);
         if (strcmp(key.name, "versions") == 0)
             assert_string_equal(key.values, "none, write(7d), close(30d)");
     }
-    assert_string_equal(is, "replicate replicas* witness votes least* read* write share access* "
-                            "cache* page-cache* failover lease replace* versions* snapshots* size* data* "
-                            "server mount* isolate* commit* durable conflict* guests* apart* ");
+    assert_string_equal(
+        is, "replicate replicas* witness votes least* read* write share access* "
+            "cache* page-cache* failover lease replace* versions* snapshots* size* data* "
+            "server mount* isolate* commit* durable conflict* guests* apart* ");
     for (unsigned place = 0; contract_next_key(PRESET_LOCAL, &place, &key);)
         assert_string_equal(key.name, "size");
 }

@@ -594,7 +594,7 @@ static void change_waits_for_a_lease(void **state)
     assert_int_equal(reply.err, OK);
 }
 
-/* H7: the primary's resignation does not shorten the wait either. */
+/* HL1: the primary's resignation does not shorten the wait either. */
 static void successor_owes_a_long_lease(void **state)
 {
     struct manager *m = *state;

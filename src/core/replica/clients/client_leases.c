@@ -25,10 +25,10 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
- *   H7  With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
+ *   HL1 With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
  *       (primary_backup/lease.c), and every member inherits that much more. A primary owes what it
  *       has inherited like its own promises, so no chain of handovers shortens it.
- *   H8  Such a promise also outlasts timing.silence. A session that its client has not closed
+ *   HL2 Such a promise also outlasts timing.silence. A session that its client has not closed
  *       keeps its locks until the promise has ended; if it ends sooner, the promise is inherited.
  *
  * Of its own changes a session is not told: the answer supplies what they made. Until it has that
@@ -407,7 +407,7 @@ void clients_inherit_leases(struct clients *c)
 {
     if (c->contract.access == ACCESS_REMOTE)
         return;                                                         /* there are none */
-    uint64_t longest = c->contract.lease_ns + c->contract.lease_ns / 4; /* H7 */
+    uint64_t longest = c->contract.lease_ns + c->contract.lease_ns / 4; /* HL1 */
     if (longest < c->timing.suspect || MUTANT(long_lease_not_inherited))
         longest = c->timing.suspect;
     c->leases.inherited_until = now_ns(c) + longest;
@@ -421,26 +421,26 @@ void client_leases_reign(struct clients *c)
     if (c->session_count == 0)
         c->leases.inherited_until = 0;
     if (c->leases.until < c->leases.inherited_until)
-        c->leases.until = c->leases.inherited_until; /* H7 */
+        c->leases.until = c->leases.inherited_until; /* HL1 */
 }
 
 bool client_leases_protect(const struct clients *c, const struct session *session)
 {
     uint64_t now = now_ns(c);
     return c->contract.lease_ns && !MUTANT(long_lease_ends_with_session) &&
-           (now < session->promised_until || now < c->leases.inherited_until); /* H8 */
+           (now < session->promised_until || now < c->leases.inherited_until); /* HL2 */
 }
 
 void client_leases_outlive(struct clients *c, const struct session *session)
 {
     if (client_leases_protect(c, session) && c->leases.inherited_until < session->promised_until)
-        c->leases.inherited_until = session->promised_until; /* H8 */
+        c->leases.inherited_until = session->promised_until; /* HL2 */
 }
 
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns)
 {
     uint64_t until = now_ns(c) + left_ns + left_ns / 4;
-    /* H7: a primary that has restarted resigns without knowing what it had promised. */
+    /* HL1: a primary that has restarted resigns without knowing what it had promised. */
     if (until < c->leases.inherited_until && !c->contract.lease_ns)
         c->leases.inherited_until = until;
 }

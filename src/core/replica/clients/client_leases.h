@@ -67,7 +67,7 @@ void client_leases_tick(struct clients *c);
 
 /* The session ends: its leases with it, and what it was to be asked for. */
 void client_leases_forget(struct clients *c, struct session *session);
-/* With the key `lease` (H7, H8). A reign begins, and its sessions are loaded. */
+/* With the key `lease` (HL1, HL2). A reign begins, and its sessions are loaded. */
 void client_leases_reign(struct clients *c);
 /* May the session's client still rely on a promise, though it has been silent for long? */
 bool client_leases_protect(const struct clients *c, const struct session *session);

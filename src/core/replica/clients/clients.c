@@ -184,7 +184,7 @@ static void closes(struct clients *c, uint32_t from, const struct message *m)
     struct session *session = session_find(c, m->session);
     (void)from;
     if (session && c->contract.lease_ns)
-        session->promised_until = 0; /* its client has let go: client_leases.c, H8 */
+        session->promised_until = 0; /* its client has let go: client_leases.c, HL2 */
     session_end(c, m->session);
     lessees_close(c, m->session);
 }

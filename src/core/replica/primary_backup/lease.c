@@ -224,7 +224,7 @@ uint64_t lease_left(const struct primary *p)
     return left;
 }
 
-/* clients/client_leases.c, H7 */
+/* clients/client_leases.c, HL1 */
 uint64_t lease_for_clients(const struct primary *p)
 {
     uint64_t left = lease_left(p), longer = p->contract.lease_ns;
