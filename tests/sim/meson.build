@@ -25,7 +25,7 @@ foreach name : ['agents', 'attributes', 'cut-off', 'machines', 'write-back', 'fe
 endforeach
 foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestamp-lists', 'synced-kills', 'synced-everything',
     'volumes-bank', 'volumes-lists', 'volumes-mixed', 'copies-available', 'copies-transactions', 'active-reads', 'active-lists', 'active-causal', 'active-crossing', 'active-release', 'active-entry', 'quorum-kills', 'quorum-pauses', 'quorum-partitions', 'quorum-everything3',
-    'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'bayou-rules',
+    'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'gossip-leases', 'bayou-rules',
     'cells-steps', 'cells-circle', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
@@ -54,7 +54,8 @@ endif
 
 if is_variable('lazy_instrumented')
   test('mutants_lazy', python, suite: 'sim', timeout: 300,
-    args: [files('mutants.py'), '--clean', '0', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented])
+    args: [files('mutants.py'), '--clean', '0', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented,
+      '--lazy', gossip_leases_instrumented])
 endif
 
 # Every scenario. Its first seed; then those behind it, with the marks of replicated volumes and a check of determinism.

@@ -89,6 +89,7 @@ PRIMARY = (
     'delegation_withdrawn_kept',
     'header_outdated',
     'leased_read_overtakes',
+    'grantor_anyone_speaks',
     'answers_not_loaded',
     'locks_kept_unrenewed',
     'change_of_what_others_hold',
@@ -339,6 +340,13 @@ LAZY = (
     'gossip_never_asks',
     'gossip_never_tires',
     'gossip_calls_one',
+    'gossip_overtakes_leases',
+    'gossip_recall_unawaited',
+    'lessee_epoch_repeats',
+    'lessee_forgotten_early',
+    'grantor_left_early',
+    'grantor_cache_kept',
+    'grantor_changes_scattered',
 )
 # Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (

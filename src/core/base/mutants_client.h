@@ -27,6 +27,14 @@
     X(gossip_tells_only_asked, "a replica sends updates only when it is asked")                 \
     X(gossip_never_asks, "a replica never asks for updates")                                    \
     X(gossip_never_tires, "a replica spreads a rumour for ever")                                \
+    X(gossip_overtakes_leases, "gossip is applied while clients cache what it changes")         \
+    X(gossip_recall_unawaited, "gossip is applied before its recalls are answered")             \
+    X(lessee_epoch_repeats, "a replica that has lost its leases goes on in their epoch")        \
+    X(lessee_forgotten_early, "a replica forgets a client whose leases still last")             \
+    X(grantor_left_early, "a client asks another replica while its leases last")                \
+    X(grantor_cache_kept, "a client keeps the cache of one replica beside another")             \
+    X(grantor_anyone_speaks, "a client takes leases from a replica that it has left")           \
+    X(grantor_changes_scattered, "written-back changes go to any replica at once")              \
     X(gossip_calls_one, "a replica always calls the same neighbour")
 
 #endif

@@ -9,7 +9,11 @@ versions_sources = files('versions_test.c', 'versions_random.c', 'scripted.c', '
 test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'],
   timeout: 120)
 # Whom they tell, and when: real replicas in the simulator.
-test('spread', executable('spread_test', 'spread_test.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('spread', executable('spread_test', 'spread_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
-spread_instrumented = executable('spread_instrumented', 'spread_test.c', build_by_default: false,
+spread_instrumented = executable('spread_instrumented', 'spread_test.c', 'sites.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])
+# Their clients' leases.
+test('gossip leases', executable('gossip_leases_test', 'leases_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+gossip_leases_instrumented = executable('gossip_leases_instrumented', 'leases_test.c', 'sites.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])

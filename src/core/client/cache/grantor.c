@@ -33,6 +33,7 @@
 #include "core/client/cache/grantor.h"
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/client/remote_private.h"
 #include "core/replica/open_version.h"
 
@@ -55,7 +56,7 @@ static bool lasts(const struct remote *remote)
 static void begin(struct remote *remote, uint32_t node)
 {
     struct leases *leases = &remote->leases;
-    INVARIANT(!lasts(remote)); /* GR2 */
+    INVARIANT(!lasts(remote) || MUTANT(grantor_left_early)); /* GR2 */
     cache_clear(&leases->cache, remote->order);
     leases->epoch = leases->until = 0;
     leases->grantor = (struct grantor){.node = node};
@@ -71,7 +72,7 @@ static bool awaits_reply(const struct remote *remote)
 
 static bool may_switch(struct remote *remote, uint32_t node)
 {
-    if (lasts(remote)) {
+    if (lasts(remote) && !MUTANT(grantor_left_early)) {
         remote_wake(remote, remote->leases.until);
         return false;
     }
@@ -97,10 +98,10 @@ static bool keeps_changes(const struct remote *remote)
 uint32_t grantor_choose(struct remote *remote, const struct slot *slot, uint32_t node)
 {
     uint32_t grantor = remote->leases.grantor.node;
-    if (!applies(remote) || !node || node == grantor)
+    if (!applies(remote) || !node || node == grantor || (grantor && MUTANT(grantor_cache_kept)))
         return node;
     if (remote_owes(remote) && grantor) {
-        if (keeps_changes(remote))
+        if (keeps_changes(remote) && !MUTANT(grantor_changes_scattered))
             return slot->asked.sequence ? grantor : 0;
         slots_unsend(remote, grantor);
     }
@@ -125,7 +126,7 @@ void grantor_hear(struct remote *remote, uint32_t from, const struct message *me
 
 bool grantor_speaks(const struct remote *remote, uint32_t from, const struct message *message)
 {
-    return !applies(remote) ||
+    return !applies(remote) || MUTANT(grantor_anyone_speaks) || MUTANT(grantor_cache_kept) ||
            (from == remote->leases.grantor.node && !is_other_epoch(remote, message));
 }
 

@@ -62,7 +62,7 @@ static struct session *find_soft(struct clients *c, uint64_t id)
 
 static uint64_t draw_epoch(const struct clients *c)
 {
-    return c->env->ops->random(c->env) >> 1 | 1;
+    return MUTANT(lessee_epoch_repeats) ? 1 : c->env->ops->random(c->env) >> 1 | 1;
 }
 
 static struct session *add(struct clients *c, const struct message *request)
@@ -106,8 +106,8 @@ void lessees_tick(struct clients *c)
     uint64_t now = now_ns(c);
     for (lessee = RB_MIN(sessions, &c->lessees.all); lessee; lessee = next) {
         next = RB_NEXT(sessions, &c->lessees.all, lessee);
-        if (now - lessee->heard > SILENT_FAILOVERS * c->timing.failover &&
-            now >= lessee->promised_until)
+        bool silent = now - lessee->heard > SILENT_FAILOVERS * c->timing.failover;
+        if ((silent && now >= lessee->promised_until) || MUTANT(lessee_forgotten_early))
             drop(c, lessee);
     }
 }
@@ -276,7 +276,7 @@ bool lessees_block_update(struct clients *c)
 bool lessees_delay_update(struct clients *c, struct workspace *ws, bool interrupts)
 {
     struct clearing clearing = {.clients = c, .recalled = c->leases.recalled};
-    if (!c->leases.grants.count || !ws->writes || MUTANT(leases_not_looked_at))
+    if (!c->leases.grants.count || !ws->writes || MUTANT(gossip_overtakes_leases))
         return false;
     INVARIANT(c->lessees.soft);
     c->lessees.gathers |= interrupts;
@@ -284,7 +284,7 @@ bool lessees_delay_update(struct clients *c, struct workspace *ws, bool interrup
         return true;
     ws_each_object(ws, true, clear, &clearing);
     client_leases_asked(c);
-    return clearing.waits && !MUTANT(recall_not_waited_for);
+    return clearing.waits && !MUTANT(gossip_recall_unawaited);
 }
 
 void lessees_withhold(struct clients *c, bool begins)
