@@ -256,7 +256,8 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
 names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
 overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix* and *apart = no*; before
-Linux 6.6 fewer names are cached. New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
+Linux 6.6 fewer names are cached. On *edge* and *calendar* it caches only names and listings.
+New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
 
 ## failover
 

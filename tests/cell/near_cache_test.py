@@ -8,6 +8,7 @@ import signal
 
 import cell
 from mount_test import Mounting
+from page_cache_test import OLD_KERNEL, walk
 
 FILES = 60
 TOKEN = 'system.pactfs.token'
@@ -100,6 +101,32 @@ class Near(Mounting):
             os.fsync(log.fileno())
         self.assertEqual((there / 'moved').read_text(), 'ab')
         self.nodes[0].process.send_signal(signal.SIGCONT)
+
+    @cell.unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
+    def test_kernel(self):
+        """page-cache = on: names and listings stay in the kernel until the replica recalls them, and file contents never do."""
+        self.cell_of(2)
+        writer, reader = self.sites('edge', 'preset = edge\npage-cache = on\nfailover = 10s')  # leases outlast the steps
+        here, there = (pathlib.Path(mount.where) for mount in (writer, reader))
+        changes = {'create': lambda folder: (folder / '.gitignore').touch(), 'rename': lambda folder: (folder / 'f0').rename(folder / 'moved'),
+                   'write': lambda folder: (folder / 'f0').write_text('changed')}
+        for name in changes:
+            fill(here / name)
+        self.catch_up(there, here)
+
+        def requests(folder):
+            return self.count(reader, lambda: walk(folder), 'kernel_requests')
+        for name, change in changes.items():
+            folder = there / name
+            self.wait_for('a walk with OPENDIR and RELEASEDIR alone', lambda folder=folder: requests(folder) <= 3)
+            self.assertEqual(self.count(reader, (folder / 'f1').read_text, 'bytes_read'), len('file 1'))
+            self.assertEqual(self.count(reader, (folder / 'f1').read_text, 'bytes_read'), len('file 1'))
+            change(here / name)
+            self.catch_up(there, here)
+            # DE9 of dentries.c, for `write`: the recall of one file has expired the other names, too.
+            self.assertGreater(self.count(reader, (folder / 'f2').stat, 'kernel_requests'), 0)
+            self.assertEqual([(folder / entry).exists() for entry in ('.gitignore', 'f0')], [name == 'create', name != 'rename'])
+            self.assertEqual(read_all(folder), read_all(here / name))
 
     def test_ordered(self):
         self.cell_of(2)

@@ -14,6 +14,11 @@ static void say_cache(struct speaker *s, const struct contract *c)
         "before it applies a change. So it answers what that replica would. When it has to ask "
         "another replica, calls wait until the leases have expired, %s at most.",
         rounded(contract_timing(c).lease, lease));
+    if (c->page_cache)
+        say(s, "From Linux 6.6 on, the kernel caches the names and listings of directories that "
+               "have not changed for 2s, under the same leases (page-cache = on). It does not "
+               "cache the contents of files, because each open file stays with its own version "
+               "after a conflict.");
     if (c->cache == CACHE_WRITE_BACK)
         say(s, "A mount answers changes by itself while no other mount of its replica uses the "
                "files, and writes them back in order (cache = write-back). If it loses its leases "

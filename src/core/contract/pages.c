@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/rules.h"
+#include "core/contract/traits.h"
 
 size_t contract_print_portable(const struct contract *contract, char *buf, size_t size)
 {
@@ -35,7 +36,7 @@ const char *contract_pages_obstacle(const struct contract *c)
         return scheme->column[KEY_PAGES].reason;
     if (contract_has_tokens(c))
         return "a client sees its own changes before the replicas have ordered them";
-    if (c->access == ACCESS_REMOTE && !contract_reads_alone(c))
+    if (c->access == ACCESS_REMOTE && !contract_reads_alone(c) && !contract_traits(c)->independent)
         return "clients have no leases (access = remote)";
     if (c->cache == CACHE_EXPIRE)
         return "cache = expire uses the page cache by itself";

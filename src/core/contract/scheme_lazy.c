@@ -64,7 +64,7 @@ const struct scheme scheme_lazy = {
                             "any replica takes any request, and none remembers the machines that "
                             "use the volume"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_PAGES] = {0, PAGES_NEED_LEASES},
+            [KEY_PAGES] = {LEGAL_ALL, "the kernel caches directories, or does not"},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE), "guests send no vector clock, so they could read "
                                                 "an older state at another replica"},
             [KEY_ISOLATE] = {0, ALONE "there are no transactions over several operations"},

@@ -27,6 +27,9 @@
  *        it, and makes /proc call an open file deleted. So it caches no name of a directory, of an
  *        empty file (the usual mount point) or of an open one. A file that was opened since keeps
  *        its name until it is closed, or the name times out behind the gate, within DROPPED_MOST.
+ *   DE9  With options.forks, only the LOOKUP tells a stat(2) of the name from an fstat(2) of the
+ *        open file (own_version.c, OV2), and a merge may part them without changing the directory.
+ *        So a file's name is cached only if it has no other, and is revoked with the file's lease.
  */
 #include "io/fuse/dentries.h"
 
@@ -57,8 +60,9 @@ struct directory {
     struct mount *mount;
     uint64_t ino;
     struct hash_table names;
-    uint64_t until; /* all have timed out by then */
-    uint64_t rests; /* no name is cached before then */
+    struct hash_table files; /* that it has entered into dentries.files */
+    uint64_t until;          /* all have timed out by then */
+    uint64_t rests;          /* no name is cached before then */
     struct env_timer timer;
     struct call *held; /* GETATTRs, linked by `next` */
     /* A revocation */
@@ -78,6 +82,11 @@ struct entry {
     struct directory *directory;
 };
 static const struct hash_shape shape = {sizeof(uint64_t), sizeof(struct entry)};
+
+struct named_file {
+    uint64_t ino, dir;
+};
+static const struct hash_shape file_shape = {sizeof(uint64_t), sizeof(struct named_file)};
 
 static void tick(struct env_timer *timer);
 
@@ -117,12 +126,38 @@ static struct directory *find_or_add(struct mount *mount, uint64_t ino)
     return dir;
 }
 
+uint64_t dentries_recalled_with(const struct mount *mount, uint64_t ino)
+{
+    const struct named_file *file = hash_find(&mount->dentries.files, file_shape, &ino);
+    INVARIANT(!file || mount->options.forks); /* DE9 */
+    return file ? file->dir : 0;
+}
+
+/* DE9. */
+static void record_file(struct directory *dir, uint64_t ino)
+{
+    struct named_file *file = hash_add(&dir->mount->dentries.files, file_shape, &ino, NULL);
+    file->dir = dir->ino;
+    hash_add(&dir->files, file_shape, &ino, NULL);
+}
+
+static void forget_files(struct directory *dir)
+{
+    for (uint32_t i = 0; i < dir->files.count; i++) {
+        const uint64_t ino = ((const struct named_file *)dir->files.entries)[i].ino;
+        if (dentries_recalled_with(dir->mount, ino) == dir->ino) /* else it was moved */
+            hash_remove(&dir->mount->dentries.files, file_shape, &ino);
+    }
+    hash_free(&dir->files);
+}
+
 static void forget_names(struct directory *dir)
 {
     INVARIANT(dir->mount->dentries.names >= dir->names.count);
     dir->mount->dentries.names -= dir->names.count;
     for (uint32_t i = 0; i < dir->names.count; i++)
         free((void *)(uintptr_t)((struct dentry *)dir->names.entries)[i].name.data);
+    forget_files(dir);
     hash_free(&dir->names);
     dir->until = 0;
     dir->revoking = dir->gated = false;
@@ -155,6 +190,8 @@ static void record(struct directory *dir, struct dentry cached)
         dentry = hash_add(&dir->names, dentry_shape, &cached.name, NULL);
         dir->mount->dentries.names++;
     }
+    if (dir->mount->options.forks && cached.ino && !cached.is_dir)
+        record_file(dir, cached.ino);
     dentry->ino = cached.ino;
     dentry->is_dir = cached.is_dir;
     if (dentry->until < cached.until)
@@ -215,6 +252,8 @@ static bool may_cache(const struct call *call, const struct fs_attr *attr)
     struct mount *mount = call->mount;
     if (!attr)
         return true;
+    if (mount->options.forks && S_ISREG(attr->mode) && attr->nlink != 1) /* DE9 */
+        return false;
     const bool needs_receipt = call->request.op.code == FS_LOOKUP;
     return (mount->direct || may_drop(mount, attr)) && (call->who || !needs_receipt) &&
            kept_since(mount, attr->ino, call->began) && !own_version_varies(mount, attr->ino);
@@ -487,11 +526,23 @@ static bool stays_leased(const struct call *call, const struct link links[2])
            (call->request.keep_ns > 0 || links[0].dir == links[1].dir);
 }
 
+/* DE9. The reply to an own change can end the file's lease, without a recall. */
+static void revoke_unleased(const struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    const bool writes = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_FALLOCATE;
+    const uint64_t dir =
+        writes && !call->request.keep_ns ? dentries_recalled_with(call->mount, call->node) : 0;
+    if (dir)
+        revoke_names(find(call->mount, dir), false);
+}
+
 void dentries_end(struct call *call)
 {
     struct mount *mount = call->mount;
     struct link links[2];
     bool arrived[2] = {false, false};
+    revoke_unleased(call);
     if (!call->closes_gates)
         return;
     call->closes_gates = false;
@@ -532,5 +583,6 @@ void dentries_free(struct mount *mount)
     for (uint32_t i = 0; i < mount->dentries.directories.count; i++)
         directory_free(directory_at(mount, i));
     hash_free(&mount->dentries.directories);
+    hash_free(&mount->dentries.files);
     receipts_free(&mount->dentries.receipts);
 }

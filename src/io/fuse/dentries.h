@@ -17,6 +17,7 @@ struct mount;
 /* Zeroed: nothing is cached. */
 struct dentries {
     struct hash_table directories;
+    struct hash_table files; /* with options.forks: the directory of each file's cached name */
     struct receipts receipts;
     size_t names; /* in all directories */
 };
@@ -31,6 +32,8 @@ uint64_t dentries_find(const struct mount *mount, uint64_t dir, struct bytes nam
 /* The same, if it is a directory. */
 uint64_t dentries_find_directory(const struct mount *mount, uint64_t dir, struct bytes name);
 
+/* The directory that has to be recalled together with this inode; 0: none. */
+uint64_t dentries_recalled_with(const struct mount *mount, uint64_t ino);
 /* Begins to expire the directory's names. True: some may still be cached. */
 bool dentries_revoke(struct mount *mount, uint64_t dir);
 /* After that, and once its attributes are dropped: can a new path walk still use one of them? */

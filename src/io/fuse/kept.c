@@ -337,36 +337,45 @@ static bool recall_own(struct mount *mount, uint64_t ino)
     return any;
 }
 
+static void recall_add(struct recall *recall, uint64_t ino)
+{
+    struct mount *mount = recall->mount;
+    struct ref_note *note = agent_note(mount->agent, ino);
+    uint64_t names = names_recall(mount, ino);
+    recall->names = names > recall->names ? names : recall->names;
+    if (dentries_revoke(mount, ino))
+        recall->revoked[recall->revoked_count++] = ino;
+    if (listings_recall(mount, ino))
+        recall->listed[recall->listed_count++] = ino;
+    if (!note || note->number) /* places.c, D2 */
+        return;
+    if (note->attributes)
+        recall->used[recall->used_count++] = ino;
+    recall->meets_own |= recall_own(mount, ino);
+    note->attributes = false;
+    note->changed = next_time(mount);
+    ahead_doubt(mount->ahead, ino);
+    recall->inos[recall->count++] = ino;
+}
+
 void mount_recall(struct mount *mount, const struct mount_recalled *recalled)
 {
-    struct recall *recall =
-        allocated(malloc(sizeof *recall + 4 * sizeof *recall->inos * recalled->count));
+    const size_t room = 2 * (size_t)recalled->count; /* each may bring its directory */
+    struct recall *recall = allocated(malloc(sizeof *recall + 4 * sizeof *recall->inos * room));
     *recall = (struct recall){.timer.fire = recall_again,
                               .wait = {.run = recall_work, .done = recall_done},
                               .mount = mount,
                               .token = recalled->token,
                               .done = recalled->done,
                               .ctx = recalled->ctx};
-    recall->used = recall->inos + recalled->count;
-    recall->revoked = recall->used + recalled->count;
-    recall->listed = recall->revoked + recalled->count;
+    recall->used = recall->inos + room;
+    recall->revoked = recall->used + room;
+    recall->listed = recall->revoked + room;
     for (uint32_t i = 0; i < recalled->count && !mount->severed; i++) {
-        struct ref_note *note = agent_note(mount->agent, recalled->inos[i]);
-        uint64_t names = names_recall(mount, recalled->inos[i]);
-        recall->names = names > recall->names ? names : recall->names;
-        if (dentries_revoke(mount, recalled->inos[i]))
-            recall->revoked[recall->revoked_count++] = recalled->inos[i];
-        if (listings_recall(mount, recalled->inos[i]))
-            recall->listed[recall->listed_count++] = recalled->inos[i];
-        if (!note || note->number) /* places.c, D2 */
-            continue;
-        if (note->attributes)
-            recall->used[recall->used_count++] = recalled->inos[i];
-        recall->meets_own |= recall_own(mount, recalled->inos[i]);
-        note->attributes = false;
-        note->changed = next_time(mount);
-        ahead_doubt(mount->ahead, recalled->inos[i]);
-        recall->inos[recall->count++] = recalled->inos[i];
+        const uint64_t dir = dentries_recalled_with(mount, recalled->inos[i]);
+        recall_add(recall, recalled->inos[i]);
+        if (dir)
+            recall_add(recall, dir);
     }
     if (recall->count == 0 && !recall->names && !recall->revoked_count && !recall->listed_count) {
         free(recall);

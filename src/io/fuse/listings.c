@@ -17,6 +17,8 @@
  *        would complete it.
  *   LI5  A listing is read anew when the names that came with it have timed out. One READDIRPLUS
  *        renews many of them, which is cheaper than a LOOKUP for each.
+ *   LI6  With options.forks an equal version proves nothing: a late update, or another replica, can
+ *        give the same time to other entries. A listing then ends with its first promise.
  */
 #include "io/fuse/listings.h"
 
@@ -129,8 +131,10 @@ static bool outdate(struct listing *listing)
 static bool is_stale(const struct mount *mount, const struct fs_attr *attr)
 {
     struct listing *listing = S_ISDIR(attr->mode) ? find(mount, attr->ino) : NULL;
-    return listing &&
-           (listing->version != attr->ctime ? outdate(listing) : listing->state == STALE);
+    if (!listing)
+        return false;
+    const bool unproven = mount->options.forks && now_ns(mount) >= listing->until; /* LI6 */
+    return listing->version != attr->ctime || unproven ? outdate(listing) : listing->state == STALE;
 }
 
 bool listings_told(struct mount *mount, const struct fs_attr *attr)

@@ -53,6 +53,8 @@ struct mount_options {
     uint32_t lease_ms;     /* shared: the contract's `lease`; 0: it has none */
     bool renews;           /* shared: what others have changed is asked for again at once */
     bool caches_links;     /* shared: the kernel keeps the target of a symbolic link's inode */
+    bool forks;            /* shared: a merge can part an open file from its name (own_version.h),
+                              and change a directory but not its change time */
     bool no_writeback;     /* every write(2) waits for this process: slower, for debugging */
     uint32_t readahead_kb; /* 0: 1024. Root only, others get the kernel's default */
     uint32_t spin_us;      /* after a request, look for the next one this long before sleeping;

@@ -21,6 +21,8 @@
  *        cached. Its OPEN does not wait: if the file is not covered, the kernel drops pages and
  *        attributes, and the first read is held. Replies to own changes are not held either, but
  *        get no timeout: they have gone through the pages, and may hold the lock of one.
+ *   PG7  With options.forks no descriptor is cached: each stays with its version, and the pages
+ *        are the inode's. So such a mount caches nothing where it lacks direct I/O.
  */
 #include "io/fuse/pages.h"
 
@@ -140,6 +142,8 @@ void pages_release(struct mount *mount, uint64_t ino, uint64_t file)
 
 bool pages_are_on(const struct mount *mount)
 {
+    if (mount->options.forks && !mount->direct) /* PG7 */
+        return false;
     return mount->pages && mount->pages->on && !mount->rounds.broken && !mount->severed;
 }
 
@@ -187,6 +191,8 @@ bool pages_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info 
 {
     struct mount *mount = fuse_req_userdata(req);
     const struct ref_note *note = agent_note(mount->agent, ino);
+    if (mount->options.forks) /* PG7 */
+        return false;
     if (mount->options.read_only && pages_are_on(mount)) {
         mount->rounds.all_open = true; /* PG5 */
         fuse_reply_err(req, ENOSYS);

@@ -494,7 +494,8 @@ static enum err open_mount(struct mounting *mounting)
     options.activity = &mounting->activity;
     options.expire_ms = expire_ms(mounting);
     options.lease_ms = (uint32_t)(mounting->connection.contract.lease_ns / 1000000);
-    options.caches_links = mounting->connection.contract.page_cache;
+    options.forks = contract_traits(&mounting->connection.contract)->independent;
+    options.caches_links = mounting->connection.contract.page_cache && !options.forks;
     options.renews = mounting->connection.contract.cache == CACHE_UPDATE;
     options.spin_us = asks_always(mounting) ? UINT32_MAX : 0;
     options.allow_other |= mounting->options->allow_other;

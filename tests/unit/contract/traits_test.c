@@ -162,7 +162,7 @@ static void page_cache_needs_leases_and_one_version(void **state)
 static void page_cache_is_a_comment_to_older_programs(void **state)
 {
     static const char *const presets[] = {"preset = strong", "preset = fast-read",
-                                          "preset = config"};
+                                          "preset = config", "preset = edge", "preset = calendar"};
     char text[CONTRACT_PRINT_MAX];
     struct contract c;
     (void)state;
@@ -175,7 +175,8 @@ static void page_cache_is_a_comment_to_older_programs(void **state)
         assert_true(compose(text, "page-cache=off", &c) && !c.page_cache);
     }
     assert_true(compose(PAGES_LINE, "apart=yes", &c) && !c.page_cache);
-    assert_true(compose("preset = edge\n" PAGES_LINE, NULL, &c) && !c.page_cache);
+    assert_true(compose("replicate = available-optimistic\n" PAGES_LINE, NULL, &c) &&
+                !c.page_cache);
     assert_true(compose("# page-cache = on\n" PAGES_LINE "e day", NULL, &c) && !c.page_cache);
 }
 
