@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring leave volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -39,7 +39,7 @@ _pactfs() {
     nodes) options='--where --zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
-    leave | ring | trash | agree | apply) options='--home --json --help' ;;
+    leave | disk | ring | trash | agree | apply) options='--home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
@@ -48,14 +48,14 @@ _pactfs() {
     versions) options='--show --restore --all --home --json --help' ;;
     certificates) options='--revoke --guests --home --json --help' ;;
     web) options='--listen --certificate --token --revoke --foreground --home --json --help' ;;
-    volume) options='--contract --on --where --ldif --map --node --from --to --force --cancel --yes --watch --home --json --help' ;;
+    volume) options='--contract --on --where --ldif --map --node --from --to --force --cancel --release --yes --watch --home --json --help' ;;
     quota) options='--user --group --files --home --json --help' ;;
     demo) options='--contract --nodes --mounts --deaf --mute --dir --mount --keep --json --help' ;;
     check) options='--promise --all --svg --steps --promises --json --help' ;;
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave volume quota snapshot restore trash
+    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave disk volume quota snapshot restore trash
         versions cache take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
@@ -89,6 +89,9 @@ _pactfs() {
         return
     elif [ ${#plain[@]} = 0 ] && [ "$command" = ring ] && [[ $word != -* && $before != --home ]]; then
         mapfile -t COMPREPLY < <(compgen -W 'invite join show leave' -- "$word")
+    elif [ "$command" = disk ] && [[ $word != -* && $before != --home ]]; then
+        [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W 'list add remove' -- "$word")
+        [[ ${plain[*]} == add || ${plain[*]} == remove ]] && mapfile -t COMPREPLY < <(compgen -d -- "$word")
     elif [ "$command" = nodes ] && [[ $word != -* && $before != --home ]]; then
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W label -- "$word")
         [ "${plain[*]}" = label ] && _pactfs_names nodes

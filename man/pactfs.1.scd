@@ -28,6 +28,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--no-start*] [*--json*]++
 *pactfs* *nodes* [_HOST_[:_PORT_]] [*--where* _SELECTOR_] [*--zone*] [*--home* _HOME_] [*--json*]++
 *pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
+*pactfs* *disk* [*list*|*add* _DIR_|*remove* _DIR_] [*--home* _HOME_] [*--json*]++
 *pactfs* *ring* *invite*|*join* _CODE_|*show*|*leave* [*--home* _HOME_] [*--json*]++
 *pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
 *pactfs* *leave* [_NODE_] [*--home* _HOME_] [*--json*]++
@@ -36,7 +37,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_++
 *pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--to* _CODE_|*-* [*--force*] [*--yes*]|_NAME_ *--cancel*++
-*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_] [*--yes*]++
+*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
@@ -162,7 +163,11 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	which other cells *join*. *show* prints the cell's neighbours. See _docs/guides/ring.md_.
 
 *leave*
-	Remove a node, by default this machine's. The cell moves its replicas, and then revokes its certificates.
+	Remove a node, by default this machine's. The cell moves its replicas and chunks, and then revokes its certificates.
+
+*disk*
+	List the disks of all nodes, or change this node's. *add* stores chunks in _DIR_, too, which needs a file system of its own.
+	*remove* first moves them elsewhere. See _docs/guides/chunks.md_.
 
 *certificates*
 	List certificates and guest codes. *--guests* lists connected guests. *--revoke* revokes a certificate, or a code with all of
@@ -197,7 +202,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *volume rescue*
 	Promote a stale replica after all current ones are lost: the newest, or that of _NODE_. It shows what will be lost, and asks.
-	See _docs/guides/disaster-recovery.md_.
+	With *data = chunks* the volume then deletes no chunk until *--release*. See _docs/guides/disaster-recovery.md_.
 
 *explain*
 	Print a volume's guarantees.

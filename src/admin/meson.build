@@ -2,6 +2,7 @@ cli_sources += files(
   'arguments.c',
   'caches.c',
   'cell_client.c',
+  'chunk_state.c',
   'client.c',
   'format.c',
   'group.c',

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/chunk_state.h"
 #include "core/contract/explain.h"
 #include "core/membership/view.h"
 #include "io/json.h"
@@ -91,7 +92,8 @@ bool volume_whole(const json_t *volume)
     struct contract contract;
     return volume_contract(volume, &contract) && volume_members(volume) >= contract.replicas &&
            json_get_true(volume, "serves") && json_get_true(volume, "writes") &&
-           !json_object_get(volume, "no_space") && !json_object_get(volume, "move");
+           !json_object_get(volume, "no_space") && !json_object_get(volume, "move") &&
+           !chunks_lack(volume);
 }
 
 /* False: no replica is out for lack of space. */
@@ -147,7 +149,7 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
         snprintf(buf, size, "moving to %s", answer_text(json_object_get(volume, "move"), "to"));
     else if (json_object_get(volume, "migration"))
         snprintf(buf, size, "%s", answer_text(json_object_get(volume, "migration"), "text"));
-    else
+    else if (!chunks_health(volume, buf, size))
         snprintf(buf, size, "healthy");
 }
 
@@ -170,6 +172,8 @@ const char *volume_health(const json_t *volume, char *buf, size_t size)
     else if (there < c.least)
         snprintf(buf, size, "CHANGES WAIT: %u of %u replicas, least = %u", there, c.replicas,
                  c.least);
+    else if (answer_number(json_object_get(volume, "chunks"), "unreadable"))
+        chunks_health(volume, buf, size);
     else if (!disks_are_full(volume, buf, size))
         how_it_works(volume, &c, buf, size);
     return buf;

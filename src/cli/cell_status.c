@@ -147,6 +147,21 @@ static void print_ldap(const json_t *ldap)
                                              : "kept by the running node with the lowest number");
 }
 
+/* A node that has only its home says nothing. */
+static void print_disks(const json_t *disks)
+{
+    char available[32], total[32];
+    for (size_t i = 0; json_array_size(disks) > 1 && i < json_array_size(disks); i++) {
+        const json_t *one = json_array_get(disks, i);
+        printf("disk      %s: %s", answer_text(one, "path"), answer_text(one, "state"));
+        if (answer_number(one, "total"))
+            printf(", %s of %s free",
+                   print_bytes(answer_number(one, "available"), available, sizeof available),
+                   print_bytes(answer_number(one, "total"), total, sizeof total));
+        putchar('\n');
+    }
+}
+
 static void print_registry(const json_t *registry)
 {
     size_t i;
@@ -215,6 +230,7 @@ static void print_status(const json_t *status, bool here)
            (unsigned long long)(up % 3600 / 60),
            print_bytes(answer_number(status, "resident_bytes"), memory, sizeof memory));
     print_registry(json_object_get(status, "registry"));
+    print_disks(json_object_get(status, "disks"));
     print_ldap(json_object_get(status, "ldap"));
     if (until)
         printf("identity  its certificate is good until %s; it renews itself before\n",

@@ -16,6 +16,7 @@
 #include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
+#include "cli/progress.h"
 #include "cli/volume_migrate.h"
 #include "core/base/assert.h"
 #include "core/base/settings.h"
@@ -642,6 +643,24 @@ static void warn_of_mount(void *ctx, const struct mount_entry *entry)
                  entry->volume, entry->dir, shell_word(entry->dir));
 }
 
+/* A node answers after a while, also if the other has not left yet. */
+static json_t *ask_until_left(const struct cell_home *home, uint32_t number, bool quiet)
+{
+    struct progress progress = {0};
+    struct cell_work work = {
+        .line = quiet ? NULL : progress_show, .ctx = &progress, .timeout_ms = CELL_WORK_MS};
+    json_t *answer = NULL;
+    do {
+        if (answer && !quiet)
+            progress_show(&progress, answer);
+        json_decref(answer);
+        answer = cell_ask_work(
+            home, json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number), &work);
+    } while (answer_ok(answer) && json_is_false(json_object_get(answer, "left")));
+    progress_clear(&progress);
+    return answer;
+}
+
 static int leave(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *word = arguments->words[0];
@@ -660,10 +679,7 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
         return EXIT_FAILED;
     if (number == home->file.node)
         mounts_each(home->path, warn_of_mount, NULL);
-    struct cell_work work = {.line = option_given(arguments, "--json") ? NULL : print_progress,
-                             .timeout_ms = CELL_WORK_MS};
-    json_t *answer = cell_ask_work(
-        home, json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number), &work);
+    json_t *answer = ask_until_left(home, number, option_given(arguments, "--json"));
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);

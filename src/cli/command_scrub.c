@@ -9,11 +9,11 @@
 
 #include "cli/cell_status.h"
 #include "cli/cli.h"
+#include "cli/progress.h"
 #include "io/json.h"
 #include "node/local/offline.h"
 
 #define SILENCE_MS 120000 /* a scrub that says nothing for so long is stuck */
-#define BAR        30u
 
 struct report {
     bool json, bar, drawn;
@@ -31,13 +31,9 @@ static void clear_bar(struct report *report)
 static void on_progress(void *ctx, uint64_t done, uint64_t total)
 {
     struct report *report = ctx;
-    char a[32], b[32];
     if (!report->bar || total == 0)
         return;
-    unsigned full = (unsigned)(done >= total ? BAR : BAR * done / total);
-    printf("\r[%.*s%*s] %s of %s\033[K", (int)full, "##############################",
-           (int)(BAR - full), "", print_bytes(done, a, sizeof a), print_bytes(total, b, sizeof b));
-    fflush(stdout);
+    progress_draw(done, total);
     report->drawn = true;
 }
 
@@ -163,24 +159,46 @@ static void print_witnesses(const json_t *witnesses)
                (long long)json_integer_value(json_array_get(witnesses, i)));
 }
 
-static void complain_undone(const json_t *undone)
+static void complain_undone(const json_t *undone, const json_t *chunks)
 {
     fflush(stdout);
     for (size_t i = 0; i < json_array_size(undone); i++)
         complain("node %llu: %s", answer_number(json_array_get(undone, i), "node"),
                  answer_text(json_array_get(undone, i), "why"));
-    if (json_array_size(undone) == 0)
+    if (json_is_false(json_object_get(chunks, "complete")))
+        complain("not all copies of chunks were verified: a disk or the primary does not answer");
+    else if (json_array_size(undone) == 0)
         complain("the primary changed during the scrub, or a node of an older version could not "
                  "compare its replica");
     complain(
         "the scrub is not complete; run it again when pactfs volume show calls the volume healthy");
 }
 
+static void print_chunks(const json_t *chunks)
+{
+    char bytes[32];
+    printf("chunks: %s in %llu copies were verified",
+           print_bytes(answer_number(chunks, "bytes"), bytes, sizeof bytes),
+           answer_number(chunks, "copies"));
+    if (answer_number(chunks, "damaged") && answer_number(chunks, "left"))
+        printf("; %llu were missing or damaged, and %llu could not be replaced: see pactfs volume "
+               "show",
+               answer_number(chunks, "damaged"), answer_number(chunks, "left"));
+    else if (answer_number(chunks, "damaged"))
+        printf("; %llu were missing or damaged, and are replaced",
+               answer_number(chunks, "damaged"));
+    if (answer_number(chunks, "skipped"))
+        printf("; %llu are on disks that do not answer", answer_number(chunks, "skipped"));
+    putchar('\n');
+}
+
 static int print_volume(struct report *report, json_t *answer)
 {
     char bytes[32];
     uint64_t problems = answer_number(answer, "problems") + answer_number(answer, "replaced");
-    const json_t *repairs = json_object_get(answer, "repairs");
+    const json_t *repairs = json_object_get(answer, "repairs"),
+                 *chunks = json_object_get(answer, "chunks");
+    bool damaged = answer_number(chunks, "damaged") > 0;
     /* Nodes of earlier releases say neither. */
     bool compared = !json_is_false(json_object_get(answer, "compared"));
     bool complete = !json_is_false(json_object_get(answer, "complete"));
@@ -192,7 +210,10 @@ static int print_volume(struct report *report, json_t *answer)
         json_object_set(answer, "damaged", report->problems);
         print_json(json_incref(answer));
     } else if (problems == 0) {
-        printf("%s: %s in %llu records were verified%s%s%s\n", complete ? "clean" : "incomplete",
+        printf("%s: %s in %llu records were verified%s%s%s\n",
+               damaged    ? "replicas"
+               : complete ? "clean"
+                          : "incomplete",
                print_bytes(answer_number(answer, "bytes"), bytes, sizeof bytes),
                answer_number(answer, "records"),
                compared ? ", and all replicas are the same" : "; the replicas were not compared",
@@ -201,11 +222,13 @@ static int print_volume(struct report *report, json_t *answer)
         for (size_t i = 0; i < json_array_size(repairs); i++)
             print_repair(json_array_get(repairs, i));
     }
+    if (!report->json && chunks)
+        print_chunks(chunks);
     if (!report->json)
         print_witnesses(json_object_get(answer, "witnesses"));
     if (!complete)
-        complain_undone(json_object_get(answer, "undone"));
-    return problems ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
+        complain_undone(json_object_get(answer, "undone"), chunks);
+    return problems || damaged ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 
 static int scrub_volume(const struct cell_home *home, const char *name, struct report *report)

@@ -607,10 +607,10 @@ static const struct verb {
      {"--from", "--cancel", "--yes", "--to", "--force"},
      volume_migrate},
     {"rescue",
-     "volume rescue NAME [--node NODE] [--yes]",
+     "volume rescue NAME [--node NODE | --release] [--yes]",
      2,
      2,
-     {"--node", "--yes"},
+     {"--node", "--yes", "--release"},
      volume_rescue},
 };
 #define VERBS (sizeof verbs / sizeof *verbs)

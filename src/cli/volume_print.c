@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/chunk_state.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "cli/labels.h"
@@ -308,6 +309,7 @@ void volume_print(const json_t *volume)
         printf("data      %s in a log of %s\n",
                print_bytes(answer_number(volume, "live_bytes"), a, sizeof a),
                print_bytes(answer_number(volume, "log_bytes"), b, sizeof b));
+    chunks_print(volume);
     if (json_get_true(volume, "limits"))
         say_hint("quotas    for users, groups or directories: pactfs quota %s\n",
                  answer_text(volume, "name"));
@@ -344,21 +346,38 @@ void volume_name_primaries(const struct cell_home *home, json_t *volumes)
 }
 
 /* The view of a quorum volume stays when no election succeeds, so it looks healthy from afar. */
+static bool hides_cause(const json_t *volume)
+{
+    const json_t *votes = json_object_get(volume, "votes");
+    return votes && !json_array_size(json_object_get(votes, "away")) &&
+           !json_get_true(volume, "writes");
+}
+
+/* Only the primary knows them. */
+static bool hides_chunks(const json_t *volume)
+{
+    struct contract c;
+    return !json_object_get(volume, "chunks") && volume_contract(volume, &c) &&
+           c.data == DATA_CHUNKS;
+}
+
 void volume_add_causes(const struct cell_home *home, json_t *volumes)
 {
     size_t i;
     json_t *volume;
     json_array_foreach(volumes, i, volume)
     {
-        const json_t *votes = json_object_get(volume, "votes");
-        if (!votes || json_array_size(json_object_get(votes, "away")) ||
-            json_get_true(volume, "writes") || answer_number(volume, "deleted"))
+        if (!(hides_cause(volume) || hides_chunks(volume)) || answer_number(volume, "deleted"))
             continue;
         json_t *answer = cell_ask(
             home, cell_request("volume-show", "volume", answer_text(volume, "uuid")), CELL_ASK_MS);
         bool answered = answer_ok(answer);
         if (json_object_get(answer, "cause"))
             json_object_set(volume, "cause", json_object_get(answer, "cause"));
+        if (json_object_get(answer, "chunks"))
+            json_object_set(volume, "chunks", json_object_get(answer, "chunks"));
+        if (json_get_true(answer, "size_reached"))
+            json_object_set_new(volume, "size_reached", json_true());
         json_decref(answer);
         if (!answered)
             return;
@@ -392,7 +411,8 @@ static void add_size(struct table *table, const json_t *volume, const struct con
 {
     char live[32], most[32];
     bool known = json_object_get(volume, "live_bytes") != NULL;
-    print_bytes(answer_number(volume, "live_bytes"), live, sizeof live);
+    uint64_t in_chunks = answer_number(json_object_get(volume, "chunks"), "bytes");
+    print_bytes(answer_number(volume, "live_bytes") + in_chunks, live, sizeof live);
     if (known && c->size_bytes)
         table_cell(table, "%s of %s", live, print_bytes(c->size_bytes, most, sizeof most));
     else

@@ -112,6 +112,32 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
            "lost.\n",
            chosen, last, len ? sentence : "other replicas");
     print_witnessed(seen);
+    if (json_get_true(seen, "chunks"))
+        printf("Files that were overwritten or deleted since then may be unreadable, because their "
+               "chunks are gone.\n");
+}
+
+static int release(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *name = arguments->words[1];
+    char question[256];
+    if (option_given(arguments, "--node")) {
+        complain("--release follows a rescue, and chooses no replica: leave --node out");
+        return EXIT_USAGE;
+    }
+    snprintf(
+        question, sizeof question,
+        "Delete the chunks that the rescued '%.64s' does not use? They hold the data that only "
+        "the lost replicas knew of.",
+        name);
+    if (!volume_confirmed(arguments, "releasing", question))
+        return EXIT_FAILED;
+    json_t *answer = cell_ask(home, cell_request("volume-release", "volume", name), RESCUE_MS);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    json_decref(answer);
+    printf("'%s' deletes the chunks that it does not use, and frees space again\n", name);
+    return EXIT_DONE;
 }
 
 int volume_rescue(const struct arguments *arguments, const struct cell_home *home)
@@ -119,6 +145,8 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
     const char *name = arguments->words[1], *node = option_value(arguments, "--node");
     bool json = option_given(arguments, "--json");
     char question[512], chosen[96] = "";
+    if (option_given(arguments, "--release"))
+        return release(arguments, home);
     json_t *request = cell_request("volume-rescue", "volume", name);
     if (node)
         json_object_set_new(request, "node", json_string(node));
@@ -145,9 +173,14 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
     json_t *answer = cell_ask(home, request, RESCUE_MS);
     if (json || !answer_ok(answer))
         return print_answer(answer);
+    bool chunks = json_get_true(answer, "chunks");
     json_decref(answer);
     say_hint(
         "'%s' goes on with the replica on %s; the others follow: pactfs volume show %s --watch\n",
         name, chosen, name);
+    if (chunks)
+        say_hint("It deletes no chunk, and so frees no space, until: pactfs volume rescue %s "
+                 "--release\n",
+                 name);
     return EXIT_DONE;
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/chunk_state.h"
 #include "admin/hint.h"
 #include "admin/volume_state.h"
 #include "core/contract/duration.h"
@@ -237,6 +238,31 @@ static void judge_disk(struct judge *judge, const json_t *node)
     step(json, true, "After deleting files, for each volume:", "pactfs clean VOLUME");
 }
 
+static void judge_chunk_disks(struct judge *judge, const json_t *node)
+{
+    const json_t *disks = json_object_get(node, "disks"), *disk;
+    size_t i;
+    json_array_foreach(disks, i, disk)
+    {
+        const char *state = answer_text(disk, "state"), *path = answer_text(disk, "path");
+        struct text command = {0};
+        if (strcmp(state, "ok") == 0 || json_get_true(disk, "home"))
+            continue;
+        json_t *json =
+            matter(judge, LEVEL_LESS, "A disk of %s is %s", answer_text(node, "name"), state);
+        bool drains = strcmp(state, "draining") == 0;
+        say(json, 0,
+            drains ? "The chunks on %s move to other disks." : "%s is not mounted, fails or hangs.",
+            path);
+        text_add(&command, "pactfs disk %s %s", drains ? "add" : "remove", shell_word(path));
+        step(json, false,
+             drains ? "On that node, to keep the disk:"
+                    : "On that node, if the disk is permanently lost:",
+             text_string(&command));
+        text_free(&command);
+    }
+}
+
 static void judge_certificate(struct judge *judge, const json_t *node)
 {
     uint64_t until = answer_number(json_object_get(node, "certificate"), "not_after");
@@ -275,6 +301,7 @@ static void judge_node(struct judge *judge, const json_t *node)
     judge_repairs(judge, node);
     judge_speed(judge, node);
     judge_disk(judge, node);
+    judge_chunk_disks(judge, node);
     judge_certificate(judge, node);
 }
 
@@ -493,6 +520,28 @@ static void judge_moves(struct judge *judge)
     }
 }
 
+static void judge_chunks(struct judge *judge, const json_t *volume)
+{
+    const json_t *chunks = json_object_get(volume, "chunks");
+    const char *name = answer_text(volume, "name");
+    unsigned long long unreadable = answer_number(chunks, "unreadable");
+    struct text outlook = {0};
+    if (json_get_true(volume, "chunks_held"))
+        step_on(matter(judge, LEVEL_LESS, "%s was rescued, and frees no space", name),
+                "When its files are as they should be:", "volume rescue --release", name);
+    if (!chunks_lack(volume))
+        return;
+    json_t *json = matter(
+        judge, unreadable ? LEVEL_WAITS : LEVEL_LESS,
+        unreadable ? "Parts of files in %s cannot be read" : "Chunks of %s need new copies", name);
+    chunks_outlook(volume, &outlook);
+    say(json, 0, "Copies: %llu missing, %llu to be moved; %s.", answer_number(chunks, "missing"),
+        answer_number(chunks, "misplaced"), text_string(&outlook));
+    text_free(&outlook);
+    if (unreadable)
+        step_on(json, "To find the files:", "volume show", name);
+}
+
 /* Moves between cells, of the volumes in this list of the overview. */
 static void judge_migrations(struct judge *judge, const char *list)
 {
@@ -536,6 +585,10 @@ json_t *matters_of(const json_t *overview)
     judge_space(&judge);
     judge_troubles(&judge);
     judge_moves(&judge);
+    json_array_foreach(json_object_get(overview, "volumes"), i, one)
+    {
+        judge_chunks(&judge, one);
+    }
     judge_migrations(&judge, "volumes");
     judge_migrations(&judge, "elsewhere");
     judge_missing(&judge);

@@ -29,7 +29,8 @@ static bool is_repaired(const json_t *volume)
 static enum level volume_level(const json_t *volume)
 {
     if (!json_get_true(volume, "serves") || !json_get_true(volume, "writes") ||
-        json_get_true(volume, "full") || json_get_true(volume, "failed"))
+        json_get_true(volume, "full") || json_get_true(volume, "failed") ||
+        answer_number(json_object_get(volume, "chunks"), "unreadable"))
         return LEVEL_WAITS;
     return volume_whole(volume) && !is_repaired(volume) && !answer_number(volume, "problems") &&
                    !json_object_get(volume, "troubles")

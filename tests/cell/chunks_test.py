@@ -42,13 +42,17 @@ def digest(pieces):
     return summed.hexdigest()
 
 
-class Chunks(Mounting):
+class OnDisks(Mounting):
+    def disk(self, name, megabytes):
+        path = os.path.join(self.top, name)
+        os.mkdir(path)
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={megabytes}m,mode=700', 'none', path], check=True)
+        self.addCleanup(subprocess.run, ['umount', '-l', path], check=False)
+        return path
+
     def cell_on_disks(self, count, megabytes):
         for name in 'abcdefgh'[:count]:
-            home = os.path.join(self.top, name)
-            os.mkdir(home)
-            subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={megabytes}m,mode=700', 'none', home], check=True)
-            self.addCleanup(subprocess.run, ['umount', '-l', home], check=False)
+            self.disk(name, megabytes)
         self.cell_of(count)
 
     def copies(self, *nodes):
@@ -62,6 +66,8 @@ class Chunks(Mounting):
         with open(path, 'rb', buffering=0) as file:
             self.assertEqual(digest(iter(lambda: file.read(MIB), b'')), digest(map(piece, range(count))))
 
+
+class Chunks(OnDisks):
     def backup(self, *words):
         done = subprocess.run([PACTFS, 'backup', *words], capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -69,11 +75,8 @@ class Chunks(Mounting):
     def refusals(self, node):
         says = ['data = chunks']
         self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT)
-        self.bad(node, 'volume-set', says, volume='v', contract='preset = strong\nreplicas = 4\ndata = chunks\n')
-        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\n', on=[1, 2, 3])
+        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\n', on=[1, 2])
         self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\napart = yes\n')
-        self.bad(node, 'volume-rescue', says, volume='v')
-        self.bad(node, 'leave', says, node=4)
 
     def test_a_living_volume(self):
         self.cell_on_disks(4, 512)

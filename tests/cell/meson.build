@@ -37,5 +37,7 @@ test('cell_kernel_mutants', python, suite: 'cell', args: files('kernel_mutants_t
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': kernel_mutants.full_path(), 'RACE': race_exe.full_path(), 'RACE_NAMES': race_names_exe.full_path()})
 test('cell_chunks', python, suite: 'cell', args: files('chunks_test.py'), depends: [cell_tool, pactfs], timeout: 600,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
+test('cell_chunk_repair', python, suite: 'cell', args: files('chunk_repair_test.py'), depends: [cell_tool, pactfs], timeout: 600,
+  env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_near_cache', python, suite: 'cell', args: files('near_cache_test.py'), depends: [cell_tool, pactfs], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})

@@ -62,6 +62,7 @@ static const struct option for_volume[] = {{"--contract", "strong"},
                                            {"--to", "CODE"},
                                            {"--force", NULL},
                                            {"--cancel", NULL},
+                                           {"--release", NULL},
                                            {"--yes", NULL},
                                            {"--watch", NULL},
                                            HOME_OPTION,
@@ -173,11 +174,24 @@ const struct command cell_commands[] = {
      "  pactfs ring show",
      for_cell, 0, 2, command_ring},
     {"leave", "leave [NODE] [--home HOME] [--json]", "remove a node from the cell",
-     "Moves its replicas to other nodes first, then revokes its certificate. NODE defaults to\n"
-     "this machine.\n" CELL_HOME "\n"
+     "Moves its replicas and chunks to other nodes first, then revokes its certificate. NODE\n"
+     "defaults to this machine.\n" CELL_HOME "\n"
      "\n"
      "  pactfs leave gamma",
      for_cell, 0, 1, command_leave},
+    {"disk",
+     "disk [list] [--home HOME] [--json]\n"
+     "       disk add DIR\n"
+     "       disk remove DIR",
+     "list, add and remove the disks that hold chunks",
+     "list: the disks of all nodes. add: this node also stores chunks (data = chunks) in DIR, a\n"
+     "directory on a file system of its own. remove: moves the chunks elsewhere first, also those\n"
+     "of a disk that has failed. That goes on if the command is interrupted; add stops "
+     "it.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs disk add /mnt/disk2\n"
+     "  pactfs disk list",
+     for_cell, 0, 2, command_disk},
     {"volume",
      "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...\n"
      "       volume list [--where SELECTOR] [--ldif [--map DN]]\n"
@@ -189,7 +203,8 @@ const struct command cell_commands[] = {
      "       volume move NAME NODE [--from NODE] [--yes]\n"
      "       volume move NAME --to CODE|- [--force] [--yes]\n"
      "       volume move NAME --cancel\n"
-     "       volume rescue NAME [--node NODE] [--yes]",
+     "       volume rescue NAME [--node NODE] [--yes]\n"
+     "       volume rescue NAME --release [--yes]",
      "create, list, show, change and delete volumes of the cell",
      "create: the contract is a preset (strong by default) or a file of KEY = VALUE lines\n"
      "(pactfs(5)); KEY=VALUE words override single keys. --on: places the replicas on these\n"

@@ -34,6 +34,17 @@ void census_now(struct chunk_keeper *k)
     c->next_ns = c->idle = 0;
 }
 
+void census_resize(struct chunk_keeper *k, uint64_t chunk, int64_t bytes)
+{
+    struct chunk_census *c = &k->repair.census;
+    if (c->scan.runs && chunk < c->scan.from)
+        c->counting.bytes += (uint64_t)bytes;
+    if (!c->upto.time) /* none has ended in this reign */
+        return;
+    c->counted.bytes += (uint64_t)bytes;
+    store_set_chunk_bytes(k->options.store, c->counted.bytes);
+}
+
 static bool is_uneven(const struct chunk_keeper *k)
 {
     uint64_t least = UINT64_MAX, most = 0;
@@ -163,6 +174,7 @@ static void finish(struct chunk_keeper *k)
     bool found = hand_over_queues(k);
     tell(k, &c->counted, &c->counting);
     c->counted = c->counting;
+    store_set_chunk_bytes(k->options.store, c->counted.bytes);
     c->current = !c->urgent;
     c->upto = store_last_stamp(k->options.store);
     for (uint32_t i = 0; i < k->client.peer_count; i++)

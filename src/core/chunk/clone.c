@@ -145,7 +145,8 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
         piece_done(clone);
     } else if (answer && answer->source_failed) {
         source_failed(clone, err);
-    } else if (err == ERR_TIMEOUT && ++clone->tries < PULL_TRIES) {
+    } else if (err == ERR_TIMEOUT && ++clone->tries < PULL_TRIES &&
+               keeper_callee(clone->keeper, call)->reach == DISK_UP) {
         ask(clone);
     } else {
         if (!clone->verifies)

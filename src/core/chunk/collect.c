@@ -89,6 +89,10 @@ static void collect_dead(struct chunk_keeper *k)
     struct marks marks;
     uint32_t before = c->count, dead = 0, objects = 0;
     struct chunk_record *in_s3 = arena_alloc(writes.arena, STEP * sizeof *in_s3);
+    struct {
+        uint64_t chunk;
+        uint32_t length;
+    } removed[STEP];
     next_marks(k, &c->tombstones, CHUNK_TOMBSTONE_INO, &marks);
     for (const struct mark_found *mark = marks.list; mark < marks.list + marks.count; mark++) {
         struct chunk_record record;
@@ -101,7 +105,8 @@ static void collect_dead(struct chunk_keeper *k)
             collect_doom(k, &record.copies[i], record.id);
         if (record.encoding == CHUNK_IN_S3)
             in_s3[objects++] = record;
-        dead++;
+        removed[dead].chunk = record.id;
+        removed[dead++].length = record.length;
     }
     if (!dead || k->options.owner->commit(k->options.ctx, &writes.set) != OK) {
         c->count = before;
@@ -110,6 +115,8 @@ static void collect_dead(struct chunk_keeper *k)
     k->status.collected += dead;
     for (uint32_t i = 0; i < objects; i++)
         cold_doom(k->cold, &in_s3[i]);
+    for (uint32_t i = 0; i < dead; i++)
+        census_resize(k, removed[i].chunk, -(int64_t)removed[i].length);
     for (uint32_t i = before; i < c->count; i++) /* K6 */
         c->doomed[i].after = store_last_stamp(k->options.store);
 }

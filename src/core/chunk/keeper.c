@@ -200,6 +200,7 @@ void chunk_keeper_left(struct chunk_keeper *k, struct env_space *space)
     /* Every byte passes through the log, and stays there if no chunk can be placed. */
     if (space->available && chunks.available > space->available)
         space->available = chunks.available;
+    store_cap_space(k->options.store, space);
 }
 
 void chunk_keeper_status(const struct chunk_keeper *k, struct chunk_status *out)

@@ -153,9 +153,11 @@ static enum err commit_extents(struct job *job)
         err = chunk_writes_release(&writes, k->options.store, job->source, closed.live);
     if (err == OK)
         err = k->options.owner->commit(k->options.ctx, &writes.set);
-    if (err == OK)
-        ++*(job->source ? &k->status.compacted : &k->status.migrated);
-    return err;
+    if (err != OK)
+        return err;
+    ++*(job->source ? &k->status.compacted : &k->status.migrated);
+    census_resize(k, closed.id, closed.length);
+    return OK;
 }
 
 static void try_commit(struct job *job)

@@ -46,28 +46,37 @@ static enum verdict plan_copy(struct chunk_keeper *k, struct chunk_wish wish, st
     return peer ? aim(plan, peer, true) : NOTHING;
 }
 
-/* From the fullest disk to the emptiest, unless that would merely exchange their places. A disk
- * sheds one copy at a time, because its size tells of a move only after the deletion. */
-static enum verdict plan_balance(struct chunk_keeper *k, struct chunk_wish wish, struct clone *plan)
+/* The emptiest disk that may take this copy; NULL if the move would gain little. */
+static const struct chunk_peer *better_disk(struct chunk_keeper *k, struct chunk_wish wish,
+                                            uint32_t copy)
 {
-    const struct chunk_record *record = wish.record;
-    const struct chunk_peer *from = keeper_disk(k, record->copies);
-    plan->replaces = record->copies[0];
-    for (uint32_t i = 1; i < record->copy_count; i++) {
-        const struct chunk_peer *peer = keeper_disk(k, &record->copies[i]);
-        if (disk_fullness(peer, 0) > disk_fullness(from, 0)) {
-            from = peer;
-            plan->replaces = record->copies[i];
-        }
-    }
-    wish.apart &= ~health_bit(record, &plan->replaces);
+    const struct chunk_peer *from = keeper_disk(k, &wish.record->copies[copy]);
+    wish.apart &= ~(1u << copy);
     wish.emptiest = true;
     wish.pulls_most = UINT32_MAX;
     const struct chunk_peer *to = placement_find(k, &wish);
-    int64_t most =
-        (int64_t)wish.bytes / 4 * 3; /* a smaller difference would only change its sign */
-    if (!to || disk_fullness(from, 0) <= disk_fullness(to, 0) + BALANCE_TO ||
-        disk_fullness(from, -most) <= disk_fullness(to, most))
+    int64_t most = (int64_t)wish.bytes / 4 * 3; /* a smaller difference only changes its sign */
+    bool gains = to && disk_fullness(from, 0) > disk_fullness(to, 0) + BALANCE_TO &&
+                 disk_fullness(from, -most) > disk_fullness(to, most);
+    return gains ? to : NULL;
+}
+
+/* From the fullest disk that has a better one. A disk sheds one copy at a time, because its size
+ * tells of a move only after the deletion. */
+static enum verdict plan_balance(struct chunk_keeper *k, struct chunk_wish wish, struct clone *plan)
+{
+    const struct chunk_peer *from = NULL, *to = NULL;
+    for (uint32_t i = 0; i < wish.record->copy_count; i++) {
+        const struct chunk_peer *peer = keeper_disk(k, &wish.record->copies[i]);
+        bool fuller = !from || disk_fullness(peer, 0) > disk_fullness(from, 0);
+        const struct chunk_peer *better = fuller ? better_disk(k, wish, i) : NULL;
+        if (better) {
+            from = peer;
+            to = better;
+            plan->replaces = wish.record->copies[i];
+        }
+    }
+    if (!to)
         return NOTHING;
     plan->rank = RANK_BALANCE;
     return aim(plan, to, to->pulls >= PULLS_MOST || from->sheds || collect_frees(k, from));

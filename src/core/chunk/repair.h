@@ -171,6 +171,8 @@ bool record_scan_step(struct chunk_keeper *k, struct record_scan *scan,
 void census_again(struct chunk_keeper *k, bool urgent);
 /* The next one begins without a pause. */
 void census_now(struct chunk_keeper *k);
+/* A commit has closed this chunk (bytes > 0), or removed it. Keeps the sum exact, for `size`. */
+void census_resize(struct chunk_keeper *k, uint64_t chunk, int64_t bytes);
 /* One step, if one is due. True: the next should follow soon. */
 bool census_advance(struct chunk_keeper *k, bool ticks);
 void census_end(struct chunk_keeper *k);

@@ -22,8 +22,6 @@ static const char *obstacle(const struct contract *c)
                "write";
     if (c->versions_last)
         return "garbage collection keeps versions by their age, not by the number of close*N";
-    if (c->size_bytes)
-        return "'size' counts only the log, so it would not limit the volume";
     return NULL;
 }
 
@@ -44,9 +42,6 @@ const char *chunks_change_obstacle(const struct contract *before, const struct c
     if (after->data != DATA_CHUNKS)
         return "'data = chunks' cannot be taken back while the volume lives: its files may not fit "
                "the log; make a volume with data = log and copy the files";
-    if (before->replicas != after->replicas)
-        return "'replicas' cannot be changed with data = chunks: the chunks would keep their "
-               "number of copies; make a new volume and copy the files";
     return NULL;
 }
 
@@ -57,7 +52,7 @@ void chunks_explain(struct speaker *s, const struct contract *c)
     say(s,
         "The data of files above 128 KiB migrates from the replicas' logs into chunks, each with "
         "%u copies on any nodes of the cell (data = chunks, experimental). A read fails when no "
-        "copy of its chunk answers, even if the volume has a primary. Lost copies are not "
-        "replaced: data is lost when %u nodes have lost their disks, however long apart.",
+        "copy of its chunk answers, even if the volume has a primary. Lost and damaged "
+        "copies are replaced from the others; data is lost when all %u are lost before that.",
         c->replicas, c->replicas);
 }

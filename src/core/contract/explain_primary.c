@@ -451,5 +451,5 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
             "replicas).",
             contract->replicas, contract->replicas - 1);
     if (contract->data == DATA_CHUNKS)
-        say(s, "Large files are in chunks (experimental), whose lost copies are not replaced.");
+        say(s, "Large files are in chunks (experimental), spread over the nodes.");
 }

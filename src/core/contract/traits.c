@@ -124,10 +124,6 @@ static const char *ruled_out(const struct contract *c, enum feature feature, con
         *setting = "server = stateless";
         return "its replicas keep no state about their clients";
     }
-    if (c->data == DATA_CHUNKS && feature == FEATURE_RESCUE) {
-        *setting = "data = chunks";
-        return "an outdated replica would name deleted chunks, and delete the newer ones";
-    }
     if (feature == FEATURE_CONFLICTS && !c->apart && !contract_is_lazy(c))
         return ORDERED;
     return NULL;

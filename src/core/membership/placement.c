@@ -116,13 +116,48 @@ uint32_t placement_missing(const struct placement_node *nodes, uint32_t count, u
     return stay < wanted ? wanted - stay : 0;
 }
 
+/* P9: does its rack have another replica, which stays and is not lost? */
+static bool shares_rack(const struct placement *p, const struct placement_node *node)
+{
+    for (uint32_t i = 0; node->rack && i < p->count; i++) {
+        const struct placement_node *other = node_of(p, p->replicas[i]);
+        if (other && other != node && other->rack == node->rack && !other->leaving &&
+            !(p->lost >> i & 1))
+            return true;
+    }
+    return false;
+}
+
+/* Should the replica at `at` give way to one in another rack? */
+static bool is_crowded(const struct placement *p, uint32_t at)
+{
+    const struct placement_node *node = node_of(p, p->replicas[at]);
+    return node && !node->leaving && !node->named && shares_rack(p, node);
+}
+
+static bool any_crowded(const struct placement *p)
+{
+    for (uint32_t i = 0; i < p->count; i++)
+        if (is_crowded(p, i))
+            return true;
+    return false;
+}
+
+static bool better_spare(const struct placement *p, const struct placement_node *a,
+                         const struct placement_node *b)
+{
+    if (b && a->named == b->named && shares_rack(p, a) != shares_rack(p, b))
+        return shares_rack(p, b);
+    return better(a, b);
+}
+
 uint32_t placement_spare(const struct placement *p)
 {
     const struct placement_node *best = NULL;
     for (uint32_t i = 0; i < p->node_count; i++) {
         const struct placement_node *node = &p->nodes[i];
         if (node->alive && !node->leaving && node->available >= p->room &&
-            !has_replica(p, node->number) && better(node, best))
+            !has_replica(p, node->number) && better_spare(p, node, best))
             best = node;
     }
     return best ? best->number : 0;
@@ -171,8 +206,11 @@ static bool exchange_lost(struct placement *p)
 static bool add_missing(struct placement *p)
 {
     uint32_t spare = placement_spare(p);
-    if (!spare || p->count == GROUP_MAX ||
-        (staying(p, false) >= p->wanted && !node_of(p, spare)->named))
+    if (!spare || p->count == GROUP_MAX)
+        return false;
+    bool spreads =
+        staying(p, false) == p->wanted && any_crowded(p) && !shares_rack(p, node_of(p, spare));
+    if (staying(p, false) >= p->wanted && !node_of(p, spare)->named && !spreads)
         return false;
     p->replicas[p->count++] = spare;
     return true;
@@ -184,6 +222,8 @@ static bool spared(const struct placement *p, uint32_t at)
     bool stay = stays(p, p->replicas[at]), member = view_has(&p->view, p->replicas[at]);
     if (stay && (staying(p, false) <= p->wanted || node_of(p, p->replicas[at])->named))
         return false; /* P6 */
+    if (stay && !is_crowded(p, at) && any_crowded(p))
+        return false; /* P9 */
     return staying(p, true) >= p->wanted + (stay && member ? 1 : 0);
 }
 

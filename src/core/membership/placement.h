@@ -17,6 +17,7 @@
  *   P7  The primary's part does not go to a witness.
  *   P8  Placement by labels keeps replicas on nodes that do not match, for as long as too few
  *       nodes do: a change of labels moves replicas, and never lowers their number.
+ *   P9  Replicas go to different racks where spares allow it; of two in one rack, one moves.
  */
 #ifndef PACTFS_CORE_GROUP_PLACEMENT_H
 #define PACTFS_CORE_GROUP_PLACEMENT_H
@@ -30,6 +31,7 @@ struct placement_node {
     uint32_t replicas;  /* that it has, of all volumes */
     bool named;         /* by the volume's contract */
     bool witness;       /* its replica of the volume has no data */
+    uint64_t rack;      /* 0: it is its own failure domain */
 };
 
 enum placement_step { PLACEMENT_STAY, PLACEMENT_CHANGE, PLACEMENT_HAND_OVER };
@@ -64,8 +66,8 @@ void placement_select(const struct placement *placement, const bool *matches,
 /* How many of `wanted` copies have no node that could ever hold them. `nodes` are the volume's. */
 uint32_t placement_missing(const struct placement_node *nodes, uint32_t count, uint32_t wanted);
 
-/* The spare with the fewest replicas, of those the one with most space, of those the least number;
- * 0: there is none. */
+/* A spare in a rack without a replica; of those the one with the fewest replicas, with most space,
+ * with the least number. 0: there is none. */
 uint32_t placement_spare(const struct placement *placement);
 
 /* Fills `replicas` with up to `wanted` nodes for a new volume, those that are named first. */

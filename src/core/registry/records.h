@@ -65,6 +65,7 @@ struct record_volume {
     /* A node of release 0.2 that rewrites the record leaves this out; placement then drops the
      * surplus replica. */
     struct replica_move move;
+    bool chunks_held; /* it was rescued, and deletes no copy of a chunk */
 };
 
 struct record_invite {

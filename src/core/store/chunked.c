@@ -19,6 +19,11 @@ struct chunk_reader *store_chunk_reader(const struct store *store)
     return store->chunked.reader;
 }
 
+void store_set_chunk_bytes(struct store *store, uint64_t bytes)
+{
+    store->chunked.bytes = bytes;
+}
+
 void chunked_noted(struct store *store)
 {
     if (store->chunked.used)

@@ -30,6 +30,7 @@ struct chunk_reader; /* core/chunk/reader.h */
 
 struct chunked {
     bool used;
+    uint64_t bytes;
     struct chunk_reader *reader;
 };
 
@@ -38,6 +39,11 @@ bool store_has_chunks(const struct store *store);
 /* Who reads its chunks; NULL, as in the beginning: nobody can. The store only keeps the pointer. */
 void store_set_chunk_reader(struct store *store, struct chunk_reader *reader);
 struct chunk_reader *store_chunk_reader(const struct store *store);
+
+/* The size of the volume's chunks, which counts against store_set_most; 0 in the beginning. */
+void store_set_chunk_bytes(struct store *store, uint64_t bytes);
+/* Caps *out by the most that the volume may have. */
+void store_cap_space(const struct store *store, struct env_space *out);
 
 /* For the store itself: it has been opened / an object of a chunk has been applied. */
 void chunked_load(struct store *store);

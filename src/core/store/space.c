@@ -59,7 +59,7 @@ uint64_t store_live_bytes(const struct store *store)
 
 static uint64_t left_of_most(const struct store *store)
 {
-    uint64_t live = store->segments.live;
+    uint64_t live = store->segments.live + store->chunked.bytes;
     return live < store->most ? store->most - live : 0;
 }
 
@@ -96,6 +96,11 @@ void store_left(struct store *store, struct env_space *out)
     uint64_t missing = spares < held ? (held - spares) * segment : 0; /* taken first */
     more += store->space.available + cleaner_returned(store);
     *out = (struct env_space){store->space.total, more > missing ? more - missing : 0};
+    store_cap_space(store, out);
+}
+
+void store_cap_space(const struct store *store, struct env_space *out)
+{
     if (store->most && out->total > store->most)
         out->total = store->most;
     if (store->most && out->available > left_of_most(store))

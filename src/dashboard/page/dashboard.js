@@ -218,12 +218,15 @@ function makeNode() {
 }
 
 function showNode(element, node) {
-  const used = node.disk_total ? 1 - node.disk_available / node.disk_total : 0, load = node.load;
+  const disks = node.disks && node.disks.length > 1 ? node.disks : [{total: node.disk_total, available: node.disk_available}];
+  const size = disks.reduce((sum, disk) => sum + disk.total, 0), free = disks.reduce((sum, disk) => sum + disk.available, 0);
+  const used = size ? 1 - free / size : 0, load = node.load;
   judge(element, node.level);
   write(element.querySelector('h3'), node.name);
   write(element.querySelector('.state'), node.leaving ? 'is leaving the cell' : node.answers ? `runs for ${lasting(node.up_seconds * 1000)}`
     : `does not answer${node.gone_ms ? ` since ${clock(node.gone_ms)}` : ''}`);
-  write(element.querySelector('.disk'), node.disk_total ? `${bytes(node.disk_available)} of ${bytes(node.disk_total)} free` : 'Its disk is not known');
+  write(element.querySelector('.disk'), size ? `${bytes(free)} of ${bytes(size)} free${disks.length > 1 ? ` on ${disks.length} disks` : ''}`
+    : 'Its disk is not known');
   element.querySelector('.bar i').style.width = `${Math.round(used * 100)}%`;
   const facts = [`${node.replicas} ${node.replicas === 1 ? 'replica' : 'replicas'}`];
   if (node.registry) facts.push('keeps the registry');

@@ -20,6 +20,7 @@
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/disks.h"
 #include "node/cell/groups.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
@@ -227,6 +228,8 @@ static enum err start(struct cell *cell, struct store_error *error)
         err = renewal_begin(cell, error);
     if (err == OK)
         err = open_transport(cell, error);
+    if (err == OK)
+        err = disks_open(cell, error);
     if (err == OK)
         err = registry_open(cell, error);
     if (err == OK)

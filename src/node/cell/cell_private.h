@@ -88,7 +88,11 @@ struct cell_volume {
     struct cell_away away[GROUP_MAX];
     uint32_t away_count;
     uint32_t told_primary; /* overview.c: who was the primary when that looked last; 0: not known */
-    struct host *host;     /* this node's replica, or NULL */
+    struct { /* chunks/hold.c: the record had this revision after a view with this lapse */
+        uint64_t lapse, revision;
+        bool reads;
+    } hold;
+    struct host *host; /* this node's replica, or NULL */
 };
 
 struct cell_refused {
@@ -124,7 +128,9 @@ struct cell {
     struct ldap_sync *ldap;           /* labels/ldap.h */
     struct cell_ring *ring;           /* ring/ring.h */
     struct cell_migration *migration; /* migration/migration.h */
-    struct chunk_server *chunks;      /* volumes/chunks.h; NULL: never used */
+    struct chunk_server *chunks;      /* volumes/chunks.h */
+    struct cell_disks *disks;         /* chunks/disks.h */
+    struct drain *drains;             /* chunks/drain.h */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

@@ -14,6 +14,8 @@
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/disks.h"
+#include "node/cell/chunks/report.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
@@ -285,11 +287,13 @@ static void add_volume(struct cell *cell, struct figures *figures, const struct 
     add_waits(figures, labels, &volume->host->activity, &view.status);
     if (view.status.leads)
         add_group(cell, figures, labels, &view);
+    chunks_figures(volume, figures, labels);
 }
 
 void cell_figures(struct cell *cell, struct figures *figures)
 {
     add_node(cell, figures);
+    disks_figures(cell, figures);
     add_registry(cell, figures);
     for (const struct cell_volume *volume = cell->volumes; volume; volume = volume->next)
         if (volume->host && volume->text && !volume->record.deleted)

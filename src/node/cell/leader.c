@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "core/membership/away.h"
+#include "node/cell/chunks/drain.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
-#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -90,7 +90,8 @@ static void say_farewell(struct cell *cell)
     for (uint32_t i = 0; i < cell->node_count && !cell->farewell; i++) {
         const struct cell_node *node = &cell->nodes[i];
         if (!node->record.leaving || !node->revision || !cell->volumes_known ||
-            replicas_of(cell, node->record.number) != 0)
+            replicas_of(cell, node->record.number) != 0 ||
+            !drain_look(cell, node->record.number, DRAIN_NODE).empty)
             continue;
         struct farewell *farewell = edit_new(sizeof *farewell, cell, farewell_make, farewell_done);
         farewell->node = cell->farewell = node->record.number;
@@ -200,16 +201,19 @@ static void watch_leaving(struct env_timer *timer)
     struct leave *leave = OWNER(timer, struct leave, timer);
     struct cell *cell = leave->ask->cell;
     uint32_t left = replicas_of(cell, leave->node);
+    struct drained drained = drain_look(cell, leave->node, DRAIN_NODE);
     if (!cell_node(cell, leave->node)) {
         answer_leave(leave, json_pack("{s:b, s:b}", "ok", 1, "left", 1));
     } else if (cell_now(cell) >= leave->until_ns) {
-        answer_leave(leave,
-                     json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 0, "replicas", (int)left));
+        answer_leave(leave, json_pack("{s:b, s:b, s:i, s:o}", "ok", 1, "left", 0, "replicas",
+                                      (int)left, "progress", drain_progress(&drained)));
     } else {
         if (left != leave->told)
             ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
                                                "replicas are moved elsewhere", "left", (int)left));
         leave->told = left;
+        if (drained.bytes_most || drained.waits_for[0])
+            ask_progress(leave->ask, json_pack("{s:o}", "progress", drain_progress(&drained)));
         if (left == 0 && cell->farewell_trouble[0] && !leave->told_trouble) {
             leave->told_trouble = true;
             ask_progress(leave->ask,
@@ -289,6 +293,11 @@ static void begin_leave(struct ask *ask)
                  held->contract.replicas - 1);
         return;
     }
+    struct store_error why;
+    if (drain_possible(cell, node->record.number, &why) != OK) {
+        ask_fail(ask, ERR_NO_VIEW, "%s", why.text);
+        return;
+    }
     struct leave *leave = edit_new(sizeof *leave, cell, leave_make, leave_begun);
     leave->ask = ask;
     leave->node = node->record.number;
@@ -298,6 +307,6 @@ static void begin_leave(struct ask *ask)
 void request_leave(struct ask *ask)
 {
     const struct cell_node *node = ask_node(ask, "node");
-    if (node && !cell_chunks_refuse_leave(ask, node->record.number))
+    if (node)
         survey_before_leave(ask, node->record.number, begin_leave);
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cell/chunks/disks.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
@@ -36,14 +37,15 @@ uint32_t nodes_for_placement(const struct cell *cell, const struct contract *con
 {
     for (uint32_t i = 0; i < cell->node_count; i++) {
         const struct cell_node *node = &cell->nodes[i];
-        nodes[i] = (struct placement_node){.number = node->record.number,
-                                           .alive = node_alive(cell, node->record.number) &&
-                                                    places_speaks(contract, &node->record),
-                                           .leaving = node->record.leaving,
-                                           .available = node->total ? node->available
-                                                                    : node->record.disk_available,
-                                           .replicas = replicas_of(cell, node->record.number),
-                                           .named = contract_mentions(contract, node->record.name)};
+        nodes[i] = (struct placement_node){
+            .number = node->record.number,
+            .alive =
+                node_alive(cell, node->record.number) && places_speaks(contract, &node->record),
+            .leaving = node->record.leaving,
+            .available = node->total ? node->available : node->record.disk_available,
+            .replicas = replicas_of(cell, node->record.number),
+            .named = contract_mentions(contract, node->record.name),
+            .rack = places_rack(cell, contract, node->record.number)};
     }
     return cell->node_count;
 }
@@ -115,6 +117,7 @@ static void tick(struct env_timer *timer)
     assignment_tick(cell);
     migration_tick(cell);
     hosts_tidy(cell);
+    disks_tick(cell);
     overview_tick(cell->overview);
     if (leads_cell(cell)) {
         leader_tick(cell);

@@ -3,6 +3,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'corrupt.c', 'partition.c', 'top.c', 'gate.c', 'groups.c', 'machines/authority_key.c', 'volumes/host_files.c', 'volumes/hosts.c', 'inbox.c', 'machines/invite.c', 'machines/join.c', 'registry/manager.c', 'registry/members.c', 'registry/member_repair.c', 'registry/last_member.c', 'registry/lost.c', 'machines/nodes.c',
   'volumes/assignment.c', 'ports.c', 'machines/readdress.c', 'machines/renewal.c', 'report.c', 'requests.c', 'volumes/relocate.c', 'volumes/replace.c', 'volumes/rescue.c', 'volumes/survey.c', 'volumes/scrub.c', 'machines/discovery.c', 'machines/setup.c', 'leader.c', 'maintenance.c', 'overview/events.c', 'overview/gather.c', 'overview/hour.c', 'overview/overview.c', 'machines/users.c',
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
+  'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
   c_args: '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   include_directories: root_inc, dependencies: [core_dep, env_uv_dep, control_dep, tls_dep, dns_dep, registry_dep, etcd_dep, node_dep, jansson, libuv, libidn2, openssl])

@@ -15,6 +15,8 @@
 #include "io/json_name.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/disks.h"
+#include "node/cell/chunks/report.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/lost.h"
@@ -213,6 +215,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
     trusted_add(line, &volume->record);
     add_size(line, cell, view);
     add_full(line, cell, &view->status);
+    chunks_report(cell, volume, line);
     return line;
 }
 
@@ -664,6 +667,7 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "load", overview_load(cell->overview));
+    json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     ldap_sync_report(cell->ldap, json);
     ask_finish(ask, json);

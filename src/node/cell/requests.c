@@ -35,6 +35,7 @@
  *     volume-relocate {volume, to, from? | cancel}      a replica moves: see volumes/relocate.h
  *     label {volume | node, changes}                    "KEY=VALUE" sets, "KEY-" removes
  *     volume-rescue {volume, node?, view?}              without the view's number: only looks
+ *     volume-release {volume}                           after a rescue: see chunks/hold.h
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
  *     ring-invite, ring-join {code}, ring-leave
  *     migration-offer, -poll, -begin, -cancel {volume}  a volume to another cell: migration/
@@ -45,6 +46,8 @@
  *     guests-here                                       the guests that are connected to it
  *     volume-state, hand-over {volume, to}, scrub-here {volume}, scrub-state {volume},
  *     clean-here {volume, begin}
+ *     chunks-on {volume, node, disk}, chunks-scrub {volume, id?}
+ *     disk-add {path}, disk-remove {path, again?}       see chunks/disks.h
  *     replica-key {volume?}                             by which replicas are known that may lie
  *     agree-here {volume, run, step, ...}, agree-say {volume, run, said}
  *     find {address}                                    where the cell is, from the node there
@@ -64,6 +67,10 @@
 #include "core/contract/nearest.h"
 #include "io/json.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/disks.h"
+#include "node/cell/chunks/drain.h"
+#include "node/cell/chunks/hold.h"
+#include "node/cell/chunks/scrub.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
@@ -176,6 +183,7 @@ static const struct row rows[] = {
     {"volume-move", GATE_ADMINISTRATOR, true, request_volume_move},
     {"volume-relocate", GATE_ADMINISTRATOR, true, request_volume_relocate},
     {"volume-rescue", GATE_ADMINISTRATOR, true, request_volume_rescue},
+    {"volume-release", GATE_ADMINISTRATOR, true, request_volume_release},
     {"volume-replace", GATE_ADMINISTRATOR, true, request_volume_replace},
     {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},
     {"ring-join", GATE_ADMINISTRATOR, true, request_ring_join},
@@ -195,6 +203,10 @@ static const struct row rows[] = {
     {"replica-key", GATE_NODE, false, request_replica_key},
     {"scrub-here", GATE_NODE, false, request_scrub_here},
     {"scrub-state", GATE_NODE, false, request_scrub_state},
+    {"chunks-on", GATE_NODE, false, request_chunks_on},
+    {"chunks-scrub", GATE_NODE, false, request_chunks_scrub},
+    {"disk-add", GATE_NODE, false, request_disk_add},
+    {"disk-remove", GATE_NODE, true, request_disk_remove},
     {"clean-here", GATE_NODE, false, request_clean_here},
     {"agree-here", GATE_NODE, false, request_agree_here},
     {"agree-say", GATE_NODE, false, request_agree_say},

@@ -30,6 +30,7 @@ struct data_nodes {
     uint32_t count, racks;
     uint32_t draining; /* a node's number; 0: none */
     uint32_t every_ms;
+    uint64_t until_ns; /* when the faults of the scenario end */
     struct env_timer strikes;
     struct arena arena;
     struct data_node nodes[];
@@ -174,6 +175,10 @@ static void strike(struct env_timer *timer)
 {
     struct data_nodes *all = OWNER(timer, struct data_nodes, strikes);
     struct run *run = run_of(all);
+    if (sim_now(run->sim) >= all->until_ns) {
+        data_nodes_heal(all);
+        return;
+    }
     uint32_t which = (uint32_t)run_below(run, all->count);
     uint32_t domain = data_nodes_domain(all, FIRST_NUMBER + which);
     switch (run_below(run, 4)) {
@@ -196,6 +201,7 @@ static void strike(struct env_timer *timer)
 
 void data_nodes_begin_faults(struct data_nodes *all)
 {
+    all->until_ns = sim_now(run_of(all)->sim) + run_of(all)->scenario->length_ns;
     if (all->every_ms && all->count)
         strike_later(all);
 }

@@ -125,9 +125,8 @@ static void preset_vm(void **state)
 static void chunks_are_refused_where_they_would_be_wrong(void **state)
 {
     static const char *const obstacles[] = {
-        "preset = mirror",    "preset = edge", "preset = offline",
-        "preset = vm",        "read = one",    "server = stateless",
-        "share = session",    "size = 1G",     "versions = close(1d)*5",
+        "preset = mirror",    "preset = edge",      "preset = offline", "preset = vm",
+        "read = one",         "server = stateless", "share = session",  "versions = close(1d)*5",
         "access = whole-file"};
     struct contract log, chunks;
     struct contract_fault fault;
@@ -141,7 +140,7 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     }
     assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
     assert_int_equal(contract_change_legal(&chunks, &log, &fault), ERR_CONTRACT);
-    assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), ERR_NOTSUP);
+    assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
 }
 
 static void page_cache_needs_leases_and_one_version(void **state)

@@ -14,9 +14,9 @@
 #include "core/base/chance.h"
 #include "core/membership/placement.h"
 
-#define NODE(number, alive, leaving, available, replicas)         \
-    {                                                             \
-        number, alive, leaving, available, replicas, false, false \
+#define NODE(number, alive, leaving, available, replicas)            \
+    {                                                                \
+        number, alive, leaving, available, replicas, false, false, 0 \
     }
 
 static const struct placement_node four[] = {
@@ -69,6 +69,29 @@ static void a_spare_for_a_lost_one(void **state)
     view_remove(&p.view, 2);
     p.lost = 2;
     assert_int_equal(placement_next(&p), PLACEMENT_STAY);
+}
+
+static void replicas_spread_over_racks(void **state)
+{
+    struct placement_node nodes[] = {four[0], four[1], four[2], four[3],
+                                     NODE(5, true, false, 100, 9)};
+    const uint64_t racks[] = {1, 1, 2, 2, 3};
+    struct placement p = of_three();
+    (void)state;
+    for (uint32_t i = 0; i < 5; i++)
+        nodes[i].rack = racks[i];
+    p.nodes = nodes;
+    assert_int_equal(placement_next(&p), PLACEMENT_STAY); /* no spare is in another rack */
+    p.node_count = 5;
+    assert_int_equal(placement_next(&p), PLACEMENT_CHANGE);
+    assert_int_equal(p.replicas[3], 5);
+    assert_int_equal(placement_next(&p), PLACEMENT_STAY); /* until it has caught up */
+    view_add(&p.view, 5);
+    assert_int_equal(placement_next(&p), PLACEMENT_CHANGE);
+    assert_memory_equal(p.replicas, ((uint32_t[]){1, 3, 5}), 3 * sizeof(uint32_t));
+    assert_int_equal(placement_next(&p), PLACEMENT_STAY);
+    placement_begin(&p);
+    assert_memory_equal(p.replicas, ((uint32_t[]){4, 1, 5}), 3 * sizeof(uint32_t));
 }
 
 static void leaving(void **state)
@@ -330,11 +353,17 @@ static void converges(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(stays_as_it_is),   cmocka_unit_test(a_spare_for_a_lost_one),
-        cmocka_unit_test(leaving),          cmocka_unit_test(fewer),
-        cmocka_unit_test(choice),           cmocka_unit_test(those_named_first),
-        cmocka_unit_test(no_witness_leads), cmocka_unit_test(on_certain_nodes),
-        cmocka_unit_test(converges),        cmocka_unit_test(nodes_are_missing),
+        cmocka_unit_test(stays_as_it_is),
+        cmocka_unit_test(a_spare_for_a_lost_one),
+        cmocka_unit_test(leaving),
+        cmocka_unit_test(fewer),
+        cmocka_unit_test(choice),
+        cmocka_unit_test(those_named_first),
+        cmocka_unit_test(no_witness_leads),
+        cmocka_unit_test(on_certain_nodes),
+        cmocka_unit_test(converges),
+        cmocka_unit_test(nodes_are_missing),
+        cmocka_unit_test(replicas_spread_over_racks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

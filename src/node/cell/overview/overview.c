@@ -211,8 +211,8 @@ void overview_tick(struct overview *overview)
 /* What a node has said of itself, beside what all know of it. */
 static void add_node(struct cell *cell, json_t *row, const struct gathered *said)
 {
-    static const char *const taken[] = {"version", "up_seconds",  "resident_bytes",
-                                        "load",    "certificate", "workers"};
+    static const char *const taken[] = {"version",     "up_seconds", "resident_bytes", "load",
+                                        "certificate", "workers",    "disks"};
     struct cell_node *node = cell_node(cell, (uint32_t)json_get_integer(row, "number"));
     json_object_set_new(row, "answers", json_boolean(said && said->answer));
     if (node && said) {
@@ -302,7 +302,8 @@ static bool is_well(const json_t *row)
     return json_get_true(row, "serves") && json_get_true(row, "writes") &&
            !json_get_integer(row, "missing") && !json_get_integer(row, "problems") &&
            !json_get_true(row, "full") && !json_get_true(row, "failed") &&
-           !json_object_get(row, "troubles");
+           !json_get_integer(json_object_get(row, "chunks"), "missing") &&
+           !json_get_true(row, "chunks_held") && !json_object_get(row, "troubles");
 }
 
 /* What is to be told of a volume, the caller's; NULL: there is no room for it. What no node leads

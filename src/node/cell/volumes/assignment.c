@@ -210,7 +210,8 @@ void assignment_tick(struct cell *cell)
         places_look(cell, v, &there);
         note_away(cell, v, &there);
         if (there.known && v->revision && v->sound && !v->record.deleted && cell->nodes_known &&
-            cell->alive_known && cell->volumes_known && cell->views_known && cell->on_known)
+            cell->alive_known && cell->volumes_known && cell->views_known && cell->on_known &&
+            places_known(cell, &v->contract))
             step(cell, v, &there);
     }
 }

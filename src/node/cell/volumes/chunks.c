@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "core/chunk/server.h"
+#include "node/cell/chunks/disks.h"
+#include "node/cell/chunks/hold.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 
@@ -15,17 +17,12 @@ STATIC_ASSERT(CELL_NODES_MAX <= CHUNK_SERVERS_MAX, "every node can be a chunk se
 
 void cell_chunks_deliver(struct cell *cell, uint32_t from, const struct message *message)
 {
-    if (cell->hosts_stopped)
-        return;
-    if (!cell->chunks)
-        cell->chunks = chunk_server_new(cell->env, &cell->versions.net, cell->home.path);
     chunk_server_deliver(cell->chunks, from, message);
 }
 
 void cell_chunks_stop(struct cell *cell)
 {
-    if (cell->chunks)
-        chunk_server_stop(cell->chunks);
+    chunk_server_stop(cell->chunks);
 }
 
 void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume)
@@ -36,9 +33,10 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume)
     snprintf(dir, sizeof dir, "%s/chunks/%s", cell->home.path, uuid);
     if (access(dir, F_OK) == 0)
         host_remove_later(cell, dir);
+    disks_purge(cell, uuid);
 }
 
-static bool has_chunks(const struct cell_volume *volume)
+bool cell_has_chunks(const struct cell_volume *volume)
 {
     return volume->sound && !volume->gone && volume->contract.data == DATA_CHUNKS;
 }
@@ -46,16 +44,20 @@ static bool has_chunks(const struct cell_volume *volume)
 static void list_servers(void *ctx, struct chunk_servers *out)
 {
     const struct host *host = ctx;
-    const struct cell_volume *volume = host->volume;
-    if (!has_chunks(volume))
+    struct cell_volume *volume = host->volume;
+    if (!cell_has_chunks(volume))
+        return;
+    out->holds = hold_applies(host->cell, volume);
+    if (!places_known(host->cell, &volume->contract))
         return;
     out->copies = volume->contract.replicas;
     out->replace_ns = volume->contract.replace_ns;
     for (uint32_t i = 0; i < host->cell->node_count; i++) {
         const struct record_node *node = &host->cell->nodes[i].record;
-        if (!node->leaving && places_speaks(&volume->contract, node) &&
-            placement_allows(&volume->on, node->number))
-            out->nodes[out->count++] = node->number;
+        if (!places_may_hold(&volume->contract, &volume->on, node))
+            continue;
+        out->racks[out->count] = places_rack(host->cell, &volume->contract, node->number);
+        out->nodes[out->count++] = node->number;
     }
 }
 
@@ -63,19 +65,4 @@ struct chunk_site cell_chunks_site(struct host *host)
 {
     return (struct chunk_site){
         .servers = list_servers, .ctx = host, .limits = chunk_limits_default()};
-}
-
-bool cell_chunks_refuse_leave(struct ask *ask, uint32_t node)
-{
-    const struct cell_volume *volume = ask->cell->volumes;
-    while (volume && !has_chunks(volume))
-        volume = volume->next;
-    if (!volume)
-        return false;
-    ask_fail(ask, ERR_NOTSUP,
-             "Node %u may hold chunks of the volume '%s' (data = chunks), and chunks cannot be "
-             "moved to other nodes. Copy the files to a volume with data = log and delete this "
-             "one; the node can leave a day later, when that cannot be restored any more.",
-             node, volume->record.name);
-    return true;
 }

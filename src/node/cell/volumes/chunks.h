@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * chunks.h: the node's chunk server, whose disk is the home, and the requests that volumes with
- * data = chunks rule out.
+ * chunks.h: the node's chunk server, and where a volume's primary may put chunks.
  */
 #ifndef PACTFS_NODE_CELL_CHUNKS_H
 #define PACTFS_NODE_CELL_CHUNKS_H
@@ -12,7 +11,7 @@
 struct cell_volume;
 struct host;
 
-/* A MESSAGE_CHUNK_REQUEST that has passed the gate. */
+/* A message for the server (chunk_server_takes) that has passed the gate. */
 void cell_chunks_deliver(struct cell *cell, uint32_t from, const struct message *message);
 /* The transport is about to close. */
 void cell_chunks_stop(struct cell *cell);
@@ -22,7 +21,6 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume);
 /* For the host's replica manager. It follows the volume's contract without a restart. */
 struct chunk_site cell_chunks_site(struct host *host);
 
-/* True: the request has been failed, because the node may hold chunks. */
-bool cell_chunks_refuse_leave(struct ask *ask, uint32_t node);
+bool cell_has_chunks(const struct cell_volume *volume);
 
 #endif

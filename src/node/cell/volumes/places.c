@@ -11,6 +11,7 @@
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "node/cell/labels/labels.h"
 #include "node/cell/volumes/trusted.h"
 
 #define SILENT_NS (1000 * CELL_MS) /* beyond `failover`: then a replica is away */
@@ -24,6 +25,66 @@ static bool votes(const struct cell_volume *volume)
 static bool stays(const struct cell_volume *volume)
 {
     return votes(volume) || (volume->sound && contract_is_lazy(&volume->contract));
+}
+
+/* --- failure domains --- */
+
+bool places_by_rack(const struct contract *contract)
+{
+    (void)contract; /* contracts have no key for it yet, so each node is its own domain */
+    return false;
+}
+
+bool places_may_hold(const struct contract *contract, const struct placement_on *on,
+                     const struct record_node *node)
+{
+    return !node->leaving && places_speaks(contract, node) && placement_allows(on, node->number);
+}
+
+uint64_t places_rack(const struct cell *cell, const struct contract *contract, uint32_t node)
+{
+    struct label label;
+    if (!places_by_rack(contract))
+        return 0;
+    for (const char *at = labels_of_node(cell, node); labels_next(&at, &label);)
+        if (strcmp(label.key, "rack") == 0)
+            return checksum64(label.value, strlen(label.value), 0) | 2;
+    return 1;
+}
+
+bool places_known(const struct cell *cell, const struct contract *contract)
+{
+    return !places_by_rack(contract) || (cell->labels && cell->labels->mirror.filled);
+}
+
+uint32_t places_domains(const struct cell *cell, const struct contract *contract,
+                        const struct placement_on *on, uint32_t without)
+{
+    uint64_t racks[CELL_NODES_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < cell->node_count; i++) {
+        const struct record_node *node = &cell->nodes[i].record;
+        uint32_t at = 0;
+        if (node->number == without || !places_may_hold(contract, on, node))
+            continue;
+        racks[count] = places_rack(cell, contract, node->number);
+        while (at < count && (!racks[count] || racks[at] != racks[count]))
+            at++;
+        count += at == count;
+    }
+    return count;
+}
+
+enum err places_have_racks(const struct cell *cell, const struct contract *contract,
+                           const struct placement_on *on, struct store_error *why)
+{
+    uint32_t racks = places_domains(cell, contract, on, 0);
+    if (!places_by_rack(contract) || racks >= contract->replicas)
+        return OK;
+    return err_say(why, ERR_NO_VIEW,
+                   "With domain = rack, %u replicas need as many racks, and the volume's nodes are "
+                   "in %u. Name each node's rack: pactfs nodes label NODE rack=NAME",
+                   contract->replicas, racks);
 }
 
 /* --- nodes that a contract names --- */

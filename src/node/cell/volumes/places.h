@@ -19,6 +19,22 @@ enum err places_read(const struct cell *cell, const struct contract *contract,
 enum err places_sound(const struct cell *cell, const struct contract *contract,
                       const struct placement_on *on, struct store_error *why);
 
+bool places_by_rack(const struct contract *contract);
+/* Does the node stay, and may it have data of such a volume? */
+bool places_may_hold(const struct contract *contract, const struct placement_on *on,
+                     const struct record_node *node);
+/* With domain = rack, a number for the node's label `rack`, or for the lack of one. Else 0. */
+uint64_t places_rack(const struct cell *cell, const struct contract *contract, uint32_t node);
+/* Has the registry told enough, since the node started, to say where such a volume belongs? */
+bool places_known(const struct cell *cell, const struct contract *contract);
+/* The failure domains of the nodes that may hold it, but for the node `without`. */
+uint32_t places_domains(const struct cell *cell, const struct contract *contract,
+                        const struct placement_on *on, uint32_t without);
+
+/* With domain = rack: is there a rack for each replica? With a sentence. */
+enum err places_have_racks(const struct cell *cell, const struct contract *contract,
+                           const struct placement_on *on, struct store_error *why);
+
 /* For the replica manager; returns how many. */
 uint32_t places_of(struct cell *cell, const struct cell_volume *volume,
                    struct rm_place places[GROUP_MAX]);

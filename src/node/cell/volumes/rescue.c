@@ -23,6 +23,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -39,6 +40,7 @@ struct rescue {
     uint32_t wished;               /* node; 0: any */
     const struct copy_row *chosen; /* in `survey` */
     bool votes;                    /* the volume's replicas do */
+    bool chunks;                   /* it has data = chunks */
     struct survey survey;
     struct store_error why;
 };
@@ -151,7 +153,7 @@ static void finish(struct rescue *rescue, enum err err)
     }
     if (err == OK)
         ask_finish(rescue->ask,
-                   json_pack("{s:b, s:I, s:O, s:o}", "ok", 1, "node",
+                   json_pack("{s:b, s:b, s:I, s:O, s:o}", "ok", 1, "chunks", rescue->chunks, "node",
                              (json_int_t)rescue->chosen->node, "replicas", rows, "view",
                              report_view(rescue->next.number ? &rescue->next : &rescue->view)));
     else if (rescue->why.text[0])
@@ -180,6 +182,11 @@ static enum err rescue_make(struct edit *edit)
                                  .members = {rescue->chosen->node}};
     migration_rescue(edit, volume, &rescue->next);
     edit_expect(edit, record_key_uuid(key, "volume", rescue->uuid), volume->revision);
+    if (cell_has_chunks(volume)) { /* chunks/hold.h, HD1 */
+        struct record_volume record = volume->record;
+        record.chunks_held = true;
+        edit_put(edit, key, record_encode_volume(&record, &edit->arena));
+    }
     edit_expect(edit, record_key_uuid(key, "view", rescue->uuid), rescue->view_revision); /* R2 */
     edit_put(edit, key, record_encode_view(&rescue->next, &edit->arena));
     return OK;
@@ -258,6 +265,7 @@ void request_volume_rescue(struct ask *ask)
     rescue->view_revision = volume->view_revision;
     rescue->wished = node ? node->record.number : 0;
     rescue->votes = volume->sound && contract_traits(&volume->contract)->quorum;
+    rescue->chunks = cell_has_chunks(volume);
     rescue->survey = (struct survey){.cell = ask->cell, .done = all_answered};
     survey_begin(&rescue->survey, volume);
 }

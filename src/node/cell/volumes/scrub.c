@@ -15,6 +15,7 @@
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
+#include "node/cell/chunks/scrub.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
 
@@ -223,6 +224,7 @@ struct scrubbing {
     bool partial;      /* one node was asked for */
     bool looked_again; /* a primary may have learned from a backup that it erred */
     struct part parts[GROUP_MAX];
+    struct chunks_scrub chunks;
 };
 
 static json_int_t sum(const struct scrubbing *scrubbing, const char *name)
@@ -391,7 +393,7 @@ static json_t *undone_list(const struct scrubbing *scrubbing)
 }
 
 /* All backups are compared with the primary, which is compared with nobody. */
-static void finish_well(const struct scrubbing *scrubbing)
+static void finish_well(struct scrubbing *scrubbing)
 {
     json_t *left_undone = undone_list(scrubbing);
     uint32_t copies = scrubbing->count - count_of(scrubbing, "witness");
@@ -399,15 +401,16 @@ static void finish_well(const struct scrubbing *scrubbing)
     bool done = json_array_size(left_undone) == 0;
     bool compared = done && equal > 0 && equal + 1 >= copies;
     const char *needless = compared ? NULL : incomparable(scrubbing, done);
-    ask_finish(scrubbing->ask,
-               json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o, s:s*}",
-                         "ok", 1, "compared", compared, "bytes", sum(scrubbing, "bytes_done"),
-                         "records", sum(scrubbing, "records"), "problems",
-                         sum(scrubbing, "problems"), "objects", sum(scrubbing, "objects"), "mended",
-                         sum(scrubbing, "mended"), "left", sum(scrubbing, "left"), "replaced",
-                         sum(scrubbing, "replaced"), "repairs", repairs(scrubbing), "witnesses",
-                         witnesses(scrubbing), "complete", compared || (done && needless), "undone",
-                         left_undone, "not_compared", needless));
+    json_t *answer =
+        json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o, s:s*}", "ok",
+                  1, "compared", compared, "bytes", sum(scrubbing, "bytes_done"), "records",
+                  sum(scrubbing, "records"), "problems", sum(scrubbing, "problems"), "objects",
+                  sum(scrubbing, "objects"), "mended", sum(scrubbing, "mended"), "left",
+                  sum(scrubbing, "left"), "replaced", sum(scrubbing, "replaced"), "repairs",
+                  repairs(scrubbing), "witnesses", witnesses(scrubbing), "complete",
+                  compared || (done && needless), "undone", left_undone, "not_compared", needless);
+    chunks_scrub_finish(&scrubbing->chunks, answer);
+    ask_finish(scrubbing->ask, answer);
 }
 
 /* Only a witness was asked for. */
@@ -430,6 +433,11 @@ static void finish(struct scrubbing *scrubbing)
     free(scrubbing);
 }
 
+static json_int_t progress(const struct scrubbing *scrubbing, const char *name)
+{
+    return sum(scrubbing, name) + chunks_scrub_bytes(&scrubbing->chunks, name);
+}
+
 static void step(struct env_timer *timer)
 {
     struct scrubbing *scrubbing = OWNER(timer, struct scrubbing, timer);
@@ -441,18 +449,21 @@ static void step(struct env_timer *timer)
         if (part->stage != STAGE_ENDED && !part->waits)
             ask_part(part);
     }
-    if (ended && scrubbing->looked_again) {
+    /* Afterwards, because its repairs are commits, which hold up the comparison of the replicas. */
+    bool settled = ended && scrubbing->looked_again;
+    if (settled &&
+        (scrubbing->partial || only_votes(scrubbing) || chunks_scrub_step(&scrubbing->chunks))) {
         finish(scrubbing);
         return;
     }
     scrubbing->looked_again |= ended;
-    for (uint32_t i = 0; i < scrubbing->count && ended; i++)
+    for (uint32_t i = 0; i < scrubbing->count && ended && !settled; i++)
         if (!json_object_get(scrubbing->parts[i].state, "failed") &&
             !json_object_get(scrubbing->parts[i].state, "witness"))
             scrubbing->parts[i].stage = STAGE_RUNS;
-    ask_progress(scrubbing->ask,
-                 json_pack("{s:{s:I, s:I}}", "progress", "bytes_done", sum(scrubbing, "bytes_done"),
-                           "bytes_total", sum(scrubbing, "bytes_total")));
+    ask_progress(scrubbing->ask, json_pack("{s:{s:I, s:I}}", "progress", "bytes_done",
+                                           progress(scrubbing, "bytes_done"), "bytes_total",
+                                           progress(scrubbing, "bytes_total")));
     timer->fire = step;
     env->ops->timer_start(env, timer, STEP_NS);
 }
@@ -469,6 +480,8 @@ void request_scrub(struct ask *ask)
     scrubbing->ask = ask;
     scrubbing->lazy = volume->sound && contract_is_lazy(&volume->contract);
     scrubbing->partial = only != NULL;
+    scrubbing->chunks.cell = ask->cell;
+    memcpy(scrubbing->chunks.volume, volume->record.identity.uuid, sizeof scrubbing->chunks.volume);
     record_uuid_print(volume->record.identity.uuid, scrubbing->uuid);
     for (uint32_t i = 0; i < volume->record.replica_count; i++)
         if (!only || only->record.number == volume->record.replicas[i])

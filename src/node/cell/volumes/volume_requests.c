@@ -167,6 +167,8 @@ static bool choose(struct order *order)
     enum err err = wish.selector ? place_choose(ask->cell, &wish, on, &why) : OK;
     if (err == OK)
         err = places_sound(ask->cell, contract, on, &why);
+    if (err == OK)
+        err = places_have_racks(ask->cell, contract, on, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         return false;
@@ -430,6 +432,23 @@ static enum err select_places(struct order *order, const struct cell_volume *vol
     return wish.selector ? place_choose(cell, &wish, &order->on, why) : OK;
 }
 
+/* A change that leaves the placement as it is passes, also while racks are missing. */
+static enum err check_domains(const struct order *order, const struct cell_volume *volume,
+                              const struct contract *contract, struct store_error *why)
+{
+    const struct cell *cell = order->ask->cell;
+    const struct placement_on *on = order->elsewhere ? &order->on : &volume->on;
+    if (!order->elsewhere && places_by_rack(contract) == places_by_rack(&volume->contract) &&
+        contract->replicas <= volume->contract.replicas)
+        return OK;
+    if (contract->data == DATA_CHUNKS && on->count && on->count < contract->replicas)
+        return err_say(why, ERR_NO_VIEW,
+                       "With data = chunks, each of the %u copies of a chunk needs a node, and the "
+                       "volume would have %u. Name more nodes, or lower replicas.",
+                       contract->replicas, on->count);
+    return places_have_racks(cell, contract, on, why);
+}
+
 static enum err set_make(struct edit *edit)
 {
     struct order *order = (struct order *)edit;
@@ -461,13 +480,10 @@ static enum err set_make(struct edit *edit)
     if (err == OK && (order->elsewhere || new_witness))
         err =
             places_sound(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
+    if (err == OK)
+        err = check_domains(order, volume, &contract, &why);
     if (err != OK)
         return refuse(order, err, "%s", why.text);
-    if (order->elsewhere && volume->sound && volume->contract.data == DATA_CHUNKS)
-        return refuse(
-            order, ERR_CONTRACT,
-            "The nodes of a volume with data = chunks cannot be changed: its chunks would "
-            "stay where they are. Make a new volume and copy the files.");
     if (order->elsewhere && contract_traits(&contract)->byzantine)
         return refuse(order, ERR_CONTRACT,
                       "Who the replicas are is in the volume's first record, which only its owner "

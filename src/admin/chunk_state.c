@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * chunk_state.c: see chunk_state.h.
+ */
+#include "admin/chunk_state.h"
+
+#include "admin/hint.h"
+#include "io/json.h"
+
+static const json_t *chunks_of(const json_t *volume)
+{
+    return json_object_get(volume, "chunks");
+}
+
+bool chunks_lack(const json_t *volume)
+{
+    return answer_number(chunks_of(volume), "missing") ||
+           answer_number(chunks_of(volume), "misplaced");
+}
+
+static const char *roughly(json_int_t ms, char buf[32])
+{
+    unsigned long long s = ((unsigned long long)ms + 999) / 1000;
+    if (s < 120)
+        snprintf(buf, 32, "%llu s", s);
+    else if (s < 7200)
+        snprintf(buf, 32, "%llu min", (s + 59) / 60);
+    else
+        snprintf(buf, 32, "%llu h", (s + 3599) / 3600);
+    return buf;
+}
+
+bool chunks_health(const json_t *volume, char *buf, size_t size)
+{
+    const json_t *chunks = chunks_of(volume);
+    unsigned long long unreadable = answer_number(chunks, "unreadable");
+    unsigned long long missing = answer_number(chunks, "missing");
+    json_int_t left_ms = json_get_integer(chunks, "left_ms");
+    char time[32];
+    if (unreadable)
+        snprintf(buf, size, "%llu %s NO READABLE COPY", unreadable,
+                 unreadable == 1 ? "chunk has" : "chunks have");
+    else if (missing)
+        snprintf(buf, size, "works; chunks lack %llu %s%s%s", missing,
+                 missing == 1 ? "copy" : "copies", left_ms > 0 ? ", back in about " : "",
+                 left_ms > 0 ? roughly(left_ms, time) : "");
+    else if (json_get_true(volume, "chunks_held"))
+        snprintf(buf, size, "works; rescued, and frees no space until it is released");
+    else if (chunks_lack(volume))
+        snprintf(buf, size, "works; %llu of its chunks' copies have to move",
+                 answer_number(chunks, "misplaced"));
+    else
+        return false;
+    return true;
+}
+
+void chunks_outlook(const json_t *volume, struct text *out)
+{
+    const json_t *chunks = chunks_of(volume), *away = json_object_get(chunks, "away");
+    json_int_t wait_ms = json_get_integer(chunks, "wait_ms");
+    json_int_t left_ms = json_get_integer(chunks, "left_ms");
+    char words[32];
+    for (size_t i = 0; i < json_array_size(away); i++)
+        text_add(out, "%s%s", i ? ", " : "no answer from a disk of ",
+                 json_string_value(json_array_get(away, i)));
+    if (json_array_size(away))
+        text_add(out, "; ");
+    if (answer_number(chunks, "copying") && answer_number(chunks, "rate"))
+        text_add(out, "copying at %s/s",
+                 print_bytes(answer_number(chunks, "rate"), words, sizeof words));
+    else if (answer_number(chunks, "copying"))
+        text_add(out, "copying");
+    else if (answer_number(chunks, "unplaceable"))
+        text_add(out, "no disk in another failure domain has space: add a node or a disk");
+    else if (wait_ms < 0)
+        text_add(out, "nothing is copied while they may return (replace = never)");
+    else if (wait_ms > 0)
+        text_add(out, "repair begins in %s", roughly(wait_ms, words));
+    else
+        text_add(out, "%s",
+                 answer_number(chunks, "unreadable") ? "there is nothing to copy from"
+                                                     : "repair begins");
+    if (left_ms > 0)
+        text_add(out, "; done in about %s", roughly(left_ms, words));
+}
+
+static void print_unreadable(const json_t *chunks)
+{
+    const json_t *inodes = json_object_get(chunks, "unreadable_inodes");
+    if (!answer_number(chunks, "unreadable"))
+        return;
+    printf("UNREADABLE chunks: %llu. To name the first files: find MOUNT",
+           answer_number(chunks, "unreadable"));
+    for (size_t i = 0; i < json_array_size(inodes); i++)
+        printf("%s -inum %s", i ? " -o" : "", json_string_value(json_array_get(inodes, i)));
+    putchar('\n');
+}
+
+void chunks_print(const json_t *volume)
+{
+    const json_t *chunks = chunks_of(volume);
+    struct text outlook = {0};
+    char bytes[32];
+    if (json_get_true(volume, "chunks_held"))
+        say_hint(
+            "rescued   no copy of a chunk is deleted until: pactfs volume rescue %s --release\n",
+            answer_text(volume, "name"));
+    if (!chunks)
+        return;
+    printf("chunks    %llu with %s, on %llu disks that are %llu to %llu %% full%s\n",
+           answer_number(chunks, "count"),
+           print_bytes(answer_number(chunks, "bytes"), bytes, sizeof bytes),
+           answer_number(chunks, "disks"), answer_number(chunks, "emptiest_percent"),
+           answer_number(chunks, "fullest_percent"),
+           json_get_true(chunks, "rebalancing") ? "; rebalancing" : "");
+    if (!chunks_lack(volume))
+        return;
+    chunks_outlook(volume, &outlook);
+    printf("copies    %llu missing, %llu to be moved; %s\n", answer_number(chunks, "missing"),
+           answer_number(chunks, "misplaced"), text_string(&outlook));
+    text_free(&outlook);
+    print_unreadable(chunks);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * chunk_state.h: what "chunks" in a primary's answer about its volume means, for the commands and
+ * the dashboard.
+ */
+#ifndef PACTFS_ADMIN_CHUNK_STATE_H
+#define PACTFS_ADMIN_CHUNK_STATE_H
+
+#include "admin/cell_client.h"
+#include "core/base/text.h"
+
+/* Is a copy missing or misplaced? */
+bool chunks_lack(const json_t *volume);
+/* A few words on what is wrong. False: nothing is. */
+bool chunks_health(const json_t *volume, char *buf, size_t size);
+/* Adds what happens about it: "copying at 80 MiB/s; all are back in about 12s". */
+void chunks_outlook(const json_t *volume, struct text *out);
+/* The lines of pactfs volume show. */
+void chunks_print(const json_t *volume);
+
+#endif

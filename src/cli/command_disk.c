@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_disk.c: pactfs disk add, list, remove.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "cli/cli.h"
+#include "cli/progress.h"
+#include "io/json.h"
+
+#define POLL_US 300000u
+
+/* --- list --- */
+
+static void add_rows(json_t *rows, const json_t *node)
+{
+    const json_t *disks = json_object_get(node, "disks");
+    json_t *own = NULL;
+    if (!disks) /* the node is down, or of release 0.2: the registry knows its home's size */
+        disks = own = json_pack("[{s:b, s:s, s:O*, s:O*}]", "home", 1, "state",
+                                json_get_true(node, "answers") ? "ok" : "node down", "total",
+                                json_object_get(node, "disk_total"), "available",
+                                json_object_get(node, "disk_available"));
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        json_t *row = json_pack("{s:O, s:s}", "node", json_object_get(node, "number"), "name",
+                                answer_text(node, "name"));
+        json_object_update(row, json_array_get(disks, i));
+        json_array_append_new(rows, row);
+    }
+    json_decref(own);
+}
+
+static void print_rows(const json_t *rows)
+{
+    static const char *const heads[] = {"NODE", "DISK", "SIZE", "FREE", "USED", "STATE"};
+    struct table table = {.columns = 6};
+    char bytes[32];
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *path = answer_text(row, "path");
+        uint64_t total = answer_number(row, "total"), available = answer_number(row, "available");
+        table_cell(&table, "%s", answer_text(row, "name"));
+        table_cell(&table, "%s%s%s", path, path[0] && json_get_true(row, "home") ? " " : "",
+                   json_get_true(row, "home") ? "(home)" : "");
+        table_cell(&table, "%s", total ? print_bytes(total, bytes, sizeof bytes) : "");
+        table_cell(&table, "%s", total ? print_bytes(available, bytes, sizeof bytes) : "");
+        if (total)
+            table_cell(&table, "%.0f %%", 100 - 100 * (double)available / (double)total);
+        else
+            table_cell(&table, "%s", "");
+        table_cell(&table, "%s", answer_text(row, "state"));
+    }
+    table_print(&table, heads);
+}
+
+static int list(const struct arguments *arguments, const struct cell_home *home)
+{
+    json_t *answer = cell_ask(home, cell_request("overview", NULL, NULL), CELL_ASK_MS);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    if (!answer_ok(answer))
+        return print_answer(answer);
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        add_rows(rows, json_array_get(nodes, i));
+    if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:O}", "ok", 1, "disks", rows));
+    else
+        print_rows(rows);
+    json_decref(rows);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+/* --- add, remove --- */
+
+static json_t *ask_node(const struct cell_home *home, json_t *request)
+{
+    json_t *answer = cell_ask(home, request, CELL_ASK_MS);
+    if (!cell_request_unknown(answer))
+        return answer;
+    json_decref(answer);
+    return json_refusal(ERR_NOTSUP,
+                        "the node runs an older version of PactFS; restart it with this one");
+}
+
+static int add(const struct arguments *arguments, const struct cell_home *home, const char *path)
+{
+    json_t *answer = ask_node(home, cell_request("disk-add", "path", path));
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    json_decref(answer);
+    printf("%s is a disk of this node; volumes with data = chunks use it\n", path);
+    return EXIT_DONE;
+}
+
+static int drain(const struct arguments *arguments, const struct cell_home *home, const char *path)
+{
+    bool json = option_given(arguments, "--json");
+    struct progress progress = {0};
+    json_t *answer = ask_node(home, cell_request("disk-remove", "path", path));
+    while (answer_ok(answer) && !json_get_true(answer, "removed")) {
+        json_t *again = cell_request("disk-remove", "path", path);
+        json_object_set_new(again, "again", json_true());
+        if (!json)
+            progress_show(&progress, answer);
+        json_decref(answer);
+        usleep(POLL_US);
+        answer = ask_node(home, again);
+    }
+    progress_clear(&progress);
+    if (json || !answer_ok(answer))
+        return print_answer(answer);
+    json_decref(answer);
+    printf("%s is removed: its chunks are elsewhere, and it can be unmounted\n", path);
+    return EXIT_DONE;
+}
+
+static int change(const struct arguments *arguments, const struct cell_home *home)
+{
+    char path[HOME_PATH_MAX];
+    struct store_error error = {""};
+    bool adds = strcmp(arguments->words[0], "add") == 0;
+    if (!home->file.node)
+        return complain("this machine is no node; run this on the node that has the disk");
+    enum err err = resolve_path(arguments->words[1], path, &error);
+    if (err != OK && (adds || arguments->words[1][0] != '/'))
+        return complain_error(&error, err);
+    if (err != OK) /* a disk that has failed may not even show its directory */
+        snprintf(path, sizeof path, "%s", arguments->words[1]);
+    json_t *text = json_string(path);
+    if (!text)
+        return complain("the name %s is not UTF-8; mount the disk elsewhere", path);
+    json_decref(text);
+    return adds ? add(arguments, home, path) : drain(arguments, home, path);
+}
+
+int command_disk(const struct arguments *arguments)
+{
+    static const char *const verbs[] = {"list", "add", "remove", NULL};
+    const char *verb = arguments->words[0] ? arguments->words[0] : verbs[0];
+    bool lists = strcmp(verb, verbs[0]) == 0;
+    if (!lists && strcmp(verb, verbs[1]) != 0 && strcmp(verb, verbs[2]) != 0)
+        return complain_unknown("command 'disk ", verb, verbs, "see: pactfs disk --help");
+    if (lists != (arguments->word_count < 2)) {
+        complain("usage: pactfs disk list, pactfs disk add DIR, or pactfs disk remove DIR");
+        return EXIT_USAGE;
+    }
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    int code = !home ? EXIT_FAILED : lists ? list(arguments, home) : change(arguments, home);
+    free(home);
+    return code;
+}

@@ -1,0 +1,500 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * disks.c: see disks.h.
+ */
+#include "node/cell/chunks/disks.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "io/json.h"
+#include "io/json_name.h"
+#include "io/uv/thread_pool.h"
+#include "io/whole_file.h"
+#include "node/cell/cell_private.h"
+#include "node/cell/chunks/drain.h"
+#include "node/cell/chunks/label.h"
+
+#define THREADS    (CHUNK_DISK_JOBS + 2) /* and one to look at it, and one to remove files */
+#define STALLED_NS (10000 * CELL_MS)
+
+/* Never freed: a thread of a disk that hangs may come back at any time. */
+struct disk {
+    struct disk *next;
+    struct cell *cell;
+    uint32_t number;
+    bool draining, drained, removed;
+    struct thread_pool *workers;
+    struct env_job look;
+    uint64_t looks_ns; /* since when that job runs; 0: it does not */
+    struct disk_seen {
+        bool present;
+        struct env_space space;
+        dev_t device;
+    } seen, seeing; /* `seeing` is the job's */
+    char path[];
+};
+
+struct cell_disks {
+    struct disk *first; /* in the order in which they were added */
+    struct thread_pool *home;
+    bool adds;
+};
+
+static struct disk *next_listed(struct disk *disk)
+{
+    while (disk && disk->removed)
+        disk = disk->next;
+    return disk;
+}
+
+#define EACH_DISK(disk, cell)                                         \
+    for (struct disk *disk = next_listed((cell)->disks->first); disk; \
+         disk = next_listed(disk->next))
+
+static struct copy_files files_of(const struct disk *disk)
+{
+    return (struct copy_files){.env = disk->cell->env, .disk = disk->path, .number = disk->number};
+}
+
+static bool is_stalled(const struct disk *disk)
+{
+    return disk->looks_ns && cell_now(disk->cell) - disk->looks_ns > STALLED_NS;
+}
+
+/* --- jobs --- */
+
+/* The server may still have jobs for a disk that was removed. */
+static void submit(void *ctx, uint32_t number, struct env_job *job)
+{
+    const struct cell *cell = ctx;
+    struct thread_pool *workers = number ? NULL : cell->disks->home;
+    for (const struct disk *disk = cell->disks->first; disk; disk = disk->next)
+        workers = disk->number == number ? disk->workers : workers;
+    INVARIANT(workers);
+    thread_pool_submit(workers, job);
+}
+
+static void look(struct env_job *job)
+{
+    struct disk *disk = OWNER(job, struct disk, look);
+    struct copy_files files = files_of(disk);
+    struct disk_seen *seen = &disk->seeing;
+    struct stat st;
+    if (copy_disk_present(&files) == OK && stat(disk->path, &st) == 0 &&
+        files.env->ops->dir_space(files.env, disk->path, &seen->space) == OK)
+        *seen = (struct disk_seen){true, seen->space, st.st_dev};
+    else
+        *seen = (struct disk_seen){.present = false};
+}
+
+static void looked(struct env_job *job)
+{
+    struct disk *disk = OWNER(job, struct disk, look);
+    if (disk->seen.present && !disk->seeing.present && !disk->drained)
+        journal_error("the disk %s is not mounted, or fails", disk->path);
+    disk->seen = disk->seeing;
+    disk->looks_ns = 0;
+}
+
+static void look_later(struct disk *disk)
+{
+    if (disk->looks_ns)
+        return;
+    disk->looks_ns = cell_now(disk->cell);
+    thread_pool_submit(disk->workers, &disk->look);
+}
+
+struct sweep {
+    struct env_job job;
+    struct disk *disk;
+    bool whole;
+    char path[COPY_PATH_MAX];
+};
+
+static void sweep_now(struct env_job *job)
+{
+    struct sweep *sweep = OWNER(job, struct sweep, job);
+    struct copy_files files = files_of(sweep->disk);
+    if (copy_disk_present(&files) == OK) /* DK1 */
+        home_remove_tree(sweep->path);
+}
+
+static void take_off(struct disk *disk);
+
+static void swept(struct env_job *job)
+{
+    struct sweep *sweep = OWNER(job, struct sweep, job);
+    if (sweep->whole)
+        take_off(sweep->disk);
+    free(sweep);
+}
+
+/* `name` "": all chunks, and the label. */
+static void sweep_later(struct disk *disk, const char *name)
+{
+    struct sweep *sweep = zalloc(sizeof *sweep);
+    sweep->job = (struct env_job){.run = sweep_now, .done = swept};
+    sweep->disk = disk;
+    sweep->whole = !name[0];
+    snprintf(sweep->path, sizeof sweep->path, "%s/chunks/%.32s", disk->path, name);
+    thread_pool_submit(disk->workers, &sweep->job);
+}
+
+void disks_purge(struct cell *cell, const char *name)
+{
+    INVARIANT(name[0]);
+    EACH_DISK(disk, cell)
+    {
+        sweep_later(disk, name);
+    }
+}
+
+/* --- the list --- */
+
+static void tell_server(const struct disk *disk)
+{
+    enum chunk_disk_state state = disk->draining ? CHUNK_DISK_DRAINING : CHUNK_DISK_IN_USE;
+    chunk_server_set_disk(disk->cell->chunks, disk->number, disk->path,
+                          disk->removed ? CHUNK_DISK_UNKNOWN : state);
+}
+
+static struct disk *disk_new(struct cell *cell, uint32_t number, const char *path)
+{
+    size_t len = strlen(path);
+    struct disk *disk = zalloc(sizeof *disk + len + 1), **link = &cell->disks->first;
+    disk->cell = cell;
+    disk->number = number;
+    disk->workers = thread_pool_new(&cell->loop, THREADS);
+    disk->look = (struct env_job){.run = look, .done = looked};
+    memcpy(disk->path, path, len);
+    while (*link)
+        link = &(*link)->next;
+    *link = disk;
+    return disk;
+}
+
+/* By either; NULL and 0 match none. */
+static struct disk *disk_find(const struct cell *cell, const char *path, uint32_t number)
+{
+    EACH_DISK(disk, cell)
+    {
+        if (disk->number == number || (path && strcmp(disk->path, path) == 0))
+            return disk;
+    }
+    return NULL;
+}
+
+static enum err save(const struct cell *cell, struct store_error *error)
+{
+    char path[HOME_PATH_MAX + 8];
+    json_t *list = json_array();
+    EACH_DISK(disk, cell)
+    {
+        json_array_append_new(list,
+                              json_pack("{s:o, s:s, s:b}", "number", json_number(disk->number),
+                                        "path", disk->path, "draining", disk->draining));
+    }
+    char *text = allocated(json_dumps(list, JSON_INDENT(1)));
+    snprintf(path, sizeof path, "%s/disks", cell->home.path);
+    enum err err = whole_file_write(path, bytes_from(text), 0600, error);
+    free(text);
+    json_decref(list);
+    return err;
+}
+
+static bool is_path(const char *path)
+{
+    return path && path[0] == '/' && strlen(path) < COPY_ROOT_MAX;
+}
+
+static bool load(struct cell *cell, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *row = json_array_get(list, i);
+        json_int_t number = json_get_integer(row, "number");
+        const char *path = json_get_string(row, "path");
+        if (i == CHUNK_DISKS_MAX || number <= 0 || number >= DRAIN_NODE || !is_path(path) ||
+            disk_find(cell, path, (uint32_t)number))
+            return false;
+        struct disk *disk = disk_new(cell, (uint32_t)number, path);
+        disk->draining = json_get_true(row, "draining");
+        tell_server(disk);
+        look_later(disk);
+    }
+    return json_is_array(list);
+}
+
+enum err disks_open(struct cell *cell, struct store_error *error)
+{
+    char path[HOME_PATH_MAX + 8];
+    cell->chunks = chunk_server_new(cell->env, &cell->versions.net, cell->home.path);
+    cell->disks = zalloc(sizeof *cell->disks);
+    cell->disks->home = thread_pool_new(&cell->loop, CHUNK_DISK_JOBS);
+    chunk_server_set_workers(cell->chunks, submit, cell);
+    snprintf(path, sizeof path, "%s/disks", cell->home.path);
+    char *text = whole_file_read(path, NULL);
+    if (!text && errno == ENOENT)
+        return OK;
+    json_t *list = text ? json_loads(text, 0, NULL) : NULL;
+    bool loaded = load(cell, list);
+    json_decref(list);
+    free(text);
+    return loaded ? OK
+                  : err_say(error, ERR_CORRUPT,
+                            "the list of disks, %.300s, cannot be read. Remove it, start the node, "
+                            "and run pactfs disk add for each disk; their chunks are kept.",
+                            path);
+}
+
+/* If the list cannot be saved, the disk drains again after the next start, which is quick. */
+static void take_off(struct disk *disk)
+{
+    struct store_error error = {""};
+    INVARIANT(disk->drained); /* DK3 */
+    if (disk->removed)
+        return;
+    disk->removed = true;
+    tell_server(disk);
+    drain_forget(disk->cell, disk->cell->file.node, disk->number);
+    if (save(disk->cell, &error) != OK)
+        journal_error("%s", error.text);
+    journal("the disk %s is drained, and removed", disk->path);
+}
+
+static struct drained drain(struct disk *disk)
+{
+    INVARIANT(disk->draining);
+    struct drained drained = drain_look(disk->cell, disk->cell->file.node, disk->number);
+    if (drained.empty && !disk->drained) {
+        disk->drained = true;
+        sweep_later(disk, "");
+    }
+    if (disk->drained && is_stalled(disk))
+        take_off(disk);
+    return drained;
+}
+
+void disks_tick(struct cell *cell)
+{
+    EACH_DISK(disk, cell)
+    {
+        look_later(disk);
+        if (disk->draining)
+            drain(disk);
+    }
+}
+
+/* --- requests --- */
+
+static const char *asked_path(struct ask *ask)
+{
+    const char *path = json_get_string(ask->json, "path");
+    if (!ask->control)
+        ask_fail(ask, ERR_PERM, "That can be asked only on the node's own machine.");
+    else if (!is_path(path))
+        ask_fail(ask, ERR_USAGE, "The request has no absolute 'path'.");
+    else if (strcmp(path, ask->cell->home.path) == 0)
+        ask_fail(
+            ask, ERR_INVAL,
+            "That is the node's home, which is always its first disk. To empty it: pactfs leave");
+    else
+        return path;
+    return NULL;
+}
+
+/* False: the request has been failed. */
+static bool set_draining(struct ask *ask, struct disk *disk, bool draining)
+{
+    struct store_error error = {""};
+    bool was = disk->draining;
+    disk->draining = draining;
+    enum err err = was == draining ? OK : save(ask->cell, &error);
+    if (err != OK) {
+        disk->draining = was;
+        ask_fail(ask, err, "%s", error.text);
+        return false;
+    }
+    if (was != draining)
+        drain_forget(ask->cell, ask->cell->file.node, disk->number);
+    tell_server(disk);
+    return true;
+}
+
+struct adding {
+    struct env_job job;
+    struct ask *ask;
+    struct disk_label label;
+    enum err err;
+    struct store_error error;
+};
+
+static void label_now(struct env_job *job)
+{
+    struct adding *adding = OWNER(job, struct adding, job);
+    adding->err = disk_label_make(&adding->label, &adding->error);
+}
+
+/* A disk that is mounted elsewhere now keeps its number, and so its copies. */
+static enum err list_labelled(struct cell *cell, struct adding *adding)
+{
+    struct disk *moved = disk_find(cell, NULL, adding->label.number);
+    if (moved && (moved->seen.present || moved->drained))
+        return err_say(&adding->error, ERR_EXIST, "That is a copy of the disk %.300s.",
+                       moved->path);
+    struct disk *disk = disk_new(cell, adding->label.number, adding->label.path);
+    if (moved)
+        moved->removed = true;
+    enum err err = save(cell, &adding->error);
+    disk->removed = err != OK;
+    if (moved) {
+        moved->removed = err == OK;
+        tell_server(moved);
+    }
+    if (err != OK)
+        return err;
+    disk->seen = (struct disk_seen){.present = true, .device = adding->label.device};
+    drain_forget(cell, cell->file.node, disk->number);
+    tell_server(disk);
+    look_later(disk);
+    journal("the disk %s is added", disk->path);
+    return OK;
+}
+
+static void labelled(struct env_job *job)
+{
+    struct adding *adding = OWNER(job, struct adding, job);
+    struct cell *cell = adding->ask->cell;
+    enum err err = adding->err != OK ? adding->err : list_labelled(cell, adding);
+    cell->disks->adds = false;
+    if (err == OK)
+        ask_done(adding->ask);
+    else
+        ask_fail(adding->ask, err, "%s", adding->error.text);
+    free(adding);
+}
+
+static void add_new(struct ask *ask, const char *path)
+{
+    struct cell *cell = ask->cell;
+    struct adding *adding = zalloc(sizeof *adding);
+    struct disk_label *label = &adding->label;
+    struct stat home = {0};
+    char uuid[33];
+    adding->job = (struct env_job){.run = label_now, .done = labelled};
+    adding->ask = ask;
+    record_uuid_print(cell->file.uuid, uuid);
+    snprintf(label->path, sizeof label->path, "%s", path);
+    snprintf(label->owner, sizeof label->owner, "cell %s node %u\n", uuid, cell->file.node);
+    while (!label->number || disk_find(cell, NULL, label->number))
+        label->number = (uint32_t)(cell->env->ops->random(cell->env) % DRAIN_NODE);
+    fstat(cell->home.fd, &home);
+    label->taken[label->taken_count++] = home.st_dev;
+    EACH_DISK(disk, cell)
+    {
+        if (disk->seen.present)
+            label->taken[label->taken_count++] = disk->seen.device;
+    }
+    cell->disks->adds = true;
+    cell->env->ops->submit(cell->env, &adding->job);
+}
+
+void request_disk_add(struct ask *ask)
+{
+    const char *path = asked_path(ask);
+    uint32_t count = 0;
+    if (!path)
+        return;
+    struct disk *known = disk_find(ask->cell, path, 0);
+    EACH_DISK(disk, ask->cell)
+    {
+        count++;
+    }
+    if (ask->cell->disks->adds || (known && known->drained))
+        ask_fail(ask, ERR_BUSY, "A disk is being added or removed just now. Try again.");
+    else if (known && !known->seen.present)
+        ask_fail(ask, ERR_EXIST,
+                 "The disk that the node knows at %.200s is not mounted there. Mount it; or, if "
+                 "this one replaces it, first remove the old one with pactfs disk remove.",
+                 path);
+    else if (known && set_draining(ask, known, false))
+        ask_done(ask);
+    else if (!known && count == CHUNK_DISKS_MAX)
+        ask_fail(ask, ERR_LIMIT, "A node has at most %u disks beside its home.", CHUNK_DISKS_MAX);
+    else if (!known)
+        add_new(ask, path);
+}
+
+void request_disk_remove(struct ask *ask)
+{
+    const char *path = asked_path(ask);
+    if (!path)
+        return;
+    struct disk *disk = disk_find(ask->cell, path, 0);
+    bool again = json_get_true(ask->json, "again");
+    if (!disk && again) {
+        ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "removed", 1));
+    } else if (!disk) {
+        ask_fail(ask, ERR_NOENT, "%.300s is no disk of this node. See: pactfs disk list", path);
+    } else if (again && !disk->draining) {
+        ask_fail(ask, ERR_CONFLICT, "The disk was added again meanwhile, and stays.");
+    } else if (set_draining(ask, disk, true)) {
+        struct drained drained = drain(disk);
+        ask_finish(ask, json_pack("{s:b, s:b, s:o}", "ok", 1, "removed", disk->removed, "progress",
+                                  drain_progress(&drained)));
+    }
+}
+
+/* --- reports --- */
+
+static json_t *row_of(const char *path, const char *state, struct env_space space)
+{
+    return json_pack("{s:o, s:s, s:o, s:o}", "path", json_name(path), "state", state, "total",
+                     json_number(space.total), "available", json_number(space.available));
+}
+
+static const char *state_of(const struct disk *disk)
+{
+    if (disk->draining)
+        return "draining";
+    return is_stalled(disk) ? "stalled" : disk->seen.present ? "ok" : "unavailable";
+}
+
+json_t *disks_report(struct cell *cell)
+{
+    struct env_space space = {0, 0};
+    json_t *list = json_array();
+    bool there = cell->env->ops->dir_space(cell->env, cell->home.path, &space) == OK;
+    json_t *home = row_of(cell->home.path, there ? "ok" : "unavailable", space);
+    json_object_set_new(home, "home", json_true());
+    json_array_append_new(list, home);
+    EACH_DISK(disk, cell)
+    {
+        json_array_append_new(list, row_of(disk->path, state_of(disk), disk->seen.space));
+    }
+    return list;
+}
+
+static const struct figure disk_size = {"pactfs_node_disk_size_bytes", FIGURE_GAUGE,
+                                        "Size of a disk of the node"};
+static const struct figure disk_available = {"pactfs_node_disk_available_bytes", FIGURE_GAUGE,
+                                             "Its free space"};
+static const struct figure disk_usable = {"pactfs_node_disk_usable", FIGURE_GAUGE,
+                                          "0: it is draining, not mounted, failing or stalled"};
+
+void disks_figures(struct cell *cell, struct figures *figures)
+{
+    json_t *list = disks_report(cell);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *row = json_array_get(list, i);
+        const struct figure_label labels[] = {{"path", json_get_string(row, "path")}, {NULL, NULL}};
+        figures_add(figures, &disk_size, labels, (double)json_get_integer(row, "total"));
+        figures_add(figures, &disk_available, labels, (double)json_get_integer(row, "available"));
+        figures_add(figures, &disk_usable, labels,
+                    strcmp(json_get_string(row, "state"), "ok") == 0);
+    }
+    json_decref(list);
+}

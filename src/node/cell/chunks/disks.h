@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * disks.h: the disks of this node's chunk server: the home, and the directories that HOME/disks
+ * lists. Only the node knows their paths; a primary learns their numbers from the server.
+ *
+ * Invariants
+ *   DK1  A disk is known by its label, DIR/chunks/disk-NUMBER, which names the cell and the node.
+ *        Without it the directory is neither read nor written.
+ *   DK2  No two disks share a file system: their space would count twice, and they fail together.
+ *   DK3  A disk is taken off the list only when it is drained (drain.h).
+ *   DK4  The loop never waits for a disk but the home. Each has its own threads.
+ */
+#ifndef PACTFS_NODE_CELL_DISKS_H
+#define PACTFS_NODE_CELL_DISKS_H
+
+#include "core/chunk/server.h"
+#include "core/metrics/figures.h"
+#include "node/cell/ask.h"
+
+/* Reads the list, and makes the chunk server. With a sentence. */
+enum err disks_open(struct cell *cell, struct store_error *error);
+void disks_tick(struct cell *cell); /* once a second */
+/* Removes DISK/chunks/`name` from every disk but the home, in the background. */
+void disks_purge(struct cell *cell, const char *name);
+
+/* [{"path", "home", "state": ok | draining | unavailable | stalled, "total", "available"}] */
+json_t *disks_report(struct cell *cell);
+void disks_figures(struct cell *cell, struct figures *figures);
+
+/* On the control socket. "disk-add" {path}; for a disk that drains, it ends that. "disk-remove"
+ * {path, again?} -> {removed, progress}; ask again until it is removed. */
+void request_disk_add(struct ask *ask);
+void request_disk_remove(struct ask *ask);
+
+#endif
