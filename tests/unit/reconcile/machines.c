@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "core/base/same_bytes.h"
 #include "core/fs/dir.h"
 #include "core/replica/reconcile/trace.h"
 
@@ -169,17 +170,30 @@ static enum err apply(void *ctx, struct workspace *ws)
     return err;
 }
 
-/* As agents do: what comes without a name gets one of the file. */
+static struct trace last_place(struct machine *m, uint64_t ino)
+{
+    const struct object_key key = trace_key(ino, TRACE_PLACE);
+    struct trace place = {0};
+    for (size_t i = 0; i < m->copy.count; i++)
+        if (object_key_equal(&m->copy.items[i]->key, &key))
+            assert_int_equal(trace_decode(m->copy.items[i]->value, &place), OK);
+    return place;
+}
+
+/* As agents do: what comes without a name gets one of the file; of several, that given last. */
 static void name_it(struct machine *m, struct fs_op *op)
 {
-    for (size_t i = 0; i < m->copy.count && !op->name2.len; i++) {
+    const struct trace place = last_place(m, op->ino);
+    for (size_t i = 0; i < m->copy.count; i++) {
         const struct item *item = m->copy.items[i];
         struct dir_bucket bucket = {.key = item->key};
         if (item->key.kind != OBJECT_DIRENT)
             continue;
         assert_int_equal(bucket_decode(&m->arena, item->value, &bucket), OK);
         for (uint32_t k = 0; k < bucket.count; k++) {
-            if (bucket.entries[k].ino != op->ino)
+            bool last =
+                item->key.ino == place.dir && same_bytes(bucket.entries[k].name, place.name);
+            if (bucket.entries[k].ino != op->ino || (op->name2.len && !last))
                 continue;
             op->ino2 = item->key.ino;
             op->name2 = bucket.entries[k].name;

@@ -322,8 +322,8 @@ static void add_part(struct apart_round *round, const struct fs_result *read)
     else if (makes_file(&change.op))
         change.op.attr.mtime = read->attr.mtime;
     put_pieces(round, read->length, &contents);
-    contents.appends =
-        !part->whole && (change.op.flags & FS_WRITE_APPEND) && contents.count && first && !more;
+    contents.appends = !part->whole && (change.op.flags & FS_WRITE_APPEND) &&
+                       (contents.count || !change.op.length) && first && !more;
     if (contents.appends)
         ((struct apart_piece *)(uintptr_t)contents.pieces)->offset = 0;
     change.contents = &contents;

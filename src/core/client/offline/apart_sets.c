@@ -13,6 +13,7 @@
 #include "core/client/offline/apart_private.h"
 #include "core/fs/dir.h"
 #include "core/replica/reconcile/repository.h"
+#include "core/replica/reconcile/trace.h"
 
 #define DEPTH_MOST 2048u
 #define PLACES     1024u /* directories whose set is remembered */
@@ -212,6 +213,24 @@ static void look_no_more(struct looking *l)
     free(l);
 }
 
+/* A replica is not told which of several names a program has used, and takes that which was given
+ * last. So that a conflict copy has one place on all schemes, this does the same. */
+static void name_as_replicas_do(struct apart_agent *a, struct looking *l, struct fs_op *op)
+{
+    struct object_version version;
+    struct inode inode;
+    struct trace place;
+    if (!get_inode(l, op->ino, &inode) || inode.nlink < 2 ||
+        store_get(a->options.store, trace_key(op->ino, TRACE_PLACE), STAMP_MAX, &version) != OK ||
+        !version.present || trace_decode(version.value, &place) != OK)
+        return;
+    place.name.data = arena_copy(&a->round.arena, place.name.data, place.name.len);
+    if (find(l, place.dir, place.name) != op->ino)
+        return;
+    op->ino2 = place.dir;
+    op->name2 = place.name;
+}
+
 void sets_find(struct apart_agent *a)
 {
     struct looking *l = look(a);
@@ -220,6 +239,9 @@ void sets_find(struct apart_agent *a)
         struct set set = entry->dropped ? (struct set){0} : set_of_change(l, &entry->change);
         if (set.ino)
             put_set(a, &entry->change, &set);
+        else if (!entry->dropped && entry->change.op.code == FS_WRITE &&
+                 entry->source == entry->change.op.ino)
+            name_as_replicas_do(a, l, &entry->change.op);
     }
     look_no_more(l);
 }

@@ -16,13 +16,15 @@ struct looking {
     struct workspace *ws;
     const struct past *past;
     uint32_t at;
-    uint64_t seq; /* whose undo data was read last */
+    uint32_t from; /* not 0: the view is the state before this place, whoever had seen it */
+    uint64_t seq;  /* whose undo data was read last */
     struct bytes undo;
 };
 
-static bool is_unseen(const struct looking *l, const struct record *record)
+static bool is_unseen(const struct looking *l, uint32_t place)
 {
-    return record->plan.applied && !past_has(l->past, record->id);
+    const struct record *record = l->j->records[place];
+    return record->plan.applied && (l->from ? place >= l->from : !past_has(l->past, record->id));
 }
 
 /* An object that many updates are asked about. */
@@ -48,13 +50,13 @@ static const struct writers *writers_of(const struct looking *l, struct object_k
     struct journal *j = l->j;
     struct writers *w = &j->writers[key.kind == OBJECT_DIRENT];
     uint64_t seq = j->records[l->at]->seq, changes = j->status.taken + j->status.undone;
-    key.sub = l->at;
+    key.sub = (uint64_t)l->from << 32 | l->at;
     if (w->seq == seq && w->changes == changes && object_key_equal(&w->range, &key))
         return w;
     *w = (struct writers){seq, changes, key, w->places, 0, w->room};
     uint64_t name = touch_of_range(&key);
     for (uint32_t i = 0; i < l->at; i++) {
-        if (!is_unseen(l, j->records[i]) || !writes(j->records[i], name))
+        if (!is_unseen(l, i) || !writes(j->records[i], name))
             continue;
         w->places = grow(w->places, w->count, &w->room, sizeof *w->places);
         w->places[w->count++] = i;
@@ -131,7 +133,7 @@ static enum err view_inode(void *ctx, uint64_t ino, struct inode *out, struct st
     for (uint32_t i = 0; err == OK && i < l->at && !has_item(&item, key_inode(ino)); i++) {
         const struct record *record = l->j->records[i];
         bool changed = false;
-        if (is_unseen(l, record))
+        if (is_unseen(l, i))
             err = changed_contents(l, record, &traces, &changed);
         if (changed && !rival->time)
             *rival = record->id;
@@ -154,7 +156,7 @@ static enum err view_block(void *ctx, struct object_key key, const uint8_t *page
     for (uint32_t i = 0; err == OK && i < writers->count && known != UINT32_MAX; i++) {
         const struct record *record = l->j->records[writers->places[i]];
         struct undo_item item = {0};
-        INVARIANT(is_unseen(l, record));
+        INVARIANT(is_unseen(l, writers->places[i]));
         if (writes(record, name))
             err = find_replaced(l, record, key, &item);
         if (err != OK || !has_item(&item, key))
@@ -196,9 +198,9 @@ static enum err view_append(void *ctx, uint64_t ino, uint32_t *at, struct bytes 
     for (uint32_t i = *at; err == OK && i < l->at && !out->data; i++) {
         const struct record *record = l->j->records[i];
         bool changed = false;
-        if (!*at && is_unseen(l, record))
+        if (!*at && is_unseen(l, i))
             err = changed_contents(l, record, &traces, &changed);
-        if (*at && record->plan.applied && !is_unseen(l, record))
+        if (*at && record->plan.applied && !is_unseen(l, i))
             err = changed_trace(l, record, &traces.appended, &changed);
         if (changed && *at)
             err = read_append(l, record, out);
@@ -234,11 +236,71 @@ static enum err view_bucket(void *ctx, struct object_key *key, struct bytes *val
     return err;
 }
 
+/* Behind the last unseen update that has changed the file, or has moved its directory. */
+static uint32_t place_to_withdraw(const struct looking *l, const struct apart_task *task)
+{
+    const struct object_key key = key_inode(task->source);
+    INVARIANT(!l->from);
+    for (uint32_t i = l->at; i-- > 0;) {
+        const struct record *record = l->j->records[i];
+        if (is_unseen(l, i) && (touches_writes(&record->plan.touches, &key) ||
+                                stamp_compare(record->id, task->rival) == 0))
+            return i + 1;
+    }
+    return l->at;
+}
+
+/* A trace as it was before l->from. */
+static enum err trace_before(struct looking *l, struct object_key key, struct trace *out)
+{
+    struct undo_item item = {0};
+    struct object_version now = {0};
+    enum err err = get_now(l, key, &now);
+    for (uint32_t i = l->from; err == OK && i < l->at && !has_item(&item, key); i++)
+        if (is_unseen(l, i) && writes(l->j->records[i], touch_of(&key)))
+            err = find_replaced(l, l->j->records[i], key, &item);
+    struct bytes value = has_item(&item, key) ? item.value : now.value;
+    *out = (struct trace){0};
+    return err == OK && value.len ? trace_decode(value, out) : err;
+}
+
+/* The state before l->from may be the middle of a write that the others know nothing of. Then the
+ * view becomes the present state, and nothing is withdrawn. */
+static enum err refuse_partial(struct looking *l, uint64_t ino)
+{
+    static const uint64_t parts[] = {TRACE_CONTENTS, TRACE_APPENDED};
+    struct update keeper;
+    struct blob blob;
+    bool whole = true;
+    INVARIANT(l->from > 0 && l->from < l->at);
+    enum err err =
+        blob_get(l->j, l->ws, blob_key(BLOB_UPDATE, l->j->records[l->from - 1]->seq), &blob);
+    if (err == OK && update_unpack(blob.body, &l->ws->arena, &keeper) != OK)
+        err = ERR_CORRUPT;
+    for (uint32_t i = 0; err == OK && i < 2; i++) {
+        struct trace last;
+        err = trace_before(l, trace_key(ino, parts[i]), &last);
+        bool only_author =
+            trace_is(&last) && past_has(l->past, last.other) && !past_has(&keeper.past, last.other);
+        whole &= !only_author && !last.fate; /* fate: appends of several are interleaved */
+    }
+    if (err == OK && !whole)
+        l->from = l->at;
+    return err;
+}
+
 enum err view_step(struct journal *j, struct workspace *ws, uint32_t at, const struct apart *apart,
                    const struct apart_change *change)
 {
     struct looking l = {.j = j, .ws = ws, .past = change->past, .at = at};
     const struct apart_view view = {view_inode, view_block, view_append, view_bucket, &l};
+    if (apart->task->kind == TASK_WITHDRAW)
+        l.from = place_to_withdraw(&l, apart->task);
+    if (l.from && l.from < at && !apart->task->begun) {
+        enum err err = refuse_partial(&l, apart->task->source);
+        if (err != OK)
+            return err;
+    }
     for (;;) {
         enum err err = apart_fork_step(apart, change, &view);
         if (err != ERR_NEED || !j->lab.need_count)

@@ -19,6 +19,7 @@ struct known {
     uint64_t ino, is; /* is: it became another one */
     uint64_t source;  /* the inode of the copy that has its contents */
     uint32_t made, contents;
+    uint32_t early;   /* AF6: the last write before it got a further name */
     uint32_t first;   /* of the changes about it */
     uint32_t removed; /* as a directory: the last removal in it */
     uint32_t names;   /* likewise: so many changes of names in it are to be told */
@@ -125,12 +126,35 @@ static void fold_contents(struct folding *f, uint32_t place)
     if (known->contents) {
         struct entry *before = entry_at(f, known->contents);
         widen(&entry->change.op, &before->change.op);
-        drop(f, known->contents);
+        if (known->contents != known->early)
+            drop(f, known->contents);
     }
     entry->source = known->source;
     entry->change.subject = known->source;
     known->contents = place;
     about(f, known, place);
+}
+
+/* The file has lost its last name. */
+static void drop_contents(struct folding *f, struct known *known)
+{
+    if (known->contents)
+        drop(f, known->contents);
+    if (known->early)
+        drop(f, known->early);
+    known->early = 0;
+}
+
+/* AF6. The last write has all the contents, because release 0.2 may have begun the round. */
+static void finish_early(struct folding *f, const struct known *known)
+{
+    if (!known->early || !known->contents || known->early == known->contents)
+        return;
+    const struct fs_op *last = &entry_at(f, known->contents)->change.op;
+    struct fs_op *op = &entry_at(f, known->early)->change.op;
+    op->flags = last->flags;
+    op->offset = last->offset;
+    op->length = last->flags & FS_WRITE_APPEND ? 0 : last->length;
 }
 
 /* --- AF2 --- */
@@ -203,11 +227,12 @@ static void put_in_place(struct folding *f, uint32_t place, struct known *new, s
         tell_rights(f, place, &rename, old->ino);
         return;
     }
-    if (old->contents)
-        drop(f, old->contents);
+    drop_contents(f, old);
     /* Its rights come last: the old one's may have changed, too, while the new one was made. */
     struct entry *entry = entry_at(f, made);
+    const struct stamp written = entry->change.when;
     *entry = (struct entry){.change = rename, .source = old->source};
+    entry->change.when = written;
     entry->change.op = (struct fs_op){.code = FS_WRITE,
                                       .cred = rename.op.cred,
                                       .now = rename.op.now,
@@ -370,8 +395,8 @@ static void fold_rename(struct folding *f, uint32_t place)
     moved->bound |= replaced != NULL || !plain;
     if (replaced) {
         replaced->bound = true;
-        if (change->links == 1 && replaced->contents && plain)
-            drop(f, replaced->contents);
+        if (change->links == 1 && plain)
+            drop_contents(f, replaced);
     }
     about(f, moved, place);
 }
@@ -492,7 +517,7 @@ static void remove_where_it_was(struct folding *f, const struct known *known, ui
             return;
         first = at; /* the list begins with the last */
     }
-    if (!first || was_taken(f, first, place))
+    if (!first || known->bound || was_taken(f, first, place))
         return;
     struct fs_op *op = &entry_at(f, place)->change.op;
     count_names(f, op, false);
@@ -519,8 +544,7 @@ static void fold_removal(struct folding *f, uint32_t place)
         return;
     remove_where_it_was(f, known, place);
     dir = know(f, change->op.ino);
-    if (known->contents)
-        drop(f, known->contents);
+    drop_contents(f, known);
     known->contents = 0;
     if (change->op.code == FS_RMDIR)
         absorb(f, known, place);
@@ -579,6 +603,7 @@ static void fold_one(struct folding *f, uint32_t place)
         known = know(f, op->ino);
         op->ino = known->ino;
         known->bound = true;
+        known->early = known->early ? known->early : known->contents;
         break;
     default:
         known = know(f, op->ino);
@@ -593,6 +618,7 @@ static void finish(struct folding *f)
     struct known *known, *next;
     RB_FOREACH_SAFE(known, known_tree, &f->all, next)
     {
+        finish_early(f, known);
         RB_REMOVE(known_tree, &f->all, known);
         free(known);
     }

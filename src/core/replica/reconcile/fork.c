@@ -7,9 +7,8 @@
 #include "core/base/bytes.h"
 #include "core/replica/reconcile/versions.h"
 
-#define STEP_BLOCKS   8u   /* with data, in one step */
-#define STEP_HOLES    256u /* blocks that are looked at */
-#define ANCESTOR_MOST (UINT64_C(1) << 20)
+#define STEP_BLOCKS 8u   /* with data, in one step */
+#define STEP_HOLES  256u /* blocks that are looked at */
 
 struct fork {
     struct replay r;
@@ -238,9 +237,10 @@ static enum err begin(struct fork *f)
         err = number_of_copy(f, t->source, &t->top, &made);
     if (err != OK)
         return err;
-    if (rival.time)
+    if (rival.time && t->kind != TASK_WITHDRAW)
         t->rival = rival;
-    if (t->kind == TASK_ANCESTOR && (!inode_is_file(&like) || had.size > ANCESTOR_MOST)) {
+    bool unchanged = t->kind == TASK_WITHDRAW && !rival.time;
+    if (t->kind != TASK_BRANCH && (!inode_is_file(&like) || had.size > REBUILT_MOST || unchanged)) {
         t->top = 0;
         return OK;
     }
@@ -257,8 +257,9 @@ static enum err finish(struct fork *f)
     struct trace kept = trace_here(&f->r);
     enum err err = OK;
     kept.ino = t->top;
-    if (t->kind == TASK_ANCESTOR) {
-        trace_put(f->r.ws, t->source, TRACE_ANCESTOR, &kept);
+    if (t->kind != TASK_BRANCH) {
+        trace_put(f->r.ws, t->source, t->kind == TASK_ANCESTOR ? TRACE_ANCESTOR : TRACE_REBUILT,
+                  &kept);
     } else {
         err = version_branch(&f->r, t, t->top);
         if (err == OK)

@@ -7,9 +7,10 @@
 #include "core/base/date.h"
 #include "core/replica/reconcile/versions.h"
 
-#define RESTORED_MOST 10000u /* names that come back with one change, in one record */
-#define HOPS_MOST     4096u  /* a name moves no more often while a machine is away */
-#define SAME_MOST     9999u  /* things of one name, machine and second */
+#define RESTORED_MOST  10000u /* names that come back with one change, in one record */
+#define WITHDRAWN_MOST 64u    /* of those; each has the replay begin anew */
+#define HOPS_MOST      4096u  /* a name moves no more often while a machine is away */
+#define SAME_MOST      9999u  /* things of one name, machine and second */
 
 enum err resolve(struct replay *r, uint64_t *ino)
 {
@@ -106,24 +107,79 @@ enum err locate(struct replay *r, const struct link *link, struct whereabouts *o
 
 /* --- what comes back --- */
 
-static enum err bring_back_one(struct replay *r, const struct link *link)
+/* With r->mover: has the author made the inode since? */
+static enum err is_new_to_mover(struct replay *r, uint64_t ino, bool *yes)
 {
+    struct trace born = {0};
+    enum err err = r->mover ? trace_get(r->ws, ino, TRACE_BORN, &born) : OK;
+    *yes = trace_is(&born) && seen(r, &born) && !past_has(r->mover, born.other);
+    return err;
+}
+
+/* AV6: a save does not count if the mover's directory has lost the new file, too. */
+static enum err has_successor(struct replay *r, uint64_t ino, bool *yes)
+{
+    struct trace alias;
+    enum err err = trace_get(r->ws, ino, TRACE_ALIAS, &alias);
+    *yes = trace_is(&alias);
+    for (uint32_t i = 0; err == OK && alias.left == LEFT_REMOVED && i < HOPS_MOST; i++) {
+        struct inode heir = {0};
+        bool is_new;
+        err = is_new_to_mover(r, alias.ino, &is_new);
+        if (err == OK && is_new)
+            err = get_inode(r, alias.ino, &heir);
+        *yes = !is_new || heir.nlink > 0;
+        if ((err != OK && err != ERR_STALE) || *yes) /* a replica may have reclaimed it */
+            break;
+        err = trace_get(r->ws, alias.ino, TRACE_ALIAS, &alias);
+    }
+    return err == ERR_STALE ? OK : err;
+}
+
+/* AV6: a file that the author had renamed comes back under the name that the mover knows. No name:
+ * that is in another directory. */
+static enum err unrename(struct replay *r, struct link *link)
+{
+    struct trace from;
+    enum err err = trace_get(r->ws, link->ino, TRACE_FROM | r->change->when.node, &from);
+    if (err == OK && from.ino == trace_name(&link->name, link->dir) &&
+        !past_has(r->mover, from.other))
+        link->name = from.dir == link->dir ? from.name : (struct bytes){0};
+    return err;
+}
+
+static enum err bring_back_one(struct replay *r, const struct link *removed)
+{
+    struct link link = *removed;
     struct inode inode;
-    struct trace successor, gone = {0};
+    struct trace gone = {0};
+    bool is_new, replaced = false;
     uint64_t there = 0;
-    enum err err = get_inode(r, link->ino, &inode);
-    if (err != OK || inode.nlink > 0)
+    enum err err = get_inode(r, link.ino, &inode);
+    bool for_mover = err == OK && r->mover && inode_is_file(&inode);
+    if (err != OK || (inode.nlink > 0 && !for_mover))
         return err == ERR_STALE ? OK : err; /* its contents were given up */
-    err = trace_get(r->ws, link->ino, TRACE_ALIAS, &successor);
-    if (err == OK && keeps_versions(r))
-        err = trace_get(r->ws, link->ino, TRACE_GONE, &gone);
+    err = is_new_to_mover(r, link.ino, &is_new);
     if (err == OK)
-        err = look_up(r, link->dir, link->name, &there);
-    bool other_name = gone.dir == link->dir && !same_bytes(gone.name, link->name); /* a copy's */
-    if (err != OK || there || other_name || trace_is(&successor) || r->restored == RESTORED_MOST)
+        err = has_successor(r, link.ino, &replaced);
+    if (err == OK && keeps_versions(r) && !inode.nlink)
+        err = trace_get(r->ws, link.ino, TRACE_GONE, &gone);
+    bool other_name = gone.dir == link.dir && !same_bytes(gone.name, link.name); /* a copy's */
+    if (err == OK && for_mover)
+        err = unrename(r, &link);
+    if (err == OK && link.name.len)
+        err = look_up(r, link.dir, link.name, &there);
+    if (err != OK || there || !link.name.len || other_name || is_new || replaced ||
+        r->restored == RESTORED_MOST)
         return err;
     r->restored++;
-    return bring_back(r, link, true);
+    if (inode.nlink)
+        return act_quietly(
+            r, &(struct fs_op){
+                   .code = FS_LINK, .ino = link.ino, .ino2 = link.dir, .name2 = link.name});
+    err = bring_back(r, &link, true);
+    bool withdraws = for_mover && r->restored <= WITHDRAWN_MOST;
+    return err == OK && withdraws ? withdraw_contents(r, link.ino, r->move) : err;
 }
 
 enum err bring_back_rest(struct replay *r, uint64_t dir)
@@ -133,6 +189,10 @@ enum err bring_back_rest(struct replay *r, uint64_t dir)
     for (uint32_t i = 0; err == OK && i < left.count; i++) { /* all at once */
         ws_want(r->ws, key_inode(left.traces[i].ino));
         ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_ALIAS));
+        if (r->mover) {
+            ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_BORN));
+            ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_FROM | r->change->when.node));
+        }
         place_want(&r->call, dir, left.traces[i].name);
     }
     for (uint32_t i = 0; err == OK && i < left.count; i++) {
@@ -245,6 +305,11 @@ enum err revive(struct replay *r, uint64_t ino)
         err = claim(r, &(struct claim){&link, inode_is_dir(&inode), place.when});
     if (err == OK && keeps_versions(r) && !seen(r, &gone) && !trace_is(&alias))
         list_put(r, &link, APART_KEPT, gone.when);
+    struct trace revived = trace_here(r);
+    revived.dir = link.dir;
+    revived.name = link.name;
+    if (err == OK && keeps_versions(r) && inode_is_dir(&inode))
+        trace_put(r->ws, ino, TRACE_REVIVED, &revived);
     return err == OK ? bring_back(r, &link, false) : err;
 }
 

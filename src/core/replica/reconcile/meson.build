@@ -11,6 +11,7 @@ core_sources += files(
   'together.c',
   'unlink.c',
   'version.c',
+  'withdraw.c',
   'write.c',
   'fold.c',
   'ino_set.c',

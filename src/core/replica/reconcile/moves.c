@@ -218,12 +218,46 @@ bool writer_saw(struct replay *r, const struct trace *contents, const struct tra
                            : saw_cause(r, change);
 }
 
-/* Was the file new to whoever moved or wrote the victim? Else both knew two files. */
-static enum err is_draft(struct replay *r, const struct inode *file, const struct victim *v,
-                         bool *yes)
+/* Had the writer of another version of this one seen the making of a file? */
+static enum err rival_saw(struct replay *r, const struct whereabouts *at, const struct trace *born,
+                          bool *yes)
 {
-    struct trace born, move = {0}, older = {0};
-    enum err err = trace_get(r->ws, file->ino, TRACE_BORN, &born);
+    struct trace_list kin = {0};
+    struct trace contents = {0};
+    enum err err = get_contents(r, at->link.ino, &contents);
+    if (err == OK && at->where == WHERE_HERE)
+        err = move_kin(r, at, &kin);
+    *yes |= err == OK && writer_saw(r, &contents, born);
+    for (uint32_t i = 0; err == OK && !*yes && i < kin.count; i++) {
+        err = get_contents(r, kin.traces[i].ino, &contents);
+        *yes = err == OK && writer_saw(r, &contents, born);
+    }
+    return err;
+}
+
+/* A save makes no new file for anybody: its making is that of the file that it has replaced. */
+static enum err get_first_born(struct replay *r, uint64_t ino, struct trace *born)
+{
+    struct trace save = {.ino = ino};
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && save.ino && i < SAVES_MOST; i++) {
+        ino = save.ino;
+        err = trace_get(r->ws, ino, TRACE_HEIR_OF, &save);
+    }
+    return err == OK ? trace_get(r->ws, ino, TRACE_BORN, born) : err;
+}
+
+/* Was the file new to whoever moved or wrote the victim? Else both knew two files. */
+static enum err is_draft(struct replay *r, const struct move *m, const struct victim *v, bool *yes)
+{
+    const struct inode *file = &m->inode;
+    struct trace born = {0}, move = {0}, older = {0};
+    bool known = false;
+    enum err err = get_first_born(r, file->ino, &born);
+    if (err == OK)
+        err = rival_saw(r, &v->at.from, &born, &known);
+    if (err == OK)
+        err = rival_saw(r, &m->from, &born, &known);
     if (err == OK && r->change->past && v->at.from.moved.time)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_MOVER, &move);
     /* The author's own save has followed the move: only what it made since is new. */
@@ -231,7 +265,7 @@ static enum err is_draft(struct replay *r, const struct inode *file, const struc
         err = trace_get(r->ws, v->at.inode.ino, TRACE_BORN, &older);
     const struct past mover = seen(r, &move) ? (struct past){0} : trace_past(r, &move);
     *yes = err == OK && inode_is_file(file) && inode_is_file(&v->at.inode) && file->nlink == 1 &&
-           trace_is(&born) && r->change->links == 1 && !writer_saw(r, &v->contents, &born) &&
+           trace_is(&born) && seen(r, &born) && r->change->links == 1 && !known &&
            !(r->change->past && past_has(&mover, born.other)) &&
            !(seen(r, &older) && later(older.when, born.when));
     return err;
@@ -279,7 +313,9 @@ enum err victim_succeed(struct replay *r, const struct victim *v, const struct m
     enum err err = v->changed ? version_keep_ancestor(r, v->own) : OK;
     if (err == OK)
         err = rights_inherit(r, m->inode.ino, v->at.inode.ino);
-    struct trace contest = {0};
+    struct trace contest = {0}, save = trace_here(r);
+    save.ino = v->own;
+    trace_put(r->ws, m->inode.ino, TRACE_HEIR_OF, &save);
     if (err == OK)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_CONTEST, &contest);
     if (err == OK && !trace_is(&contest))
@@ -330,7 +366,7 @@ static enum err replace(struct replay *r, struct move *m, bool holds)
         err = trace_get(r->ws, v.at.inode.ino, TRACE_GONE, &gone);
     if (err == OK && holds && !makes_backup(&r->change->op) &&
         (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
-        err = is_draft(r, &m->inode, &v, &draft);
+        err = is_draft(r, m, &v, &draft);
     m->saves = draft;
     if (err == OK && draft && v.at.from.moved.time)
         err = follow_victim(r, &v, m);
@@ -413,7 +449,16 @@ enum err move_kin(struct replay *r, const struct whereabouts *at, struct trace_l
     return err != OK || other_name ? err : contest_kin(r, at->link.ino, out);
 }
 
-static enum err move_with_kin(struct replay *r, struct move *m)
+static bool is_among(const struct trace_list *list, uint64_t ino)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->traces[i].ino == ino)
+            return true;
+    return false;
+}
+
+/* `before`: its kin before it became the heir of what it replaces. */
+static enum err move_with_kin(struct replay *r, struct move *m, const struct trace_list *before)
 {
     const struct link to = m->to;
     struct trace_list kin;
@@ -426,7 +471,8 @@ static enum err move_with_kin(struct replay *r, struct move *m)
     if (err == OK && !seen(r, &gone))
         list_put(r, &m->to, APART_KEPT, gone.when);
     for (uint32_t i = 0; err == OK && i < kin.count; i++)
-        err = move_along(r, &(struct link){to.dir, to.name, kin.traces[i].ino});
+        if (is_among(before, kin.traces[i].ino))
+            err = move_along(r, &(struct link){to.dir, to.name, kin.traces[i].ino});
     return err;
 }
 
@@ -439,6 +485,8 @@ static void note_from(struct replay *r, const struct move *m)
     from.name = r->change->op.name;
     from.ino = trace_name(&r->change->op.name2, r->change->op.ino2);
     trace_put(r->ws, m->inode.ino, TRACE_FROM | from.when.node, &from);
+    if (m->inode.ino != r->change->subject) /* its heir has moved, and it may come back beside */
+        trace_put(r->ws, r->change->subject, TRACE_FROM | from.when.node, &from);
 }
 
 /* What the rename replaced goes all the same, as it does when the later move comes later. */
@@ -473,6 +521,7 @@ enum err version_rename(struct replay *r)
 {
     const struct fs_op *op = &r->change->op;
     struct move m;
+    struct trace_list kin = {0};
     bool no = false;
     enum err err = open_heir(r, &(struct link){op->ino, op->name, r->change->subject}, &m);
     if (err == OK && m.inode.ino == r->change->subject)
@@ -490,6 +539,8 @@ enum err version_rename(struct replay *r)
         err = forbidden(r, m.to.dir, PERM_W | PERM_X, &no);
     if (err == OK && !no && m.from.where == WHERE_HERE)
         err = forbidden(r, m.from.link.dir, PERM_W | PERM_X, &no);
+    if (err == OK && !no)
+        err = move_kin(r, &m.from, &kin);
     if (err == OK && !no && r->change->replaced)
         err = replace(r, &m, true);
     if (err == OK && !no)
@@ -497,7 +548,7 @@ enum err version_rename(struct replay *r)
     if (err == OK && !no && met)
         err = override(r, &m, true);
     if (err == OK && !no)
-        err = move_with_kin(r, &m);
+        err = move_with_kin(r, &m, &kin);
     if (err == OK && !no)
         note_from(r, &m);
     return err;

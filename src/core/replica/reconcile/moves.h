@@ -7,6 +7,8 @@
 
 #include "core/replica/reconcile/versions.h"
 
+#define SAVES_MOST 64u /* of one file, that are followed back */
+
 struct move {
     struct whereabouts from;
     struct link to;

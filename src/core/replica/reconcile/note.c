@@ -69,6 +69,7 @@ static void note_moved(const struct noting *n, const struct fs_op *op,
     origin.dir = from.dir;
     origin.name = from.name;
     origin.ino = trace_name(&to.name, to.dir);
+    origin.fate = from.ino && !makes_backup(op); /* moves.c */
     if (n->versions)
         trace_put(n->ws, to.ino, TRACE_FROM | origin.when.node, &origin);
     if (op->flags & FS_RENAME_EXCHANGE) {

@@ -56,6 +56,7 @@ struct replay {
         uint64_t ino, from, print;
     } changed;                /* compare.c */
     const struct past *mover; /* what comes back is what this one had not seen removed; or NULL */
+    struct stamp move;        /* with `mover`: its update */
 };
 
 enum where {

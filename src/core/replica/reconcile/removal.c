@@ -115,6 +115,8 @@ static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_ent
     struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
     if (err == OK && keeps_versions(r) && (!goes || !seen(r, &place)))
         err = version_forsake(r, entry->attr.ino);
+    if (err == OK && keeps_versions(r) && !goes && !is_dir)
+        err = version_unmove(r, &(struct link){dir, entry->name, entry->attr.ino});
     return err == OK && goes ? act(r, &op) : err;
 }
 

@@ -240,6 +240,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
         err = together_leave(r);
     if (err == OK && keeps_versions(r))
         err = backups_settle(r);
+    if (err == OK && keeps_versions(r))
+        err = withdraw_settle(r);
     return err == OK ? contests_settle(r) : err;
 }
 

@@ -151,7 +151,8 @@ struct apart_outcome {
 
 /* Work that a replay needs first, and that is too much for one commit. All zero: there is none. */
 struct apart_task {
-    enum { TASK_NONE, TASK_BRANCH, TASK_ANCESTOR } kind; /* NONE: only a comparison goes on */
+    /* NONE: only a comparison goes on. WITHDRAW: a copy of the file as the others have left it. */
+    enum { TASK_NONE, TASK_BRANCH, TASK_ANCESTOR, TASK_WITHDRAW } kind;
     uint64_t source;
     struct stamp rival;
     bool barred, begun;

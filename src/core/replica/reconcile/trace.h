@@ -38,6 +38,9 @@ enum trace_part {
     TRACE_JOURNAL_OF,   /* it belongs to the database `ino` */
     TRACE_SPARED,       /* this change did not take a name that its author thought one of several */
     TRACE_INDEXED,      /* recent.c */
+    TRACE_HEIR_OF,      /* it is the new file of a save of `ino` */
+    TRACE_REBUILT,      /* `ino` has its contents without those that this change withdraws; or 0 */
+    TRACE_REVIVED,      /* it got a name for this change alone: withdraw.c */
     TRACE_JOURNAL = 32, /* + 0 to 2: `ino` is one of its journals */
 };
 /* Parts of which there may be many. */

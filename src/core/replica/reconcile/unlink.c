@@ -7,14 +7,19 @@
 #include "core/replica/reconcile/moves.h"
 #include "core/replica/reconcile/sets.h"
 
-/* The author's move of the inode to the name that it now removes; none, if it made none. */
-static enum err get_from(struct replay *r, uint64_t ino, struct trace *out)
+/* The author's move of the inode to that name; none, if it made none. */
+static enum err get_move_to(struct replay *r, const struct link *to, struct trace *out)
 {
-    const struct fs_op *op = &r->change->op;
-    enum err err = trace_get(r->ws, ino, TRACE_FROM | r->change->when.node, out);
-    if (out->ino != trace_name(&op->name, op->ino) || out->fate)
+    enum err err = trace_get(r->ws, to->ino, TRACE_FROM | r->change->when.node, out);
+    if (out->ino != trace_name(&to->name, to->dir) || out->fate)
         *out = (struct trace){0};
     return err == OK && trace_is(out) ? resolve(r, &out->dir) : err;
+}
+
+/* To the name that it now removes. */
+static enum err get_from(struct replay *r, uint64_t ino, struct trace *out)
+{
+    return get_move_to(r, &(struct link){r->change->op.ino, r->change->op.name, ino}, out);
 }
 
 /* The new file that the author has made where it had moved another one from, or that contends for
@@ -107,7 +112,7 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
     struct link home = draft->to;
     struct whereabouts by = v->at.from;
     struct trace_list kin;
-    bool named;
+    bool stays = v->changed && v->at.inode.nlink == 1; /* else under its other names */
     enum err err = move_kin(r, &v->at.from, &kin);
     if (err == OK)
         err = victim_succeed(r, v, draft);
@@ -119,7 +124,8 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
         home = (struct link){overridden->dir, overridden->name, 0};
         by = (struct whereabouts){.moved = overridden->when, .cause = overridden->other};
     } else if (err == OK && v->at.from.moved.time) {
-        err = version_home(r, v->at.inode.ino, &home, &named);
+        home = v->at.from.link;
+        err = contest_name(r, &home);
     }
     if (seen(r, overridden) && v->at.from.moved.time) { /* the backup's name was never meant */
         struct trace lost = trace_here(r);
@@ -129,7 +135,7 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
     }
     if (!seen(r, overridden) || v->at.from.moved.time)
         list_drop(r, v->at.inode.ino, APART_OVERRULED);
-    if (err == OK && !v->changed)
+    if (err == OK && !stays)
         err = victim_retire(r, v, draft->inode.ino);
     if (err == OK && !v->changed && v->at.inode.nlink == 1)
         err = note_gone_from(r, &(struct link){home.dir, home.name, v->at.inode.ino});
@@ -139,7 +145,7 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
         move_redirect(r, &draft->to, &home, &by);
     if (err == OK && v->changed)
         err = victim_forsake(r, v);
-    if (err == OK && v->changed)
+    if (err == OK && stays)
         err = move_back(r, &v->at.from.link, &home);
     for (uint32_t i = 0; err == OK && i < kin.count; i++)
         err = move_back(r, &(struct link){kin.traces[i].dir, kin.traces[i].name, kin.traces[i].ino},
@@ -163,6 +169,22 @@ static enum err undo_move(struct replay *r, const struct trace *from, struct lin
         err = contest_place(r, at->ino, at, &wants);
     if (err == OK && !at->ino)
         *at = (struct link){from->dir, from->name, wants.ino};
+    return err;
+}
+
+enum err version_unmove(struct replay *r, const struct link *at)
+{
+    struct link link = *at, wanted = *at;
+    struct trace from = {0}, contents = {0};
+    enum err err = contest_name(r, &wanted);
+    if (err == OK)
+        err = get_move_to(r, &wanted, &from);
+    if (err == OK && trace_is(&from))
+        err = get_contents(r, at->ino, &contents);
+    if (err != OK || seen(r, &contents))
+        return err;
+    err = undo_move(r, &from, &link);
+    list_put(r, &link, APART_KEPT, contents.when);
     return err;
 }
 
@@ -199,6 +221,7 @@ static enum err keep(struct replay *r, const struct victim *v, const struct trac
         (v->at.from.moved.time || !seen(r, overridden))) {
         err = move_get_mover(r, at.ino, &mover);
         r->mover = &mover;
+        r->move = v->at.from.moved.time ? v->at.from.cause : overridden->other;
         if (err == OK)
             err = bring_back_rest(r, at.ino);
         r->mover = NULL;
@@ -282,6 +305,7 @@ enum err version_remove(struct replay *r)
     struct victim v;
     struct move draft = {0};
     bool no = false, saves = false;
+    uint64_t root = 0;
     enum err err = victim_open(r, &(struct link){op->ino, op->name, r->change->subject}, &v);
     if (err != OK || !v.there) {
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
@@ -297,12 +321,19 @@ enum err version_remove(struct replay *r)
         err = get_from(r, v.at.inode.ino, &from);
     if (err == OK && inode_is_file(&v.at.inode) && !trace_is(&from))
         err = get_from(r, v.own, &from);
+    if (err == OK && inode_is_file(&v.at.inode) && !trace_is(&from))
+        err = version_root(r, v.own, &root);
+    if (err == OK && root && root != v.own) /* the move was before the branch */
+        err = get_from(r, root, &from);
     if (err == OK)
         err = find_draft(r, &from, &draft);
     saves = draft.inode.ino && draft.inode.ino != v.at.inode.ino &&
             !(r->change->past && writer_saw(r, &v.contents, &from));
     if (err != OK)
         return err;
+    if (saves &&
+        overridden.order < from.order) /* by an earlier move of the author's, which holds */
+        overridden = (struct trace){0};
     return saves ? finish_save(r, &v, &draft, &overridden)
                  : remove_victim(r, &v, &overridden, &from);
 }

@@ -7,6 +7,7 @@
  *   moves.c     renames
  *   unlink.c    removals
  *   backups.c   renames that make an editor's backup
+ *   withdraw.c  steps that their author has made void
  *   contest.c   who has a name, and who is a conflict copy
  *   recent.c    the versions that a change may not have seen
  *   compare.c   whether two versions are equal
@@ -33,6 +34,8 @@
  *   AV4  A rename or a change of attributes applies to all versions that its author had not seen.
  *        A removal takes only its author's version, and so does a rename to a backup's name.
  *   AV5  No merge grants a permission that neither side had granted for those contents.
+ *   AV6  What an author has written and then removed or replaced is not in a file that stays for
+ *        others, up to REBUILT_MOST. A directory does not stay for an entry that has left it.
  */
 #ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
 #define PACTFS_REPLICA_RECONCILE_VERSIONS_H
@@ -119,6 +122,8 @@ enum err version_remove(struct replay *r);
 /* After an unlink on the volume itself, which may be the last call of a save. */
 enum err version_note_unlink(const struct apart *apart, struct stamp when, const struct fs_op *op,
                              const struct fs_attr *attr);
+/* The file outlives the author's `rm -r`: as for a single removal, the author's move is void. */
+enum err version_unmove(struct replay *r, const struct link *at);
 /* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
 enum err version_put(struct replay *r, struct link *to);
 
@@ -126,6 +131,17 @@ enum err version_put(struct replay *r, struct link *to);
 
 /* After any change: no version stays under a backup's name that was given without knowing it. */
 enum err backups_settle(struct replay *r);
+
+/* --- withdraw.c --- */
+
+#define REBUILT_MOST (UINT64_C(1) << 20) /* bytes of an ancestor, or of a file that is restored */
+
+/* After any change: AV6. */
+enum err withdraw_settle(struct replay *r);
+/* The file had no name, and has got one for the author's write. */
+enum err withdraw_note_revived(struct replay *r, uint64_t ino);
+/* For a removed file that comes back with a directory, which the update `keeper` has moved. */
+enum err withdraw_contents(struct replay *r, uint64_t ino, struct stamp keeper);
 
 /* --- contest.c --- */
 

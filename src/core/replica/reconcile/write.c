@@ -153,6 +153,19 @@ static enum err inherit_move(struct replay *r, const struct whereabouts *heir, u
     return OK;
 }
 
+/* As replace in moves.c does for the single calls. */
+static enum err save_over_heir(struct replay *r, uint64_t ino, const struct whereabouts *heir)
+{
+    const struct link *at = &heir->link;
+    struct inode inode = {0};
+    enum err err = rights_inherit(r, ino, at->ino);
+    if (err == OK && heir->where == WHERE_HERE)
+        err = get_inode(r, at->ino, &inode);
+    if (err != OK || inode.nlink < 2)
+        return err;
+    return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at->dir, .name = at->name});
+}
+
 /* The version gets a name: where its heir is, or where it was last. */
 static enum err resurface(struct replay *r, uint64_t ino)
 {
@@ -170,8 +183,14 @@ static enum err resurface(struct replay *r, uint64_t ino)
         err = version_home(r, ino, &home, &named);
     if (err == OK)
         err = version_follow(r, &home, &at);
-    if (err == OK)
+    if (err == OK && at.where == WHERE_HERE) { /* of several names, that of the save */
+        home = at.link;
+        err = contest_name(r, &home);
+    } else if (err == OK) {
         err = version_home(r, heir, &home, &named);
+    }
+    if (err == OK && is_folded_save(r))
+        err = save_over_heir(r, ino, &at);
     if (err == OK)
         err = contest_relate(r, heir, ino);
     home.ino = ino;
@@ -303,7 +322,9 @@ enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
     err = recall_ancestor(r, *ino);
     if (err == OK)
         err = drop_unwanted_root(r, *ino);
-    return err == OK ? resurface(r, *ino) : err;
+    if (err == OK)
+        err = resurface(r, *ino);
+    return err == OK ? withdraw_note_revived(r, *ino) : err;
 }
 
 /* Where the first byte may differ from before. */
