@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -40,6 +40,7 @@ _pactfs() {
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
     leave | disk | ring | trash | agree | apply) options='--home --json --help' ;;
+    s3) options='--endpoint --bucket --prefix --region --keys --force --home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
@@ -55,7 +56,7 @@ _pactfs() {
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave disk volume quota snapshot restore trash
+    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash
         versions cache take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
@@ -92,6 +93,8 @@ _pactfs() {
     elif [ "$command" = disk ] && [[ $word != -* && $before != --home ]]; then
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W 'list add remove' -- "$word")
         [[ ${plain[*]} == add || ${plain[*]} == remove ]] && mapfile -t COMPREPLY < <(compgen -d -- "$word")
+    elif [ ${#plain[@]} = 0 ] && [ "$command" = s3 ] && [[ $word != -* && $before != -* ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'add set list remove' -- "$word")
     elif [ "$command" = nodes ] && [[ $word != -* && $before != --home ]]; then
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W label -- "$word")
         [ "${plain[*]}" = label ] && _pactfs_names nodes

@@ -8,7 +8,7 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring leave disk volume quota snapshot restore trash versions \
+set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash versions \
     cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
@@ -79,9 +79,9 @@ complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start ane
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
 complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
-set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
-complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l stdin -d "read the value from standard input"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l raw -d "print the value without a line end"
@@ -104,6 +104,13 @@ complete -c pactfs -n "__fish_seen_subcommand_from volume" -l ldif -d "print an 
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l map -d "its DN"
 complete -c pactfs -n "__fish_seen_subcommand_from ring" -f -a "invite join show leave"
 complete -c pactfs -n "__fish_seen_subcommand_from disk" -a "list add remove"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -f -a "add set list remove"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -x -l endpoint -d "the URL of the server"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -x -l bucket -d "it must exist"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -x -l prefix -d "a folder in the bucket"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -x -l region -d "of the bucket"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -r -l keys -d "the file with the keys"
+complete -c pactfs -n "__fish_seen_subcommand_from s3" -l force -d "remove it without looking"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"
 complete -c pactfs -n "__fish_seen_subcommand_from mount restore" -x -l at -d "a snapshot, or a time"

@@ -30,6 +30,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *disk* [*list*|*add* _DIR_|*remove* _DIR_] [*--home* _HOME_] [*--json*]++
 *pactfs* *ring* *invite*|*join* _CODE_|*show*|*leave* [*--home* _HOME_] [*--json*]++
+*pactfs* *s3* *add*|*set* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|*-* [*--prefix* _FOLDER_] [*--region* _REGION_] [*--home* _HOME_] [*--json*]++
+*pactfs* *s3* *list*|*remove* _NAME_ [*--force*]++
 *pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
 *pactfs* *leave* [_NODE_] [*--home* _HOME_] [*--json*]++
 *pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...|_SELECTOR_] [_KEY=VALUE_]...++
@@ -157,6 +159,11 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *where*
 	Print a volume's UUID, cell and replicas. *--trace* shows how the nodes were found.
+
+*s3*
+	Define S3 stores, to which volumes with *cold = s3(*_NAME_*)* move their old chunks. *add* tries the store first. _FILE_ has the lines
+	*aws\_access\_key\_id* and *aws\_secret\_access\_key*; only nodes get the keys. *set* changes the parts that are given. *remove*
+	refuses a store that has chunks, except with *--force*. See _docs/guides/cold.md_.
 
 *ring*
 	Store the cell's signed addresses in a Chord ring of cells, so that machines find it without DNS. *invite* prints a code, with

@@ -124,6 +124,12 @@ All presets but *local* and *strong* are experimental.
 *data* = log, chunks
 	Whether large files stay in the replicas' logs, or go to chunks on all nodes.
 
+*cold* = none, rs(4+2), s3(archive)
+	Whether old chunks are erasure coded, or move to an S3 store.
+
+*cold-after* = a time, as 1h
+	The age at which a chunk is cold.
+
 *server* = stateful, stateless
 	Whether replicas keep state about their clients. It is fixed when the volume is created.
 
@@ -302,6 +308,19 @@ With *byzantine* they cannot be overwritten, and a change of the size restarts t
 - *log*: every replica holds all data.
 - *chunks*: the data of files above 128 KiB migrates to chunks with *replicas* copies on any nodes.
   It is experimental, needs *replicate = primary*, and cannot be taken back.
+
+## cold
+
+What old chunks become. It needs *data = chunks*, and a change converts the existing chunks. See _docs/guides/cold.md_.
+
+- *none*: they keep their *replicas* copies.
+- *rs(K+M)*: they are erasure coded as K data and M parity fragments, in K+M failure domains. K is 2 or more, M is 1 to 4,
+  and K+M at most 16.
+- *s3(NAME)*: they move to the S3 store that *pactfs s3 add* has defined.
+
+## cold-after
+
+The time from a chunk's creation until *cold* applies to it: 0s to a year, 1h by default. Reads do not make a chunk younger.
 
 ## server
 

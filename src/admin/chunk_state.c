@@ -96,6 +96,16 @@ static void print_unreadable(const json_t *chunks)
     putchar('\n');
 }
 
+static void print_cold(const json_t *chunks)
+{
+    uint64_t coded = answer_number(chunks, "coded_bytes"),
+             in_s3 = answer_number(chunks, "s3_bytes");
+    char first[32], second[32];
+    if (coded || in_s3)
+        printf("cold      %s erasure coded, %s in S3\n", print_bytes(coded, first, sizeof first),
+               print_bytes(in_s3, second, sizeof second));
+}
+
 void chunks_print(const json_t *volume)
 {
     const json_t *chunks = chunks_of(volume);
@@ -113,6 +123,7 @@ void chunks_print(const json_t *volume)
            answer_number(chunks, "disks"), answer_number(chunks, "emptiest_percent"),
            answer_number(chunks, "fullest_percent"),
            json_get_true(chunks, "rebalancing") ? "; rebalancing" : "");
+    print_cold(chunks);
     if (!chunks_lack(volume))
         return;
     chunks_outlook(volume, &outlook);

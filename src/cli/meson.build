@@ -18,6 +18,7 @@ cli_sources += files(
   'command_record.c',
   'command_restore.c',
   'command_ring.c',
+  'command_s3.c',
   'command_scrub.c',
   'command_sim.c',
   'command_snapshot.c',

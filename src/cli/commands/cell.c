@@ -23,6 +23,16 @@ static const struct option for_agent[] = {HOME_OPTION,
                                           SLOW,
                                           HELP,
                                           END};
+static const struct option for_s3[] = {{"--endpoint", "https://s3.example.org"},
+                                       {"--bucket", "archive"},
+                                       {"--prefix", "pactfs"},
+                                       {"--region", "eu-central-1"},
+                                       {"--keys", "./credentials"},
+                                       FORCE,
+                                       HOME_OPTION,
+                                       JSON,
+                                       HELP,
+                                       END};
 static const struct option for_init[] = {{"--listen", "10.0.0.1:4700"},
                                          {"--name", "alpha"},
                                          {"--cell", "lab"},
@@ -234,6 +244,22 @@ const struct command cell_commands[] = {
      "  pactfs volume show work --watch\n"
      "  pactfs volume rescue work --node beta",
      for_volume, 1, WORDS_MAX - 1, command_volume},
+    {"s3",
+     "s3 add|set NAME --endpoint URL --bucket BUCKET --keys FILE|-\n"
+     "              [--prefix FOLDER] [--region REGION] [--home HOME] [--json]\n"
+     "       s3 list|remove NAME [--force]",
+     "define S3 stores for cold chunks",
+     "A volume with data = chunks and cold = s3(NAME) moves its old chunks to the store NAME.\n"
+     "add: tries the store, and defines it for all nodes. The bucket must exist. FILE has the\n"
+     "lines aws_access_key_id = ... and aws_secret_access_key = ...; - is standard input. Only\n"
+     "nodes get the keys, and no command shows them. REGION is us-east-1 by default.\n"
+     "set: changes the parts that are given, such as the keys, if the objects are found with\n"
+     "them. remove: refuses a store that has chunks; --force does not look.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs s3 add archive --endpoint https://s3.example.org --bucket lab --keys credentials\n"
+     "  pactfs s3 set archive --keys new-credentials\n"
+     "  pactfs s3 list",
+     for_s3, 0, 2, command_s3},
     {"agree", "agree VOLUME [--home HOME] [--json]",
      "compare the replicas' digests by Byzantine agreement",
      "The replicas exchange digests of the same state of the volume, then relay what they have\n"

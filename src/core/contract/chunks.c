@@ -4,6 +4,8 @@
  */
 #include "core/contract/chunks.h"
 
+#include "core/contract/duration.h"
+
 static const char *obstacle(const struct contract *c)
 {
     INVARIANT(c->replicate == REPLICATE_PRIMARY); /* the other schemes do not have the key */
@@ -25,8 +27,25 @@ static const char *obstacle(const struct contract *c)
     return NULL;
 }
 
+/* `cold-after` stays in a text whose `cold` is taken back, and means nothing then. */
+static enum err check_cold(struct reading *r)
+{
+    struct cold_policy *cold = &r->contract.cold;
+    char text[COLD_TEXT_MAX];
+    if (cold->kind == COLD_NONE || !reading_named(r, KEY_COLD_AFTER))
+        cold->after_ns = cold->kind == COLD_NONE ? 0 : DURATION_H;
+    if (cold->kind == COLD_NONE || r->contract.data == DATA_CHUNKS)
+        return OK;
+    r->number = r->where[KEY_COLD];
+    return contract_refuse(
+        r, "'cold = %s' is not legal here: only chunks become cold; add 'data = chunks'",
+        cold_print(cold, text));
+}
+
 enum err chunks_check(struct reading *r)
 {
+    if (check_cold(r) != OK)
+        return ERR_CONTRACT;
     const char *why = r->contract.data == DATA_CHUNKS ? obstacle(&r->contract) : NULL;
     if (!why)
         return OK;
@@ -45,6 +64,24 @@ const char *chunks_change_obstacle(const struct contract *before, const struct c
     return NULL;
 }
 
+static void explain_cold(struct speaker *s, const struct cold_policy *cold)
+{
+    char after[DURATION_TEXT_MAX];
+    duration_print_days(cold->after_ns, after);
+    if (cold->kind == COLD_RS)
+        say(s,
+            "At the age of %s a chunk is erasure coded (cold = rs(%u+%u)): it has %u fragments in "
+            "different failure domains, and any %u of them give its data. Names and small files "
+            "stay in the replicas, and survive no more failures than before.",
+            after, cold->data, cold->parity, cold->data + cold->parity, cold->data);
+    if (cold->kind == COLD_S3)
+        say(s,
+            "At the age of %s a chunk moves to the S3 store '%s', and its copies on the nodes are "
+            "deleted. It is then as durable as that store, and a read of it fails with EIO when "
+            "the store stays unreachable.",
+            after, cold->store);
+}
+
 void chunks_explain(struct speaker *s, const struct contract *c)
 {
     if (c->data != DATA_CHUNKS)
@@ -55,4 +92,5 @@ void chunks_explain(struct speaker *s, const struct contract *c)
         "copy of its chunk answers, even if the volume has a primary. Lost and damaged "
         "copies are replaced from the others; data is lost when all %u are lost before that.",
         c->replicas, c->replicas);
+    explain_cold(s, &c->cold);
 }

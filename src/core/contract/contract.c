@@ -270,6 +270,10 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return values[c->page_cache];
     case KEY_DATA:
         return values[c->data];
+    case KEY_COLD:
+        return cold_print(&c->cold, buf);
+    case KEY_COLD_AFTER:
+        return duration_print_days(c->cold.after_ns, buf);
     case KEY_SHARE:
         return values[c->share];
     case KEY_SERVER:
@@ -329,6 +333,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->lease_ns > 0;
     if (key == KEY_DATA) /* likewise */
         return c->data != DATA_LOG;
+    if (key == KEY_COLD || key == KEY_COLD_AFTER) /* likewise */
+        return c->cold.kind != COLD_NONE;
     if (key == KEY_APART) /* likewise */
         return c->apart || c->preset == PRESET_OFFLINE;
     if (key == KEY_SYNC)

@@ -24,10 +24,9 @@
 #ifndef PACTFS_CONTRACT_CONTRACT_H
 #define PACTFS_CONTRACT_CONTRACT_H
 
-#include <stdint.h>
-
 #include "core/base/bytes.h"
 #include "core/base/err.h"
+#include "core/contract/cold.h"
 #include "core/contract/kept.h"
 #include "core/membership/view.h"
 
@@ -127,6 +126,7 @@ struct contract {
     enum contract_mount mount;     /* likewise */
     enum contract_guests guests;   /* likewise */
     enum contract_data data;       /* CHUNKS with REPLICATE_PRIMARY only */
+    struct cold_policy cold;       /* with DATA_CHUNKS; else zeros */
     bool page_cache;               /* REPLICATE_PRIMARY or _QUORUM, with leases and SHARE_UNIX */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */

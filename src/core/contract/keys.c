@@ -14,7 +14,8 @@
 static const char *const examples[] = {"5", "1", "3s", NULL};
 
 /* Some keys have a meaning beside others only. */
-static const char *const beside[] = {"", "share=session", "replicate=quorum", NULL};
+static const char *const beside[] = {"", "share=session", "replicate=quorum",
+                                     "data=chunks\ncold=rs(3+1)", NULL};
 
 /* Takes the parser the value? *choice: and is the contract then another one? */
 static bool taken_by(struct contract_key *key, enum contract_preset preset, const char *value,

@@ -230,6 +230,19 @@ static enum err take_size(struct reading *r, const struct line *line)
     return OK;
 }
 
+static enum err take_cold(struct reading *r, const struct line *line)
+{
+    const char *nearest, *why = cold_parse(line->value, &r->contract.cold, &nearest);
+    return why ? not_legal(r, line, why, nearest) : OK;
+}
+
+static enum err take_cold_after(struct reading *r, const struct line *line)
+{
+    return duration_parse(line->value, &r->contract.cold.after_ns)
+               ? OK
+               : not_legal(r, line, "it is not a duration like 1h or 30d, of a year at most", "1h");
+}
+
 static enum err take_snapshots(struct reading *r, const struct line *line)
 {
     return kept_parse(line->value, r->contract.snapshots)
@@ -398,6 +411,10 @@ static enum err take_value(struct reading *r, enum rule_key key, const struct li
         break;
     case KEY_SIZE:
         return take_size(r, line);
+    case KEY_COLD:
+        return take_cold(r, line);
+    case KEY_COLD_AFTER:
+        return take_cold_after(r, line);
     case KEY_SNAPSHOTS:
         if (r->scheme == &scheme_one)
             break;
@@ -505,7 +522,7 @@ static enum err split(struct reading *r, struct bytes text, struct line *out)
 
 static enum err unknown_key(struct reading *r, const char *key)
 {
-    char all[320];
+    char all[400];
     size_t used = 0;
     const char *near = rule_nearest(key);
     if (near)
@@ -529,7 +546,7 @@ static enum err take_line(struct reading *r, const struct line *line)
     }
     if (key == RULES)
         return unknown_key(r, line->key);
-    uint32_t bit = UINT32_C(1) << key;
+    uint64_t bit = UINT64_C(1) << key;
     bool word = r->number == 0;
     if ((word ? r->worded : r->seen) & bit)
         return contract_refuse(r, "'%s' is given twice; leave one of them out", line->key);

@@ -29,6 +29,8 @@ enum rule_key {
     KEY_SNAPSHOTS,
     KEY_SIZE,
     KEY_DATA,
+    KEY_COLD,
+    KEY_COLD_AFTER,
     KEY_SERVER,
     KEY_MOUNT,
     KEY_ISOLATE,
@@ -50,7 +52,7 @@ struct scheme;
 
 struct reading {
     uint32_t number;       /* of the line, from 1; 0: a word on top of the text */
-    uint32_t seen, worded; /* a bit for each key: in the text, among the words */
+    uint64_t seen, worded; /* a bit for each key: in the text, among the words */
     uint32_t where[RULES]; /* the line that said it last */
     /* What keys may say depends on the scheme, and the line that chooses it may stand behind them:
      * everything is read twice. NULL: for the first time, for the scheme alone. */
@@ -59,7 +61,7 @@ struct reading {
     struct contract contract;
     struct contract_fault *fault;
 };
-STATIC_ASSERT(RULES <= 32, "seen has a bit for each key");
+STATIC_ASSERT(RULES <= 64, "seen has a bit for each key");
 
 /* Says why, at the line that is being read; returns CONTRACT. */
 __attribute__((format(printf, 2, 3))) enum err contract_refuse(struct reading *r,

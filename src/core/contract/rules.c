@@ -99,6 +99,13 @@ const struct rule rules[RULES] = {
                   RULE_WORD,
                   {"log", "chunks"},
                   {NULL}},
+    [KEY_COLD] = {"cold",
+                  "whether old chunks are erasure coded, or move to an S3 store",
+                  RULE_WORD,
+                  {"none", "rs(4+2)", "s3(archive)"},
+                  {NULL}},
+    [KEY_COLD_AFTER] =
+        {"cold-after", "the age at which a chunk is cold", RULE_DURATION, {"1h"}, {NULL}},
     [KEY_SERVER] = {"server",
                     "whether replicas keep state about their clients",
                     RULE_WORD,

@@ -46,7 +46,7 @@ struct scheme {
     /* Refuses what several keys cannot be together, and gives those that nobody named the values
      * that follow from the others. NULL: there is no choice. */
     enum err (*together)(struct reading *reading);
-    uint32_t agreed; /* a bit for each key that all replicas have to go by at any time: it cannot
+    uint64_t agreed; /* a bit for each key that all replicas have to go by at any time: it cannot
                         change while the volume lives */
     /* See explain.h. */
     void (*explain)(struct speaker *s, const struct contract *contract,

@@ -98,6 +98,8 @@ const struct scheme scheme_active = {
                               "each close yet"},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "any replica takes any request, and none remembers the machines that "
@@ -125,8 +127,8 @@ const struct scheme scheme_active = {
                                "yet"},
         },
     .together = check_together,
-    .agreed = UINT32_C(1) << KEY_READ | UINT32_C(1) << KEY_ORDER | UINT32_C(1) << KEY_SYNC |
-              UINT32_C(1) << KEY_CACHE,
+    .agreed = UINT64_C(1) << KEY_READ | UINT64_C(1) << KEY_ORDER | UINT64_C(1) << KEY_SYNC |
+              UINT64_C(1) << KEY_CACHE,
     .explain = explain_primary,
     .explain_brief = explain_primary_brief,
 };

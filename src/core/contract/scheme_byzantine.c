@@ -60,6 +60,8 @@ const struct scheme scheme_byzantine = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},
             [KEY_SNAPSHOTS] = {0, "PBFT replicas cannot read earlier states yet"},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "the replicas remember nothing of the machines that use the volume"},
@@ -91,7 +93,7 @@ const struct scheme scheme_byzantine = {
                                "yet"},
         },
     .together = check_together,
-    .agreed = UINT32_C(1) << KEY_REPLICAS | UINT32_C(1) << KEY_FAILOVER,
+    .agreed = UINT64_C(1) << KEY_REPLICAS | UINT64_C(1) << KEY_FAILOVER,
     .explain = explain_byzantine,
     .explain_brief = explain_byzantine_brief,
 };

@@ -116,6 +116,8 @@ const struct scheme scheme_copies = {
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATEFUL),
                             "the replicas keep the sessions of the machines that use the volume"},

@@ -49,6 +49,8 @@ const struct scheme scheme_optimist = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), MEET "there is no moment to go back to"},
             [KEY_SNAPSHOTS] = {0, MEET "there is no moment to keep"},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
                             "any replica may have to go on alone, and none remembers the machines "

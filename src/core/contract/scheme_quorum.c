@@ -179,6 +179,8 @@ const struct scheme scheme_quorum = {
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL_ALL, "the replicas keep their clients' sessions, or do not"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
@@ -201,8 +203,8 @@ const struct scheme scheme_quorum = {
                                "yet"},
         },
     .together = check_together,
-    .agreed = UINT32_C(1) << KEY_REPLICAS | UINT32_C(1) << KEY_WITNESS | UINT32_C(1) << KEY_VOTES |
-              UINT32_C(1) << KEY_LEAST | UINT32_C(1) << KEY_READ | UINT32_C(1) << KEY_WRITE,
+    .agreed = UINT64_C(1) << KEY_REPLICAS | UINT64_C(1) << KEY_WITNESS | UINT64_C(1) << KEY_VOTES |
+              UINT64_C(1) << KEY_LEAST | UINT64_C(1) << KEY_READ | UINT64_C(1) << KEY_WRITE,
     .explain = explain_quorum,
     .explain_brief = explain_quorum_brief,
 };

@@ -11,6 +11,7 @@
  *     on/UUID                 the nodes that shall have its copies, when somebody named them: "1,4"
  *     label/...               labels of volumes and nodes, and placement by them
  *     ring/...                the cell's membership in a ring of cells
+ *     s3/...                  S3 stores with their keys (node/cell/s3/s3.h)
  *     name/NAME               the UUID of the volume of that name
  *     invite/HASH             an invitation: role, until when, used
  *     revoked/SERIAL          a certificate that is not accepted any more

@@ -131,6 +131,7 @@ struct cell {
     struct chunk_server *chunks;      /* volumes/chunks.h */
     struct cell_disks *disks;         /* chunks/disks.h */
     struct drain *drains;             /* chunks/drain.h */
+    struct cell_s3 *s3;               /* s3/s3.h; NULL: never used */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

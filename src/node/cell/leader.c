@@ -15,6 +15,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
+#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -125,6 +126,7 @@ static enum err purge_make(struct edit *edit)
     if (!view_is_away(&volume->view)) /* else transactions in doubt may still ask for it */
         edit_delete(edit, record_key_uuid(key, "view", purge->uuid));
     edit_delete(edit, record_key_uuid(key, "on", purge->uuid));
+    cell_s3_purge(edit, volume);
     return OK;
 }
 

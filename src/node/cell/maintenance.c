@@ -19,6 +19,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
+#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/places.h"
 
 #define TICK_NS       (1000 * CELL_MS)
@@ -116,6 +117,7 @@ static void tick(struct env_timer *timer)
     ldap_sync_tick(cell->ldap);
     assignment_tick(cell);
     migration_tick(cell);
+    cell_s3_tick(cell);
     hosts_tidy(cell);
     disks_tick(cell);
     overview_tick(cell->overview);
@@ -142,6 +144,7 @@ void maintenance_begin(struct cell *cell)
     labels_begin(cell);
     cell_ring_begin(cell);
     migration_begin(cell);
+    cell_s3_buckets(cell);
     cell->maintenance->timer.fire = tick;
     cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, TICK_NS / 10);
 }
@@ -154,4 +157,5 @@ void maintenance_end(struct cell *cell)
     labels_end(cell);
     cell_ring_end(cell);
     migration_end(cell);
+    cell_s3_end(cell);
 }

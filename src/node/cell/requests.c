@@ -38,6 +38,8 @@
  *     volume-release {volume}                           after a rescue: see chunks/hold.h
  *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
  *     ring-invite, ring-join {code}, ring-leave
+ *     s3-list, s3-remove {name, force?}                 S3 stores for cold chunks: see s3/s3.h
+ *     s3-add, s3-set {name, endpoint, bucket, prefix?, region?, key_id, secret}
  *     migration-offer, -poll, -begin, -cancel {volume}  a volume to another cell: migration/
  *     scrub {volume, node?}, clean {volume}, agree {volume}
  *     top {volume?}                                     who uses it: see node/metrics/top.h
@@ -77,6 +79,7 @@
 #include "node/cell/migration/migration.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
+#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
 
@@ -188,6 +191,10 @@ static const struct row rows[] = {
     {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},
     {"ring-join", GATE_ADMINISTRATOR, true, request_ring_join},
     {"ring-leave", GATE_ADMINISTRATOR, true, request_ring_leave},
+    {"s3-list", GATE_ADMINISTRATOR, true, request_s3_list},
+    {"s3-add", GATE_ADMINISTRATOR, true, request_s3_add},
+    {"s3-set", GATE_ADMINISTRATOR, true, request_s3_set},
+    {"s3-remove", GATE_ADMINISTRATOR, true, request_s3_remove},
     {"migration-offer", GATE_ADMINISTRATOR, true, request_migration_offer},
     {"migration-poll", GATE_ADMINISTRATOR, true, request_migration_poll},
     {"migration-begin", GATE_ADMINISTRATOR, true, request_migration_begin},

@@ -38,6 +38,7 @@ struct cold_policy cluster_cold_policy(const struct cluster_cold *cold, uint64_t
 void cluster_cold_heal(struct cluster_cold *cold)
 {
     cold->healed = true;
+    cold->policies[0].after_ns = 0; /* after jumps of the clocks, ids may lie in the future */
     cold->s3.fail_per_mille = 0;
 }
 

@@ -143,6 +143,36 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
 }
 
+static void cold_takes_a_code_or_a_store(void **state)
+{
+    static const char *const wrong[] = {
+        "cold=rs",      "cold=rs(4)",    "cold=rs(1+2)",
+        "cold=rs(4+0)", "cold=rs(4+5)",  "cold=rs(13+4)",
+        "cold=rs(4+2",  "cold=rs(4+2)x", "cold=s3",
+        "cold=s3()",    "cold=s3(a/b)",  "cold=s3(a b)",
+        "cold=glacier", "cold-after=1",  "cold=s3(abcdefghijklmnopqrstuvwxyz012345)"};
+    struct contract plain, c, again;
+    struct contract_fault fault;
+    char text[CONTRACT_PRINT_MAX];
+    (void)state;
+    assert_false(compose("", "cold=rs(4+2)", &c));
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+        assert_false(compose("data = chunks", wrong[i], &c));
+    assert_true(compose("data = chunks", "cold = RS( 12 + 4 )", &c));
+    assert_true(c.cold.data == 12 && c.cold.parity == 4 &&
+                c.cold.after_ns == UINT64_C(3600000000000));
+    assert_true(
+        compose("data = chunks\ncold-after = 0s\ncold = rs(4+2)", "cold=s3(Archive-1)", &c));
+    assert_true(cold_equal(&c.cold, &(struct cold_policy){.kind = COLD_S3, .store = "archive-1"}));
+    contract_print(&c, text, sizeof text);
+    assert_int_equal(contract_parse(bytes_from(text), &again, &fault), OK);
+    assert_true(cold_equal(&c.cold, &again.cold));
+    assert_true(compose("data = chunks\ncold = rs(4+2)\ncold-after = 2d", "cold=none", &plain));
+    assert_true(cold_equal(&plain.cold, &(struct cold_policy){0}));
+    assert_int_equal(contract_change_legal(&plain, &c, &fault), OK);
+    assert_int_equal(contract_change_legal(&c, &plain, &fault), OK);
+}
+
 static void page_cache_needs_leases_and_one_version(void **state)
 {
     static const char *const obstacles[] = {"preset = offline",
@@ -211,6 +241,7 @@ int main(void)
         cmocka_unit_test(summaries),
         cmocka_unit_test(preset_vm),
         cmocka_unit_test(chunks_are_refused_where_they_would_be_wrong),
+        cmocka_unit_test(cold_takes_a_code_or_a_store),
         cmocka_unit_test(page_cache_needs_leases_and_one_version),
         cmocka_unit_test(page_cache_is_a_comment_to_older_programs),
         cmocka_unit_test(long_leases_need_a_primary_that_grants_them),

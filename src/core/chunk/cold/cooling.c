@@ -64,11 +64,12 @@ static bool conforms(const struct cold_policy *policy, const struct chunk_record
     return record->encoding == CHUNK_REPLICATED;
 }
 
+/* Without an age to reach, a clock that was set back delays nothing. */
 static bool is_young(const struct cold *cold, uint64_t chunk)
 {
     struct env *env = cold->k->options.env;
     uint64_t born = stamp_wall_ns((struct stamp){.time = chunk});
-    return cold->policy.kind != COLD_NONE && born + cold->policy.after_ns > env->ops->wall_ns(env);
+    return cold->policy.after_ns && born + cold->policy.after_ns > env->ops->wall_ns(env);
 }
 
 /* A job that waited for a chunk out of reach would hold the others up. */

@@ -183,6 +183,13 @@ enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *wh
             continue;
         uint32_t before = places_domains(cell, &v->contract, &v->on, 0);
         uint32_t after = places_domains(cell, &v->contract, &v->on, node);
+        uint32_t fragments = v->contract.cold.data + v->contract.cold.parity;
+        if (after < before && after < fragments)
+            return err_say(why, ERR_NO_VIEW,
+                           "The cold chunks of '%s' have %u fragments, and without this node there "
+                           "are too few failure domains for them. Let another machine join first, "
+                           "or give the volume a code with fewer fragments.",
+                           v->record.name, fragments);
         if (after < before && after < v->contract.replicas)
             return err_say(why, ERR_NO_VIEW,
                            "The chunks of '%s' have %u copies, and without this node there are too "

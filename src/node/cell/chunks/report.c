@@ -83,6 +83,8 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
         uint64_t value;
     } numbers[] = {{"count", n->chunks},
                    {"bytes", n->bytes},
+                   {"coded_bytes", n->coded_bytes},
+                   {"s3_bytes", n->s3_bytes},
                    {"missing", n->missing},
                    {"missing_bytes", n->missing_bytes},
                    {"damaged", n->damaged},

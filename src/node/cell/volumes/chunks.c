@@ -10,6 +10,7 @@
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
+#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 
@@ -51,6 +52,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     if (!places_known(host->cell, &volume->contract))
         return;
     out->copies = volume->contract.replicas;
+    out->cold = volume->contract.cold;
     out->replace_ns = volume->contract.replace_ns;
     for (uint32_t i = 0; i < host->cell->node_count; i++) {
         const struct record_node *node = &host->cell->nodes[i].record;
@@ -63,6 +65,8 @@ static void list_servers(void *ctx, struct chunk_servers *out)
 
 struct chunk_site cell_chunks_site(struct host *host)
 {
-    return (struct chunk_site){
-        .servers = list_servers, .ctx = host, .limits = chunk_limits_default()};
+    return (struct chunk_site){.servers = list_servers,
+                               .ctx = host,
+                               .limits = chunk_limits_default(),
+                               .buckets = cell_s3_buckets(host->cell)};
 }

@@ -18,6 +18,7 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/cold.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -169,6 +170,8 @@ static bool choose(struct order *order)
         err = places_sound(ask->cell, contract, on, &why);
     if (err == OK)
         err = places_have_racks(ask->cell, contract, on, &why);
+    if (err == OK)
+        err = cold_possible(ask->cell, contract, on, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         return false;
@@ -482,6 +485,10 @@ static enum err set_make(struct edit *edit)
             places_sound(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
     if (err == OK)
         err = check_domains(order, volume, &contract, &why);
+    if (err == OK && (order->elsewhere || !cold_equal(&volume->contract.cold, &contract.cold) ||
+                      places_by_rack(&contract) != places_by_rack(&volume->contract)))
+        err =
+            cold_possible(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
     if (err != OK)
         return refuse(order, err, "%s", why.text);
     if (order->elsewhere && contract_traits(&contract)->byzantine)

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_s3.c: pactfs s3 add, set, list, remove. The keys come from a file or standard input,
+ * because every user of the machine can read a command line.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/cell_client.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+#include "io/s3/store.h"
+
+#define CHANGE_MS 150000 /* four calls to a store that hardly answers */
+#define KEYS_MAX  16384u /* bytes of the file */
+
+enum verb { ADD, SET, LIST, REMOVE, VERBS };
+
+static const char *const verbs[] = {"add", "set", "list", "remove", NULL};
+static const char *const parts[] = {"--endpoint", "--bucket", "--prefix", "--region", NULL};
+
+/* --- the request --- */
+
+static int check_usage(const struct arguments *arguments, enum verb verb)
+{
+    static const char *const needed[] = {"--endpoint", "--bucket", "--keys", NULL};
+    bool defines = option_given(arguments, "--keys");
+    const char *wrong = NULL;
+    for (size_t i = 0; parts[i]; i++)
+        defines = defines || option_given(arguments, parts[i]);
+    for (size_t i = 0; verb == ADD && needed[i]; i++)
+        if (!option_given(arguments, needed[i]))
+            wrong = "needs --endpoint URL, --bucket BUCKET and --keys FILE";
+    if (verb == SET && !defines)
+        wrong = "needs something to change, such as --keys FILE";
+    if (verb > SET && defines)
+        wrong = "takes no part of a definition; add and set do";
+    if (verb != REMOVE && option_given(arguments, "--force"))
+        wrong = "does not take --force; remove does";
+    if ((verb == LIST) == (arguments->word_count == 2))
+        wrong = verb == LIST ? "takes no name" : "needs the name of a store";
+    if (wrong)
+        complain("pactfs s3 %s %s; see: pactfs s3 --help", verbs[verb], wrong);
+    return wrong ? EXIT_USAGE : EXIT_DONE;
+}
+
+/* The path is not repeated in a message: a user may have given the key in its place. */
+static int add_keys(json_t *request, const char *path)
+{
+    uint8_t text[KEYS_MAX];
+    struct s3_store store;
+    struct store_error error = {""};
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    size_t len = file ? fread(text, 1, sizeof text, file) : 0;
+    int number = !file || ferror(file) ? errno : len == sizeof text ? EFBIG : 0;
+    if (file && file != stdin)
+        fclose(file);
+    if (number)
+        return complain("the file of --keys cannot be read: %s", strerror(number));
+    if (s3_keys_parse((struct bytes){text, len}, &store, &error) != OK)
+        return complain("the file of --keys is wrong. %s", error.text);
+    json_object_set_new(request, "key_id", json_string(store.key_id));
+    json_object_set_new(request, "secret", json_string(store.secret));
+    return EXIT_DONE;
+}
+
+static int add_text(json_t *request, const char *member, const char *text)
+{
+    if (!text || json_object_set_new(request, member, json_string(text)) == 0)
+        return EXIT_DONE;
+    complain("the %s is not UTF-8; type it anew", member);
+    return EXIT_USAGE;
+}
+
+/* Contracts take capitals for small letters, so names do. */
+static int fill_request(const struct arguments *arguments, json_t *request)
+{
+    char *name = arguments->word_count == 2 ? allocated(strdup(arguments->words[1])) : NULL;
+    for (char *at = name; at && *at; at++)
+        *at = (char)tolower((unsigned char)*at);
+    int code = add_text(request, "name", name);
+    free(name);
+    for (size_t i = 0; parts[i] && code == EXIT_DONE; i++)
+        code = add_text(request, parts[i] + 2, option_value(arguments, parts[i]));
+    json_object_set_new(request, "force", json_boolean(option_given(arguments, "--force")));
+    if (code == EXIT_DONE && option_given(arguments, "--keys"))
+        code = add_keys(request, option_value(arguments, "--keys"));
+    return code;
+}
+
+/* --- the answer --- */
+
+static void print_stores(const json_t *stores)
+{
+    static const char *const heads[] = {"NAME", "ENDPOINT", "REGION", "BUCKET", "VOLUMES"};
+    struct table table = {.columns = 5};
+    struct text list = {0};
+    for (size_t i = 0; i < json_array_size(stores); i++) {
+        const json_t *store = json_array_get(stores, i);
+        const json_t *volumes = json_object_get(store, "volumes");
+        const char *prefix = answer_text(store, "prefix");
+        text_clear(&list);
+        for (size_t j = 0; j < json_array_size(volumes); j++) {
+            const char *name = json_string_value(json_array_get(volumes, j));
+            text_add(&list, "%s%s", j ? ", " : "", name ? name : "");
+        }
+        table_cell(&table, "%s", answer_text(store, "name"));
+        table_cell(&table, "%s", answer_text(store, "endpoint"));
+        table_cell(&table, "%s", answer_text(store, "region"));
+        table_cell(&table, "%s%s%s", answer_text(store, "bucket"), prefix[0] ? "/" : "", prefix);
+        table_cell(&table, "%s", list.len ? list.data : "-");
+    }
+    text_free(&list);
+    if (json_array_size(stores))
+        table_print(&table, heads);
+    else
+        printf("the cell has no S3 store; see: pactfs s3 --help\n");
+}
+
+static void print_result(enum verb verb, const json_t *answer)
+{
+    if (verb == LIST)
+        print_stores(json_object_get(answer, "stores"));
+    else if (verb == REMOVE)
+        printf("removed s3(%s)\n", answer_text(answer, "name"));
+    else
+        printf("s3(%s) works, and keeps its objects in %s/%s/%s\n", answer_text(answer, "name"),
+               answer_text(answer, "endpoint"), answer_text(answer, "bucket"),
+               answer_text(answer, "folder"));
+    if (verb <= SET && strncmp(answer_text(answer, "endpoint"), "http:", 5) == 0)
+        printf("with http://, the files' contents cross the network unencrypted\n");
+}
+
+static int ask(const struct arguments *arguments, const struct cell_home *home, enum verb verb)
+{
+    static const char *const requests[] = {"s3-add", "s3-set", "s3-list", "s3-remove"};
+    json_t *request = cell_request(requests[verb], NULL, NULL);
+    int code = fill_request(arguments, request);
+    if (code != EXIT_DONE) {
+        json_decref(request);
+        return code;
+    }
+    json_t *answer = cell_ask(home, request, verb == LIST ? CELL_ASK_MS : CHANGE_MS);
+    if (cell_request_unknown(answer)) {
+        json_decref(answer);
+        answer = json_refusal(OK, "the node that answered runs an older version, which knows no S3 "
+                                  "stores. Upgrade it.");
+    }
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    print_result(verb, answer);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+int command_s3(const struct arguments *arguments)
+{
+    const char *word = arguments->word_count ? arguments->words[0] : "list";
+    enum verb verb = ADD;
+    while (verb < VERBS && strcmp(verbs[verb], word) != 0)
+        verb++;
+    if (verb == VERBS)
+        return complain_unknown("'pactfs s3 ", word, verbs, "see: pactfs s3 --help");
+    int code = check_usage(arguments, verb);
+    if (code != EXIT_DONE)
+        return code;
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    code = home ? ask(arguments, home, verb) : EXIT_FAILED;
+    free(home);
+    return code;
+}

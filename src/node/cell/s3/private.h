@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * private.h: what the parts of s3.h share.
+ */
+#ifndef PACTFS_NODE_CELL_S3_PRIVATE_H
+#define PACTFS_NODE_CELL_S3_PRIVATE_H
+
+#include "core/base/text.h"
+#include "io/s3/client.h"
+#include "node/cell/cell_private.h"
+#include "node/cell/registry/edit.h"
+#include "node/cell/registry/mirror.h"
+#include "node/cell/s3/s3.h"
+
+#define STORE_KEYS "s3/store/"
+#define PURGE_KEYS "s3/purge/"
+
+/* Goes through each deleted volume in each store. */
+struct purger {
+    char volume[REGISTRY_KEY_MAX + 1], store[REGISTRY_KEY_MAX + 1]; /* keys of the registry */
+    bool runs, failed;
+    uint64_t next_ns;
+    struct bucket_call call;
+    struct text keys, token; /* of the last page */
+    struct bytes left;       /* of `keys` */
+};
+
+struct cell_s3 {
+    struct cell *cell;
+    struct s3 *client;
+    struct mirror mirror;
+    struct purger purger;
+};
+
+/* --- stores.c --- */
+
+struct cell_s3 *cell_s3_of(struct cell *cell);
+const struct mirror_entry *s3_entry(struct cell *cell, const char *name);
+/* NOENT; AGAIN: the registry has not been heard. */
+enum err s3_find(struct cell *cell, const char *name, struct s3_store *out);
+void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store);
+/* Does the volume's contract name the store? */
+bool s3_is_named(const struct cell_volume *volume, const char *name);
+
+#endif

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * purge.c: the cell's leader deletes the objects of volumes that are deleted for good. The note in
+ * the registry stays until every store has been listed to its end and all deletions have succeeded.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/cell/s3/private.h"
+
+#define AGAIN_NS (60000 * CELL_MS)
+
+/* Moves `key` to the next one with this prefix; "" is before the first. False: there is none. */
+static bool next_key(const struct mirror *mirror, const char *prefix,
+                     char key[REGISTRY_KEY_MAX + 1])
+{
+    for (uint32_t i = 0; i < mirror->count; i++) {
+        const char *found = mirror->entries[i].key;
+        if (strncmp(found, prefix, strlen(prefix)) == 0 && strcmp(found, key) > 0) {
+            snprintf(key, REGISTRY_KEY_MAX + 1, "%s", found);
+            return true;
+        }
+    }
+    key[0] = '\0';
+    return false;
+}
+
+void cell_s3_purge(struct edit *edit, const struct cell_volume *volume)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    if (volume->sound && volume->contract.data == DATA_CHUNKS)
+        edit_put_text(edit, record_key_uuid(key, "s3/purge", volume->record.identity.uuid), "1");
+}
+
+/* --- the note --- */
+
+static enum err forget_note(struct edit *edit)
+{
+    edit_delete(edit, edit->cell->s3->purger.volume);
+    return OK;
+}
+
+static void note_forgotten(struct edit *edit, enum err err)
+{
+    (void)err; /* a note that stays is followed again */
+    edit->cell->s3->purger.runs = false;
+    free(edit);
+}
+
+/* --- the objects --- */
+
+static void answered(struct bucket_call *call, enum err err, const struct bucket_answer *answer);
+
+static void call(struct cell_s3 *s3, enum bucket_op op, const char *key)
+{
+    struct purger *p = &s3->purger;
+    struct buckets *buckets = s3_buckets(s3->client);
+    p->call = (struct bucket_call){.op = op, .token = text_string(&p->token), .done = answered};
+    snprintf(p->call.store, sizeof p->call.store, "%.*s", (int)COLD_STORE_MAX - 1,
+             p->store + strlen(STORE_KEYS));
+    snprintf(p->call.key, sizeof p->call.key, "%s", key);
+    buckets->begin(buckets, &p->call);
+}
+
+static bool volume_uuid(const struct purger *p, uint8_t uuid[16])
+{
+    return record_uuid(p->volume + strlen(PURGE_KEYS), uuid);
+}
+
+static void next_store(struct cell_s3 *s3)
+{
+    struct purger *p = &s3->purger;
+    char prefix[BUCKET_KEY_MAX];
+    uint8_t uuid[16];
+    text_clear(&p->token);
+    if (volume_uuid(p, uuid) && next_key(&s3->mirror, STORE_KEYS, p->store)) {
+        bucket_prefix(uuid, prefix);
+        call(s3, BUCKET_LIST, prefix);
+    } else if (p->failed) {
+        p->runs = false;
+        p->next_ns = cell_now(s3->cell) + AGAIN_NS;
+    } else {
+        edit_begin(edit_new(sizeof(struct edit), s3->cell, forget_note, note_forgotten));
+    }
+}
+
+static void next_object(struct cell_s3 *s3)
+{
+    struct purger *p = &s3->purger;
+    char prefix[BUCKET_KEY_MAX];
+    struct chunk_name name;
+    uint8_t uuid[16];
+    bool sound = volume_uuid(p, uuid);
+    INVARIANT(sound);
+    for (const char *key; (key = bucket_next_key(&p->left));)
+        if (bucket_key_parse(uuid, key, &name)) {
+            call(s3, BUCKET_DELETE, key);
+            return;
+        }
+    bucket_prefix(uuid, prefix);
+    if (p->token.len)
+        call(s3, BUCKET_LIST, prefix);
+    else
+        next_store(s3);
+}
+
+static void answered(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
+{
+    struct cell_s3 *s3 = OWNER(call, struct cell_s3, purger.call);
+    struct purger *p = &s3->purger;
+    if (err != OK) {
+        journal_error("the objects of a deleted volume stay in s3(%s) for now: %s", call->store,
+                      answer->why);
+        p->failed = true;
+        next_store(s3);
+        return;
+    }
+    if (call->op == BUCKET_LIST) {
+        text_clear(&p->keys);
+        text_clear(&p->token);
+        if (answer->bytes.len)
+            text_add_bytes(&p->keys, answer->bytes.data, answer->bytes.len);
+        text_add(&p->token, "%s", answer->next ? answer->next : "");
+        p->left = (struct bytes){(const uint8_t *)p->keys.data, p->keys.len};
+    }
+    next_object(s3);
+}
+
+void cell_s3_tick(struct cell *cell)
+{
+    struct cell_s3 *s3 = cell_s3_of(cell);
+    struct purger *p = &s3->purger;
+    if (p->runs || !s3->mirror.current || !leads_cell(cell) || cell_now(cell) < p->next_ns ||
+        !next_key(&s3->mirror, PURGE_KEYS, p->volume))
+        return;
+    p->runs = true;
+    p->failed = false;
+    next_store(s3);
+}

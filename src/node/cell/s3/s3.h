@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * s3.h: the cell's S3 stores for cold chunks. The registry, which only nodes can read, has
+ *
+ *     s3/store/NAME   a definition with its keys, as JSON (io/s3/store.h)
+ *     s3/purge/UUID   a volume that is deleted for good, and may still have objects
+ *
+ * A store's objects lie in the folder [PREFIX/]CELL-NAME/ of its bucket, beside a marker.
+ *
+ * Invariants
+ *   ST1  No answer and no line of the log contains a key.
+ *   ST2  A store is defined only after it has stored, returned, listed and deleted an object. A
+ *        changed definition must lead to the marker, so a mistake cannot cut chunks off.
+ *   ST3  A store is removed only when no volume names it and, unless forced, it has no chunks.
+ */
+#ifndef PACTFS_NODE_CELL_S3_H
+#define PACTFS_NODE_CELL_S3_H
+
+#include "core/chunk/cold/bucket.h"
+#include "node/cell/ask.h"
+
+struct edit;
+
+/* For chunk_site. The first call begins to watch the registry. */
+struct buckets *cell_s3_buckets(struct cell *cell);
+void cell_s3_tick(struct cell *cell);
+void cell_s3_end(struct cell *cell);
+
+/* OK, or why a contract cannot name this store. */
+enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why);
+/* Into the edit that forgets a deleted volume: its objects are to go. */
+void cell_s3_purge(struct edit *edit, const struct cell_volume *volume);
+
+void request_s3_list(struct ask *ask);
+void request_s3_add(struct ask *ask);
+void request_s3_set(struct ask *ask);
+void request_s3_remove(struct ask *ask);
+
+#endif

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * stores.c: what this node knows of the cell's S3 stores; see s3.h.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "io/json.h"
+#include "node/cell/s3/private.h"
+
+static enum err find(void *ctx, const char *name, struct s3_store *out)
+{
+    return s3_find(ctx, name, out);
+}
+
+struct cell_s3 *cell_s3_of(struct cell *cell)
+{
+    if (cell->s3)
+        return cell->s3;
+    cell->s3 = zalloc(sizeof *cell->s3);
+    cell->s3->cell = cell;
+    cell->s3->client = s3_open(&(struct s3_options){.loop = &cell->loop,
+                                                    .env = cell->env,
+                                                    .limits = s3_limits_default(),
+                                                    .find = find,
+                                                    .ctx = cell});
+    mirror_begin(&cell->s3->mirror, cell->registry, "s3/");
+    return cell->s3;
+}
+
+struct buckets *cell_s3_buckets(struct cell *cell)
+{
+    return s3_buckets(cell_s3_of(cell)->client);
+}
+
+void cell_s3_end(struct cell *cell)
+{
+    if (!cell->s3)
+        return;
+    bucket_cancel(cell_s3_buckets(cell), &cell->s3->purger.call);
+    mirror_end(&cell->s3->mirror, cell->registry);
+}
+
+const struct mirror_entry *s3_entry(struct cell *cell, const char *name)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    snprintf(key, sizeof key, STORE_KEYS "%s", name);
+    return mirror_get(&cell_s3_of(cell)->mirror, key);
+}
+
+void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store)
+{
+    char uuid[33];
+    record_uuid_print(cell->file.uuid, uuid);
+    snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s/", store->prefix,
+             store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name);
+}
+
+enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
+{
+    struct bytes value = s3_entry(cell, name)->value;
+    json_t *json = json_loadb((const char *)value.data, value.len, 0, NULL);
+    *out = (struct s3_store){0};
+    enum err err = s3_store_take(json, out, NULL);
+    json_decref(json);
+    if (err != OK)
+        return cell->s3->mirror.filled ? ERR_NOENT : ERR_AGAIN;
+    s3_set_folder(cell, name, out);
+    return OK;
+}
+
+enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why)
+{
+    struct s3_store store;
+    enum err err = s3_find(cell, name, &store);
+    if (err == ERR_AGAIN)
+        return err_say(why, ERR_REGISTRY,
+                       "This node has not heard from the registry, and does not know the S3 "
+                       "stores. See: pactfs status");
+    return err == OK ? OK
+                     : err_say(why, err,
+                               "There is no S3 store '%s'. Define it with pactfs s3 add, or see: "
+                               "pactfs s3 list",
+                               name);
+}
+
+bool s3_is_named(const struct cell_volume *volume, const char *name)
+{
+    return volume->sound && !volume->gone && strcmp(volume->contract.cold.store, name) == 0;
+}
+
+static json_t *row_of(struct cell *cell, const char *name, const struct s3_store *store)
+{
+    json_t *row = s3_store_json(store, false), *volumes = json_array(); /* ST1 */
+    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+        if (s3_is_named(v, name) && !v->record.deleted)
+            json_array_append_new(volumes, json_string(v->record.name));
+    json_object_set_new(row, "name", json_string(name));
+    json_object_set_new(row, "folder", json_string(store->folder));
+    json_object_set_new(row, "volumes", volumes);
+    return row;
+}
+
+void request_s3_list(struct ask *ask)
+{
+    const struct mirror *mirror = &cell_s3_of(ask->cell)->mirror;
+    struct s3_store store;
+    if (!mirror->filled) {
+        ask_fail_registry(ask, ERR_REGISTRY);
+        return;
+    }
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < mirror->count; i++) {
+        const char *key = mirror->entries[i].key;
+        if (strncmp(key, STORE_KEYS, strlen(STORE_KEYS)) == 0 &&
+            s3_find(ask->cell, key + strlen(STORE_KEYS), &store) == OK)
+            json_array_append_new(rows, row_of(ask->cell, key + strlen(STORE_KEYS), &store));
+    }
+    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "stores", rows));
+}

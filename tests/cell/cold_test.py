@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Cold chunks on a real cell: erasure coded, and in an S3 server that makes faults.
+
+PACTFS_SOAK=1 adds a larger file, and waits the minute after which all of it has migrated.
+"""
+import errno
+import itertools
+import os
+import shutil
+import signal
+import struct
+import subprocess
+import sys
+from unittest import mock
+
+import cell
+from chunks_test import CONTRACT, MIB, OnDisks, write
+from mount_test import PACTFS
+
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(TESTS, 's3'))
+import s3_server  # noqa: E402
+
+CHUNK = 16 * MIB
+KEYS = f'[default]\naws_access_key_id = {s3_server.KEY_ID}\naws_secret_access_key = {s3_server.SECRET}\n'
+
+
+class Cold(OnDisks):
+    def pactfs(self, *words, code=0, says='', keys=''):
+        done = subprocess.run([PACTFS, *words, '--home', self.nodes[0].home], input=keys, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=2 * cell.PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, code, done.stdout)
+        self.assertIn(says, ' '.join(done.stdout.split()))
+        self.assert_no_key(done.stdout)
+        return done.stdout
+
+    def assert_no_key(self, text):
+        self.assertNotIn(s3_server.KEY_ID, text)
+        self.assertNotIn(s3_server.SECRET, text)
+
+    def define(self, endpoint, verb='add', *more, keys=KEYS, **expected):
+        return self.pactfs('s3', verb, 'Archive', '--endpoint', endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
+                           '--keys', '-', *more, keys=keys, **expected)
+
+    def create(self, lines='', **words):
+        self.good(self.nodes[0], 'volume-create', name='v', contract=f'{CONTRACT}data = chunks\n{lines}', **words)
+        self.wait_for('three members', lambda: len(self.members('v')) == 3)
+
+    def uncached(self, node=None):
+        """The file, through a new mount."""
+        return os.path.join(self.mount(node or self.nodes[0]).where, 'file')
+
+    def assert_fails(self, path):
+        with self.assertRaises(OSError) as raised, open(path, 'rb', buffering=0) as file:
+            file.read(MIB)
+        self.assertEqual(raised.exception.errno, errno.EIO)
+
+    def counted(self):
+        return self.good(self.primary(self.nodes[0]), 'volume-show', volume='v').get('chunks', {})
+
+    def on_disk(self, *nodes):
+        """For each chunk, the bytes that each of its files takes."""
+        sizes = {}
+        for path in self.copies(*nodes):
+            try:
+                sizes.setdefault(os.path.basename(path)[:16], []).append(os.stat(path).st_blocks * 512)
+            except FileNotFoundError:
+                pass
+        return sizes
+
+
+class Coded(Cold):
+    def test_a_living_volume(self):
+        megabytes = 200 if os.environ.get('PACTFS_SOAK') else 40
+        self.cell_on_disks(6, 1024 if megabytes == 200 else 600)
+        self.create()
+        primary, members = self.primary(self.nodes[0]), self.members('v')
+        path = self.uncached()
+        write(path, 0, megabytes)
+        first = self.wait_for('a chunk', lambda: min((chunk for chunk, sizes in self.on_disk().items() if sum(sizes) > 3 * CHUNK), default=None))
+        self.pactfs('volume', 'set', 'v', 'cold=rs(5+2)', code=1, says='needs 7 failure domains')
+        self.pactfs('volume', 'set', 'v', 'cold=rs(4+2)', 'cold-after=1s')
+        self.pactfs('explain', 'v', says='any 4 of them')
+        self.wait_for('six fragments', lambda: len(sizes := self.on_disk()[first]) == 6 and max(sizes) < CHUNK / 3 < 1.5 * min(sizes))
+        self.assertLessEqual(sum(self.on_disk()[first]), 1.55 * CHUNK)
+        self.wait_for('it is counted', lambda: self.counted().get('coded_bytes'))
+        self.pactfs('volume', 'show', 'v', says='MiB erasure coded')
+        self.pactfs('leave', 'f', code=1, says='6 fragments')
+        if megabytes == 200:
+            self.wait_for('all is coded', lambda: 1.5 <= sum(map(sum, self.on_disk().values())) / MIB / megabytes <= 1.55)
+            print('chunks on disk / data:', sum(map(sum, self.on_disk().values())) / MIB / megabytes)
+
+        # The nodes 1 to 3 run the registry, which must keep its majority, as the replicas must.
+        gone = [primary, next(node for node in reversed(self.nodes) if node.number not in members and (node.number > 3 or primary.number > 3))]
+        wiped = next(node for node in reversed(self.nodes) if node not in gone)
+        had = self.on_disk(wiped)[first]
+        wiped.end(signal.SIGTERM)
+        shutil.rmtree(os.path.join(wiped.home, 'chunks'))
+        wiped.start()
+        self.wait_for('its fragments are rebuilt', lambda: self.on_disk(wiped).get(first) == had and self.is_healthy(primary))
+        for node in gone:
+            node.end(signal.SIGKILL)
+        self.assert_holds(self.uncached(wiped), megabytes)
+
+    def is_healthy(self, node):
+        return len(self.members('v', node)) == 3 and self.counted().get('current') and not self.counted().get('missing', 1)
+
+
+class InS3(Cold):
+    def setUp(self):
+        super().setUp()
+        self.server = s3_server.Server()
+        self.addCleanup(self.server.end)
+        self.server.page_keys = 1
+
+    def chunks(self):
+        return sorted(key for key in list(self.server.objects) if not key.endswith('/marker'))
+
+    def defining(self):
+        url = self.server.endpoint
+        self.pactfs('s3', 'add', 'archive', '--bucket', 'b', '--keys', '-', code=2, says='needs --endpoint')
+        self.define(url, keys='', code=1, says='aws_access_key_id')
+        self.define(url, keys=s3_server.SECRET.replace('=', ''), code=1, says='Line 1')
+        self.define(url, keys=KEYS + KEYS, code=1, says='one profile')
+        self.define(url + '/bucket', code=1, says='without a bucket')
+        self.define(url, 'add', '--prefix', 'a/../b', code=1, says='The prefix')
+        self.assertEqual(self.server.requests, [])
+        self.define(url, keys=KEYS.replace('secret+', 'secret-'), code=1, says='secret key is wrong')
+        self.bad(self.nodes[0], 'volume-create', ["no S3 store 'archive'"], name='v', contract=CONTRACT + 'data = chunks\ncold = s3(archive)')
+        self.define(url, 'add', '--prefix', '/lab/cold/', says='/bucket/lab/cold/')
+        self.define(url, code=1, says='exists')
+        self.pactfs('s3', 'set', 'archive', '--prefix', 'elsewhere', code=1, says='marker is not there')
+
+    def strays_go_only_after_a_whole_listing(self):
+        stray = self.chunks()[0][:-33] + f'{1:016x}-{1:016x}'
+        self.server.objects[stray] = b'stray'
+        self.server.fault = lambda _, query: 'half a document' if 'continuation-token' in query else None
+        self.move('v', next(node for node in self.nodes if node is not self.primary(self.nodes[0])).number)
+        self.wait_for('the listing fails', lambda: any('listing is incomplete' in node.log() for node in self.nodes))
+        self.assertIn(stray, self.server.objects)
+        del self.server.fault
+        self.wait_for('the stray goes', lambda: stray not in self.server.objects)
+
+    def let_a_day_pass(self):
+        library, clock = os.path.join(self.top, 'clock.so'), os.path.join(self.top, 'clock')
+        subprocess.run(['cc', '-shared', '-fPIC', '-o', library, os.path.join(TESTS, 'chaos', 'clock_step.c')], check=True)
+        with open(clock, 'wb') as file:
+            file.write(struct.pack('q', 25 * 3600))
+        for node in self.nodes:
+            node.end(signal.SIGKILL)
+        with mock.patch.dict(os.environ, LD_PRELOAD=library, CLOCK_STEP_FILE=clock):
+            for node in self.nodes:
+                node.start()
+
+    def test_a_store_that_makes_faults(self):
+        self.cell_on_disks(3, 600)
+        self.defining()
+        self.create('cold = s3(archive)\ncold-after = 0s\n')
+        turns = itertools.cycle([None, (503, 'SlowDown'), None, (500, 'InternalError'), None, 'cut', None, 'hang up'])
+        self.server.fault = lambda *_: next(turns)
+        write(self.uncached(), 0, 40)
+        self.wait_for('a chunk has moved', lambda: self.chunks() and not self.copies())
+        self.assert_holds(self.uncached(), 40)
+        del self.server.fault
+
+        self.server.secret = 'rotated'
+        self.assert_fails(self.uncached())
+        self.pactfs('s3', 'set', 'archive', '--keys', '-', keys=KEYS.replace(s3_server.SECRET, 'rotated'))
+        self.strays_go_only_after_a_whole_listing()
+        self.assert_holds(self.uncached(), 40)
+        self.pactfs('s3', 'remove', 'archive', '--force', code=1, says="volume 'v'")
+        self.pactfs('s3', 'list', says='bucket/lab/cold v')
+        self.assertNotIn('rotated', self.pactfs('s3', 'list', '--json') + self.pactfs('status', '--json'))
+
+        self.unmount()
+        self.pactfs('volume', 'delete', 'v', '--yes')
+        self.assertTrue(self.chunks())
+        self.let_a_day_pass()
+        self.wait_for("the deleted volume's objects go", lambda: not self.chunks())
+        self.pactfs('s3', 'remove', 'archive')
+        self.assertEqual(self.server.objects, {})
+        for node in self.nodes:
+            self.assert_no_key(node.log())
+
+
+if __name__ == '__main__':
+    cell.unittest.main()
