@@ -57,8 +57,10 @@ static void count_copies(struct health *health, uint32_t candidates, const uint6
         bool counts = candidates >> i & 1;
         for (uint32_t j = 0; counts && health->counted >> j; j++)
             counts = !(health->counted >> j & 1) || domains[j] != domains[i];
-        health->counted |= (uint32_t)counts << i;
-        health->lacking -= counts;
+        if (counts) {
+            health->counted |= 1u << i;
+            health->lacking--;
+        }
     }
 }
 

@@ -76,7 +76,7 @@ static enum verdict plan_balance(struct chunk_keeper *k, struct chunk_wish wish,
             plan->replaces = wish.record->copies[i];
         }
     }
-    if (!to)
+    if (!from || !to)
         return NOTHING;
     plan->rank = RANK_BALANCE;
     return aim(plan, to, to->pulls >= PULLS_MOST || from->sheds || collect_frees(k, from));

@@ -51,7 +51,8 @@ static struct disk *next_listed(struct disk *disk)
     return disk;
 }
 
-#define EACH_DISK(disk, cell)                                         \
+/* Declares the loop's variable `disk`. */
+#define EACH_DISK(cell)                                               \
     for (struct disk *disk = next_listed((cell)->disks->first); disk; \
          disk = next_listed(disk->next))
 
@@ -147,7 +148,7 @@ static void sweep_later(struct disk *disk, const char *name)
 void disks_purge(struct cell *cell, const char *name)
 {
     INVARIANT(name[0]);
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         sweep_later(disk, name);
     }
@@ -180,7 +181,7 @@ static struct disk *disk_new(struct cell *cell, uint32_t number, const char *pat
 /* By either; NULL and 0 match none. */
 static struct disk *disk_find(const struct cell *cell, const char *path, uint32_t number)
 {
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         if (disk->number == number || (path && strcmp(disk->path, path) == 0))
             return disk;
@@ -192,7 +193,7 @@ static enum err save(const struct cell *cell, struct store_error *error)
 {
     char path[HOME_PATH_MAX + 8];
     json_t *list = json_array();
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         json_array_append_new(list,
                               json_pack("{s:o, s:s, s:b}", "number", json_number(disk->number),
@@ -280,7 +281,7 @@ static struct drained drain(struct disk *disk)
 
 void disks_tick(struct cell *cell)
 {
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         look_later(disk);
         if (disk->draining)
@@ -393,7 +394,7 @@ static void add_new(struct ask *ask, const char *path)
         label->number = (uint32_t)(cell->env->ops->random(cell->env) % DRAIN_NODE);
     fstat(cell->home.fd, &home);
     label->taken[label->taken_count++] = home.st_dev;
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         if (disk->seen.present)
             label->taken[label->taken_count++] = disk->seen.device;
@@ -409,7 +410,7 @@ void request_disk_add(struct ask *ask)
     if (!path)
         return;
     struct disk *known = disk_find(ask->cell, path, 0);
-    EACH_DISK(disk, ask->cell)
+    EACH_DISK(ask->cell)
     {
         count++;
     }
@@ -471,7 +472,7 @@ json_t *disks_report(struct cell *cell)
     json_t *home = row_of(cell->home.path, there ? "ok" : "unavailable", space);
     json_object_set_new(home, "home", json_true());
     json_array_append_new(list, home);
-    EACH_DISK(disk, cell)
+    EACH_DISK(cell)
     {
         json_array_append_new(list, row_of(disk->path, state_of(disk), disk->seen.space));
     }
