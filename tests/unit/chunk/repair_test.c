@@ -44,7 +44,7 @@ static int tear_down(void **state)
 static struct bytes contents(uint32_t chunk)
 {
     for (size_t page = 0; page < PAGES; page++)
-        memset(data + page * PAGE_BYTES, (int)(1 + (chunk * 7 + page) % 251), PAGE_BYTES);
+        memset(data + page * PAGE_BYTES, (int)(1 + ((size_t)chunk * 7 + page) % 251), PAGE_BYTES);
     return (struct bytes){data, SIZE};
 }
 
