@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Cold chunks on a real cell: erasure coded, and in an S3 server that makes faults.
 
-PACTFS_SOAK=1 adds a larger file, and waits the minute after which all of it has migrated.
+PACTFS_SOAK=1 adds a larger file, and waits the minute after which all of it has migrated. It also adds the life of a volume in S3.
 """
 import errno
 import itertools
@@ -153,6 +153,17 @@ class InS3(Cold):
             for node in self.nodes:
                 node.start()
 
+    def test_definitions(self):
+        node = self.first()
+        self.wait_for('the registry', lambda: node.ask('s3-list')['ok'])
+        self.defining()
+        self.pactfs('s3', 'list', says='bucket/lab/cold')
+        self.pactfs('s3', 'list', '--json')
+        self.pactfs('s3', 'remove', 'archive')
+        self.assertEqual(self.server.objects, {})
+        self.assert_no_key(node.log())
+
+    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_store_that_makes_faults(self):
         self.cell_on_disks(3, 600)
         self.defining()

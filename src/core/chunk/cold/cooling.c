@@ -90,7 +90,8 @@ static bool look_at(struct cold *cold, uint64_t chunk)
     enum err err = chunk_record_get(cold->k->options.store, chunk, &record);
     if (err == OK && record.encoding == CHUNK_IN_S3)
         objects_note_store(cold, record.store);
-    if (err == OK && conforms(&cold->policy, &record))
+    /* A job of the last policy may be about to give it another encoding. */
+    if (err == OK && conforms(&cold->policy, &record) && !cold_uses(cold, chunk))
         return true;
     if (err != OK || !is_ready(cold, &record)) {
         cooling_note(cold, chunk, TRANSCODE_SKIPPED);
