@@ -225,7 +225,7 @@ enum err fs_rename(struct fs_call *call)
     call->result->attr = inode_attr(&r.moved);
     if (r.other.ino == r.moved.ino) {
         MARK(rename_same_file);
-        call->result->attr2 = r.exchange ? call->result->attr : (struct fs_attr){0};
+        call->result->attr2 = call->result->attr; /* by which a log tells that it is no change */
         return OK; /* two names of one file: POSIX says that nothing happens */
     }
     err = r.exchange ? exchange(call, &r) : move(call, &r);

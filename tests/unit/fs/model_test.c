@@ -302,9 +302,9 @@ static void try_rename(struct model *m)
         return;
     model_rename(from, name, to, name2, flags & FS_RENAME_EXCHANGE);
     check_attr(&m->f.result.attr, moved);
-    if (other && other != moved)
+    if (other)
         check_attr(&m->f.result.attr2, other);
-    if (!other)
+    else
         assert_int_equal(m->f.result.attr2.ino, 0);
 }
 
