@@ -283,6 +283,7 @@ enum err log_append(struct store *store, struct append *append)
     log->head->bytes += (uint32_t)total;
     store->segments.bytes += total;
     log->appended = (struct place){at.segment, log->head->bytes};
+    log->last->whole = log->appended.offset;
     log->sequence++;
     base_note(store, &frame, append->stamp, log->appended);
     if (!frame.flags && stamp_compare(log->head->first, STAMP_ZERO) == 0)
@@ -451,6 +452,8 @@ static void pieces_written(struct log *log, struct place start, struct place end
     while (log->first && log->first->written) {
         struct log_piece *piece = log->first;
         log->written = (struct place){piece->place.segment, piece->place.offset + piece->len};
+        if (piece->whole)
+            log->whole = (struct place){piece->place.segment, piece->whole};
         log->pending -= piece->len;
         log->first = piece->next;
         if (log->last == piece)

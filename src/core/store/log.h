@@ -17,6 +17,7 @@ struct log_piece {
     struct log_piece *next;
     struct place place;
     uint32_t len, room; /* room: of data, when it is our own and may still grow */
+    uint32_t whole;     /* offset behind the last record that ends in it; 0: none does */
     uint8_t *data;
     struct shared *owner; /* keeps data alive; NULL: data follows this struct */
     bool closed;          /* a job was given it: it must not grow */
@@ -52,7 +53,8 @@ struct log {
     struct log_piece *unsent;       /* the first not yet given to a job */
     uint64_t pending;               /* bytes in pieces */
     struct place appended, written, durable;
-    uint64_t sequence; /* of the next record */
+    struct place whole; /* behind the last record that is written; a job may end inside the next */
+    uint64_t sequence;  /* of the next record */
     uint32_t incarnation;
     uint32_t segment_size; /* of the segment files that are made now: see spare.c */
     struct log_flush writer, syncer;

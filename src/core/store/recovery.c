@@ -710,7 +710,7 @@ static void start_log(struct replay *replay)
     struct log *log = &store->log;
     log->sequence = replay->sequence;
     log->incarnation = replay->incarnation + 1;
-    log->appended = log->written = log->durable = replay->at;
+    log->appended = log->written = log->whole = log->durable = replay->at;
     store->sweep_wanted = store->old_versions > 0;
     if (!replay->rebuild)
         return;

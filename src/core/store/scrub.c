@@ -370,10 +370,10 @@ void store_scrub(struct store *store, struct store_scrub *scrub)
     for (uint32_t i = 0; i < store->segments.count; i++) {
         const struct segment *segment = store->segments.items[i];
         uint32_t end = segment->bytes;
-        if (segment->state == SEGMENT_SPARE || segment->number > store->log.written.segment)
+        if (segment->state == SEGMENT_SPARE || segment->number > store->log.whole.segment)
             continue;
-        if (segment->number == store->log.written.segment)
-            end = store->log.written.offset; /* the rest is not in the file yet */
+        if (segment->number == store->log.whole.segment)
+            end = store->log.whole.offset; /* the rest is not in the file yet */
         s->numbers[s->count] = segment->number;
         s->ends[s->count++] = end;
         scrub->bytes_total += end > SEGMENT_HEADER ? end - SEGMENT_HEADER : 0;
