@@ -147,6 +147,9 @@ void a_rule_replaces_nothing_unseen(void **state)
     assert_int_equal(rule_do(&w.replicas[0], FS_ROOT_INO, "write('file', 'first')", ""), OK);
     world_converge(&w);
     all_is(&w.replicas[1], "first;");
+    assert_int_equal(rule_do(&w.replicas[1], FS_ROOT_INO, "write('file', 'third')", ""), OK);
+    assert_int_equal(w.replicas[1].result.offset, 1);
+    all_is(&w.replicas[1], "first;");
     assert_int_equal(rule_do(&w.replicas[1], FS_ROOT_INO, "remove('file')", ""), OK);
     assert_int_equal(w.replicas[1].result.offset, 1);
     world_end(&w);
