@@ -46,7 +46,7 @@ class Install(unittest.TestCase):
 
     def texts(self):
         """(where, text) of all that a user reads: the command's help, the header, the manual."""
-        names = re.findall(r'^  pactfs ([a-z]+)', run(PACTFS, 'help'), re.M)
+        names = re.findall(r'^  pactfs ([a-z0-9]+)', run(PACTFS, 'help'), re.M)
         self.assertGreater(len(names), 20)
         for name in names:
             yield f'pactfs help {name}', run(PACTFS, 'help', name)

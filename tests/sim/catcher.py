@@ -142,7 +142,7 @@ class Replica(Cut):
         ('catch up', 'Q4 equality'), ('aborted', 'invariant'), ('', 'Q1 use'))
 
 
-FAILED = re.compile(r'^\[  FAILED  \] (\w+)$', re.M)  # as cmocka says it after each test
+FAILED = re.compile(r'^\[  (?:FAILED|ERROR )  \] (\w+)$', re.M)  # as cmocka says it after each test; ERROR if its teardown fails
 RUN = re.compile(r'^\[ RUN      \] (\w+)$', re.M)  # and before it
 
 
