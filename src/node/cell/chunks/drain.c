@@ -206,11 +206,11 @@ enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *wh
 void request_chunks_on(struct ask *ask)
 {
     struct chunk_overview overview;
-    const struct cell_volume *volume = ask_volume(ask);
     json_int_t node = json_get_integer(ask->json, "node"),
                disk = json_get_integer(ask->json, "disk");
     struct disk_count sum = {0};
     bool drains = true;
+    const struct cell_volume *volume = ask_volume(ask);
     if (!volume)
         return;
     if (!chunks_overview(volume, &overview) || !overview.current) {
