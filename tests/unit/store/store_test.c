@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "core/store/store_private.h"
 #include "world.h"
 
 static uint32_t rounds(uint32_t normally)
@@ -265,6 +266,36 @@ static uint32_t scrub_all(struct world *w)
     return s.found;
 }
 
+static bool ends_inside_a_record(void *store)
+{
+    const struct log *log = &((struct store *)store)->log;
+    return log->written.offset != log->whole.offset;
+}
+
+/* A burst takes several jobs of the log, and a job may end between two blocks of a record. */
+static void scrub_passes_a_half_written_record(void **state)
+{
+    static uint8_t data[BLOCK_SIZE];
+    struct shared owner = {.refs = 1};
+    struct write writes[7];
+    const struct write_set set = {writes, sizeof writes / sizeof *writes};
+    struct world w;
+    uint64_t lsn;
+    (void)state;
+    memset(data, 'x', sizeof data);
+    for (uint32_t i = 0; i < set.count; i++)
+        writes[i] = (struct write){WRITE_PAGES, {OBJECT_BLOCK, 1, i}, {data, sizeof data},
+                                   0,           BLOCK_PAGES,          &owner};
+    world_new_with_segments(&w, 1, 16u << 20);
+    w.options.limits.pending_bytes = 32u << 20;
+    must_open(&w);
+    for (uint64_t time = 1; time <= 14; time++)
+        assert_int_equal(store_commit(w.store, &set, (struct stamp){time, 1}, false, &lsn), OK);
+    assert_true(sim_run_until(w.sim, ends_inside_a_record, w.store, UINT64_C(1000000000)));
+    assert_int_equal(scrub_all(&w), 0);
+    world_free(&w);
+}
+
 /* A flipped bit in a closed store: found by scrub when it lies in a record, and never served. */
 static void one_rot_run(uint64_t seed)
 {
@@ -441,6 +472,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(cleaner_gives_space_back),
         cmocka_unit_test(full_disk_refuses_and_recovers),
         cmocka_unit_test(rot_is_never_served),
+        cmocka_unit_test(scrub_passes_a_half_written_record),
         cmocka_unit_test(scrub_finds_rot_in_records),
         cmocka_unit_test(damage_behind_the_checkpoint_stops_the_opening),
         cmocka_unit_test(lost_index_is_made_again),

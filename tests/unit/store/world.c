@@ -60,12 +60,18 @@ static void new_sim(struct world *w)
 
 void world_new(struct world *w, uint64_t seed)
 {
+    world_new_with_segments(w, seed, 256u << 10);
+}
+
+void world_new_with_segments(struct world *w, uint64_t seed, uint32_t segment_bytes)
+{
     *w = (struct world){.chance = seed, .disk = sim_disk_new()};
     w->history = calloc(HISTORY, sizeof *w->history);
     assert_non_null(w->history);
     w->options =
         (struct store_options){.path = "/store", .node = 1, .limits = store_limits_default()};
-    w->options.limits.segment_bytes = 256u << 10;
+    w->options.limits.segment_bytes = segment_bytes;
+    w->options.limits.first_bytes = segment_bytes;
     w->options.limits.pending_bytes = 512u << 10;
     w->options.limits.overlay_bytes = 24u << 10;
     w->options.limits.replay_bytes = 1u << 20;

@@ -44,6 +44,7 @@ struct world {
 };
 
 void world_new(struct world *w, uint64_t seed);
+void world_new_with_segments(struct world *w, uint64_t seed, uint32_t segment_bytes);
 void world_free(struct world *w);
 /* Opens the store over the disk as it is; returns what store_open said. */
 enum err world_open(struct world *w, struct store_error *error);
