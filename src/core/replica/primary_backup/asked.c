@@ -177,6 +177,11 @@ static bool gives_log(const struct group *group)
     return false;
 }
 
+static bool replays_log(const struct group *group, uint32_t node)
+{
+    return !follows_along(seen(group), node);
+}
+
 static void gave(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects)
 {
     struct peer *peer = peer_find(of(group), node);
@@ -215,6 +220,7 @@ const struct repair_ops primary_repair = {
     .may_copy_from = may_copy_from,
     .sent_all = sent_all,
     .gives_log = gives_log,
+    .replays_log = replays_log,
     .gave = gave,
     .adopted = adopted,
     .set_whole = now_whole,

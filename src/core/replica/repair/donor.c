@@ -8,9 +8,10 @@
  * LEAF_OBJECTS objects each, in the order of keys, made when they are asked for (Merkle 1987 gives
  * the idea; the leaves' hashes are compared in one pass, so there is nothing above them to keep).
  * Objects are given one message at a time, in the order of the questions, and clients go first
- * (pace.h). What was deleted behind the snapshot is not given any more: the records that follow the
- * snapshot delete it there, too. But only what a committed record deleted: any other may turn out
- * not to have been (primary_backup/primary.c, L4).
+ * (pace.h). A node that replays the log is not given what was deleted behind the snapshot: the
+ * records that follow delete it there, too. But only what a committed record deleted: any other may
+ * turn out not to have been (primary_backup/primary.c, L4). A node that executes operations on its
+ * copy, as a gossip replica or an offline client does, needs the exact state.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -323,6 +324,7 @@ static void give(struct giving *giving)
 {
     struct repair *r = giving->repair;
     bool snapshot = !stamp_equal(giving->asked, STAMP_ZERO);
+    bool replays = snapshot && r->ops->replays_log && r->ops->replays_log(r->group, giving->node);
     giving->begun = true;
     for (uint32_t i = 0; i < giving->name_count; i++) {
         struct object_version version;
@@ -333,7 +335,7 @@ static void give(struct giving *giving)
     giving->export = (struct store_export){.keys = giving->keys,
                                            .count = giving->name_count,
                                            .at = giving->pin.at,
-                                           .gone_by = snapshot ? r->group->committed : STAMP_ZERO,
+                                           .gone_by = replays ? r->group->committed : STAMP_ZERO,
                                            .most_bytes = EXPORT_BYTES,
                                            .bare = giving->bare,
                                            .done = given};

@@ -29,6 +29,8 @@ struct repair_ops {
     /* Sends this member what it has not been sent yet; false: it cannot take all now. */
     bool (*sent_all)(struct group *group, uint32_t node);
     bool (*gives_log)(const struct group *group); /* to a replica that has been away */
+    /* Will this node apply the records behind a snapshot before it uses its copy? NULL: no. */
+    bool (*replays_log)(const struct group *group, uint32_t node);
     /* It asked for something, and was given so much; 0: nothing yet. */
     void (*gave)(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects);
     void (*adopted)(struct group *group); /* something came from others: it is to be durable */
