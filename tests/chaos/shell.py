@@ -33,7 +33,7 @@ def finish(child, what, seconds=DEADLINE_S):
         os.killpg(child.pid, signal.SIGKILL)
         raise Failed(what, None, f'within {seconds} s') from None
     if child.returncode:
-        raise Failed(what, child.returncode, (err or out).decode(errors='replace'))
+        raise Failed(what, child.returncode, (err + out[-400:]).decode(errors='replace'))
     return out
 
 

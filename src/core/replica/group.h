@@ -51,6 +51,8 @@ struct group_ops {
     /* OK: all members keep what only snapshots need; NOTSUP: one would lose it; BUSY: not all have
      * been heard of. */
     enum err (*keeps_snapshots)(const struct group *group);
+    /* A client misses a snapshot. True: it may be about to appear here. Or NULL. */
+    bool (*expects_snapshot)(struct group *group);
     /* What an answer rests on, for its client to show to others; or NULL (the function). */
     struct bytes (*past)(struct group *group);
     /* Does it serve again by itself, when it has applied what it has? Or NULL. */

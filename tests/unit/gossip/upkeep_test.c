@@ -510,26 +510,77 @@ static void replicas_compare_unasked(void **state)
     end();
 }
 
+/* On `calendar`, the peers have decided the order of their updates meanwhile. */
 static void a_peer_with_later_updates_gives_the_same_digest(void **state)
 {
+    static const enum contract_preset presets[] = {PRESET_EDGE, PRESET_CALENDAR};
     struct tree_sum sums[SITES];
     (void)state;
-    begin(PRESET_EDGE, 0);
-    put(a, "file", "old");
-    rounds(SOON);
-    isolate(a, true);
-    put(b, "file", "bbb");
-    put(b, "more", "bbb");
-    put(a, "file", "aaa");
-    lazy_compare(a->manager, 7);
-    rounds(1);
-    isolate(a, false);
-    rounds(SOON);
-    for (uint32_t i = 0; i < SITES; i++) {
-        assert_int_equal(lazy_digest(cell.sites[i].manager, 7, &sums[i]), OK);
-        assert_int_equal(sums[i].hash, sums[0].hash);
+    for (size_t p = 0; p < sizeof presets / sizeof *presets; p++) {
+        begin(presets[p], 0);
+        put(a, "file", "old");
+        rounds(SOON);
+        isolate(a, true);
+        put(b, "file", "bbb");
+        put(b, "more", "bbb");
+        rounds(SOON);
+        put(a, "file", "aaa");
+        lazy_compare(a->manager, 7);
+        rounds(1);
+        isolate(a, false);
+        rounds(SOON);
+        for (uint32_t i = 0; i < SITES; i++) {
+            assert_int_equal(lazy_digest(cell.sites[i].manager, 7, &sums[i]), OK);
+            assert_int_equal(sums[i].hash, sums[0].hash);
+        }
+        all_have("file*=bbb file=aaa more=bbb", 0);
+        end();
     }
-    all_have("file*=bbb file=aaa more=bbb", 0);
+}
+
+static void wipe(struct site *site)
+{
+    kill_site(site);
+    sim_disk_free(site->disk);
+    site->disk = NULL;
+    start(site);
+}
+
+static struct lazy *lazy_at(const struct site *site)
+{
+    return OWNER(site->manager, struct lazy, face);
+}
+
+static bool is_offered_a_copy(const struct site *site)
+{
+    return repair_offers(lazy_at(a)->repair, site->node) ||
+           repair_offers(lazy_at(b)->repair, site->node);
+}
+
+/* The new replica applies the rename to its copy, which must still have the old name. */
+static void a_copy_has_what_is_removed_meanwhile(void **state)
+{
+    struct fs_op rename = {.code = FS_RENAME, .ino = FS_ROOT_INO, .ino2 = FS_ROOT_INO};
+    (void)state;
+    rename.name = bytes_from("old");
+    rename.name2 = bytes_from("new");
+    begin(PRESET_EDGE, 0);
+    put(a, "old", "aaa");
+    put(a, "gone", "aaa");
+    rounds(LONG);
+    wipe(c);
+    while (!is_offered_a_copy(c))
+        assert_true(sim_step(cell.sim));
+    isolate(c, true);
+    assert_int_equal(ask(a, rename), OK);
+    must(a, FS_UNLINK, FS_ROOT_INO, "gone");
+    rounds(3);
+    assert_true(is_offered_a_copy(c));
+    isolate(c, false);
+    rounds(LONG);
+    all_have("new=aaa", 0);
+    struct rm_scrub result = scrub(c);
+    assert_true(result.compared && !result.replaced);
     end();
 }
 
@@ -565,14 +616,30 @@ static void a_snapshot_is_the_same_on_all_replicas(void **state)
         all_have("file*=aaa file=ccc later=aaa more=ccc", 0);
         must(b, FS_RMDIR, FS_SNAPSHOTS_INO, "s");
         rounds(SOON);
-        kill_site(a); /* a new replica gets the snapshots, too */
-        sim_disk_free(a->disk);
-        a->disk = NULL;
-        start(a);
+        wipe(a); /* a new replica gets the snapshots, too */
         rounds(LONG);
         for (uint32_t k = 0; k < SITES; k++)
             assert_int_equal(snapshot(&cell.sites[k], "s"), second);
         all_have("file=ccc more=ccc", second);
+        end();
+    }
+}
+
+/* LS4: by its name, and by the number that another replica has told. */
+static void a_snapshot_can_be_read_as_soon_as_it_arrives(void **state)
+{
+    (void)state;
+    for (uint32_t named = 0; named < 2; named++) {
+        begin(PRESET_EDGE, 0);
+        put(a, "file", "old");
+        isolate(b, true);
+        must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+        uint64_t number = snapshot(a, "s");
+        put(a, "file", "new");
+        isolate(b, false);
+        while (!lazy_snapshots_pending(lazy_at(b)))
+            assert_true(sim_step(cell.sim));
+        assert_string_equal(files(b, named ? snapshot(b, "s") : number), "file=old");
         end();
     }
 }
@@ -679,7 +746,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_scrub_rebuilds_the_replica_that_differs),
         cmocka_unit_test(replicas_compare_unasked),
         cmocka_unit_test(a_peer_with_later_updates_gives_the_same_digest),
+        cmocka_unit_test(a_copy_has_what_is_removed_meanwhile),
         cmocka_unit_test(a_snapshot_is_the_same_on_all_replicas),
+        cmocka_unit_test(a_snapshot_can_be_read_as_soon_as_it_arrives),
         cmocka_unit_test(a_past_state_has_no_later_changes),
         cmocka_unit_test(removing_files_makes_room),
         cmocka_unit_test(a_snapshot_takes_back_the_merge_of_a_large_file),

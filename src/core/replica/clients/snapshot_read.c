@@ -225,6 +225,8 @@ bool snapshot_read_takes(struct call *call)
         return true;
     }
     enum err err = *read ? OK : find_snapshot(c, op->txn, &at);
+    if (err != OK && c->group->ops->expects_snapshot && c->group->ops->expects_snapshot(c->group))
+        err = ERR_MOVED;
     if (*read && (*read)->only && (*read)->only != op->ino)
         err = ERR_SNAPSHOT_GONE;
     if (err == OK && (!fs_only_reads(op) || op->code == FS_LOCK))

@@ -91,6 +91,11 @@ static enum err keeps_snapshots(const struct group *group)
     return lazy_snapshots_allowed(seen(group));
 }
 
+static bool expects_snapshot(struct group *group)
+{
+    return lazy_snapshots_hasten(lazy_of(group));
+}
+
 /* For the client to show to whichever replica it asks next. An answer leaves when all that it rests
  * on is on the disk; what is not there yet may be lost, and then the client would look for it in
  * vain. */
@@ -141,6 +146,7 @@ const struct group_ops lazy_group = {
     .awaits = awaits,
     .confirms = confirms,
     .keeps_snapshots = keeps_snapshots,
+    .expects_snapshot = expects_snapshot,
     .past = past,
     .merges = merges,
     .parted = parted,

@@ -8,6 +8,7 @@
 #include "core/replica/gossip/private.h"
 
 #define STEP_UPDATES 64u
+#define PAIRS_MAX    (1u << 20) /* that are examined for their order; more count as reordered */
 
 static bool is_excluded(const struct record *record, const struct past *past)
 {
@@ -80,6 +81,40 @@ bool causal_cut_may_start(const struct lazy *l)
 {
     return l->serves && !l->broken && !l->group.stopping && !rebuild_isolates(l) && !l->take.busy &&
            !l->trim.busy && !l->cutting.busy && journal_is_settled(l->journal);
+}
+
+/* The place behind the last decision in `past`: from there on, its updates are tentative for a
+ * replica that knows no more, and so in the order of their numbers. */
+static uint32_t first_tentative_in(const struct journal *j, const struct past *past)
+{
+    uint32_t at = j->count;
+    while (at > 0 && (j->records[at - 1]->id.node != DECISION_AUTHOR ||
+                      is_excluded(j->records[at - 1], past)))
+        at--;
+    return at;
+}
+
+bool causal_cut_is_reordered(const struct lazy *l, const struct past *past)
+{
+    const struct journal *j = l->journal;
+    const uint32_t first = first_tentative_in(j, past);
+    struct stamp highest = STAMP_ZERO;
+    uint32_t pairs = 0;
+    INVARIANT(journal_is_settled(j));
+    for (uint32_t i = first; i < j->count; i++) {
+        const struct record *record = j->records[i];
+        if (is_excluded(record, past))
+            continue;
+        highest = stamp_less(highest, record->id) ? record->id : highest;
+        for (uint32_t k = first; k < i && stamp_less(record->id, highest); k++) {
+            const struct record *before = j->records[k];
+            if (++pairs > PAIRS_MAX ||
+                (stamp_less(record->id, before->id) && !is_excluded(before, past) &&
+                 touches_meet(&before->touches, &record->touches)))
+                return true;
+        }
+    }
+    return false;
 }
 
 void causal_cut_start(struct lazy *l, const struct past *past, causal_cut_reached *reached,

@@ -23,6 +23,9 @@ struct causal_cut {
 
 /* The replica is settled, and has no work of its own under way. */
 bool causal_cut_may_start(const struct lazy *l);
+/* Has a decision that `past` lacks changed the order of two of its updates that touch the same
+ * objects? Then the cut may differ from the state of a replica that knows only `past`. */
+bool causal_cut_is_reordered(const struct lazy *l, const struct past *past);
 /* The journal covers `past`, and has discarded nothing that `past` lacks. `reached` runs once,
  * maybe before this returns. */
 void causal_cut_start(struct lazy *l, const struct past *past, causal_cut_reached *reached,

@@ -87,10 +87,8 @@ static void pin(struct lazy *l, void *ctx, enum err err)
 static bool may_undo(const struct lazy *l, const struct task *task)
 {
     uint32_t later = journal_lacks(l->journal, &task->clock, 0);
-    uint64_t decided = journal_decided(l->journal);
-    if (decided && !past_has(&task->clock, (struct stamp){decided, DECISION_AUTHOR}))
-        return false;
-    return !later || (!l->orderer && (!task->gentle || later <= GENTLE_UNDO_MAX));
+    return !later || (!l->orderer && (!task->gentle || later <= GENTLE_UNDO_MAX) &&
+                      !causal_cut_is_reordered(l, &task->clock));
 }
 
 static void start_task(struct lazy *l, struct task *task)

@@ -200,6 +200,8 @@ enum err lazy_snapshots_apply(struct lazy *l, struct request *request,
     uint64_t mark = ws_mark(ws);
     request->result = (struct fs_result){0};
     enum err err = apply(l->journal, request, call);
+    if ((err == ERR_NOENT || (err == OK && code == FS_READDIR)) && lazy_snapshots_hasten(l))
+        err = ERR_MOVED; /* LS4 */
     if (err != OK)
         ws_rollback(ws, mark);
     return err;
@@ -235,6 +237,7 @@ static bool read_order(struct journal *j, struct workspace *ws, uint64_t seq,
 static void remove_order(struct lazy_snapshots *s, uint32_t at)
 {
     memmove(s->orders + at, s->orders + at + 1, (--s->count - at) * sizeof *s->orders);
+    s->awaited &= s->count > 0;
 }
 
 static void add_order(struct lazy *l, uint64_t seq, const struct fs_op *op)
@@ -343,7 +346,8 @@ static void carry_out(struct lazy *l, struct workspace *ws, const struct snapsho
         end_order(l, commit(l, ws));
     } else if (!read_order(l->journal, ws, order->seq, &read)) {
         end_order(l, ERR_CORRUPT);
-    } else if (has_caught_up(l) || now_ns(l) - order->since_ns > PATIENCE * l->timing.failover) {
+    } else if (l->snapshots.awaited || has_caught_up(l) ||
+               now_ns(l) - order->since_ns > PATIENCE * l->timing.failover) {
         past_add(&read.update.past, read.update.id);
         causal_cut_start(l, &read.update.past, keep, NULL);
     }
@@ -363,6 +367,12 @@ bool lazy_snapshots_pending(struct lazy *l)
 {
     examine(l);
     return l->snapshots.count > 0;
+}
+
+bool lazy_snapshots_hasten(struct lazy *l)
+{
+    l->snapshots.awaited = lazy_snapshots_pending(l);
+    return l->snapshots.awaited;
 }
 
 void lazy_snapshots_reset(struct lazy *l)

@@ -13,6 +13,8 @@
  *        gossip.c, the snapshot arrives before any update that it lacks can be discarded.
  *   LS3  Of snapshots with one name, the oldest is listed under it, and the others as NAME~2 and so
  *        on. Of scheduled ones, only the oldest is kept.
+ *   LS4  No client is told that a snapshot is absent while one has arrived and is not yet kept: the
+ *        client may have seen it at another replica.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SNAPSHOTS_H
 #define PACTFS_REPLICA_GOSSIP_SNAPSHOTS_H
@@ -30,6 +32,7 @@ struct lazy_snapshots {
     } * orders; /* of other replicas, not carried out yet */
     uint32_t count, room, failures;
     uint64_t retry_ns;
+    bool awaited; /* a client waits for the orders: LS4 */
 };
 
 /* Before the replica serves, and at its end. */
@@ -37,6 +40,8 @@ void lazy_snapshots_reset(struct lazy *l);
 void lazy_snapshots_tick(struct lazy *l);
 /* LS2 */
 bool lazy_snapshots_pending(struct lazy *l);
+/* LS4. True: some are pending, and are now kept without waiting for further updates. */
+bool lazy_snapshots_hasten(struct lazy *l);
 /* NOTSUP: the scheme has none, or a replica runs release 0.2, which would not keep them. */
 enum err lazy_snapshots_allowed(const struct lazy *l);
 /* As journal_apply, for an operation on FS_SNAPSHOTS_INO. */
