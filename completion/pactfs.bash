@@ -33,8 +33,8 @@ _pactfs() {
     token) options='--wait --timeout --json --help' ;;
     down) options='--force --help' ;;
     umount) options='--force --home --help' ;;
-    init) options='--listen --name --cell --etcd --etcd-tls --no-start --json --help' ;;
-    join) options='--listen --name --no-start --json --help' ;;
+    init) options='--listen --name --rack --cell --etcd --etcd-tls --no-start --json --help' ;;
+    join) options='--listen --name --rack --no-start --json --help' ;;
     invite) options='--client --administrator --guest --volume --minutes --days --name --uid --home --json --help' ;;
     nodes) options='--where --zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;

@@ -136,6 +136,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from snapshot" -x -l mkdir -a "roo
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l allow-other -d "open it to other users"
 complete -c pactfs -n "__fish_seen_subcommand_from init join" -x -l listen -d "where others reach this machine"
 complete -c pactfs -n "__fish_seen_subcommand_from init join" -x -l name -d "of this machine"
+complete -c pactfs -n "__fish_seen_subcommand_from init join" -x -l rack -d "the failure domain of this node"
 complete -c pactfs -n "__fish_seen_subcommand_from init join" -l no-start -d "only make the home"
 complete -c pactfs -n "__fish_seen_subcommand_from init" -x -l cell -d "the cell's name"
 complete -c pactfs -n "__fish_seen_subcommand_from init" -x -l etcd -d "an etcd that exists"

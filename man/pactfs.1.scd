@@ -21,11 +21,11 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *top* [_VOLUME_|_DIR_|_HOME_] [*--sort* _ORDER_] [*--home* _HOME_] [*--json*]++
 *pactfs* *metrics* [_VOLUME_|_DIR_|_HOME_] [*--home* _HOME_]++
 *pactfs* *log* [_VOLUME_|_DIR_|_HOME_] [*--log* _LEVEL_] [*--slow* _TIME_|*off*] [*--home* _HOME_]++
-*pactfs* *init* [_HOME_] *--listen* _ADDR_[:_PORT_] [*--name* _NODE_] [*--cell* _NAME_] [*--etcd* _URL_[,_URL_]... [*--etcd-tls* _DIR_]] [*--no-start*] [*--json*]++
+*pactfs* *init* [_HOME_] *--listen* _ADDR_[:_PORT_] [*--name* _NODE_] [*--cell* _NAME_] [*--rack* _NAME_] [*--etcd* _URL_[,_URL_]... [*--etcd-tls* _DIR_]] [*--no-start*] [*--json*]++
 *pactfs* *invite* [*--client*|*--administrator*] [*--minutes* _N_|*--days* _N_] [*--uid* _N_] [*--home* _HOME_] [*--json*]++
 *pactfs* *invite* *--guest* [*--days* _N_] [*--name* _NAME_] [*--home* _HOME_] [*--json*]++
 *pactfs* *invite* *--volume* [*--minutes* _N_|*--days* _N_] [*--home* _HOME_] [*--json*]++
-*pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--no-start*] [*--json*]++
+*pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--rack* _NAME_] [*--no-start*] [*--json*]++
 *pactfs* *nodes* [_HOST_[:_PORT_]] [*--where* _SELECTOR_] [*--zone*] [*--home* _HOME_] [*--json*]++
 *pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *disk* [*list*|*add* _DIR_|*remove* _DIR_] [*--home* _HOME_] [*--json*]++
@@ -152,7 +152,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *join*
 	Join the cell that printed _CODE_; *-* reads the code from standard input. The code locates and authenticates the cell. After
-	a failure, repeat the command with the same home.
+	a failure, repeat the command with the same home. *--rack*, also of *init*, sets the node's label _rack_, for *domain = rack*.
 
 *nodes*
 	List the nodes. With _HOST_, ask that node and store its list of addresses. *--zone* prints DNS records.

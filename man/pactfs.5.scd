@@ -130,6 +130,9 @@ All presets but *local* and *strong* are experimental.
 *cold-after* = a time, as 1h
 	The age at which a chunk is cold.
 
+*domain* = node, rack
+	The failure domain: what two copies do not share.
+
 *server* = stateful, stateless
 	Whether replicas keep state about their clients. It is fixed when the volume is created.
 
@@ -321,6 +324,12 @@ What old chunks become. It needs *data = chunks*, and a change converts the exis
 ## cold-after
 
 The time from a chunk's creation until *cold* applies to it: 0s to a year, 1h by default. Reads do not make a chunk younger.
+
+## domain
+
+- *node*: the replicas, and the copies of a chunk, are on different nodes.
+- *rack*: they are in different racks, by the nodes' label *rack*. It needs *replicate = primary* and as many racks as replicas.
+  Replicas share a rack while no other has a spare node; copies of chunks never do.
 
 ## server
 

@@ -116,7 +116,9 @@ int command_init(const struct arguments *arguments)
                  "10.0.0.1:4700");
         return EXIT_USAGE;
     }
-    int code = new_home(arguments, arguments->words[0], home, false);
+    int code = labels_check_rack(arguments, true);
+    if (code == EXIT_DONE)
+        code = new_home(arguments, arguments->words[0], home, false);
     if (code != EXIT_DONE)
         return code;
     struct setup_init init = {.home = home,
@@ -139,6 +141,8 @@ int command_init(const struct arguments *arguments)
         warn_of_name(home);
     if (!option_given(arguments, "--no-start"))
         code = cell_start(home, json);
+    if (code == EXIT_DONE)
+        code = labels_set_rack(arguments, home);
     if (code != EXIT_DONE)
         return code;
     if (json)
@@ -189,7 +193,7 @@ static int check_code(const struct arguments *arguments, const char *code)
                  role_words[invitation.role]);
         return EXIT_USAGE;
     }
-    return EXIT_DONE;
+    return labels_check_rack(arguments, invitation.role == ROLE_NODE);
 }
 
 /* How far a new node and the registry are, by that node's answer to `nodes`. */
@@ -300,6 +304,8 @@ static int joined(const struct arguments *arguments, const char *home,
         code = cell_start(home, json);
     if (code == EXIT_DONE && made->node && !option_given(arguments, "--no-start"))
         code = wait_for_node(arguments, home);
+    if (code == EXIT_DONE)
+        code = labels_set_rack(arguments, home);
     if (code != EXIT_DONE)
         return code;
     if (json)

@@ -254,3 +254,49 @@ int labels_print_ldif(const struct arguments *arguments, const struct cell_home 
         return complain_error(&error, err);
     return print_plan(&(struct ldap_plan){.map = &settings.map, .cell = cell}, volumes);
 }
+
+/* --- --rack --- */
+
+int labels_check_rack(const struct arguments *arguments, bool is_node)
+{
+    const char *rack = option_value(arguments, "--rack");
+    struct store_error error = {""};
+    struct text word = {0}, labels = {0};
+    int code = EXIT_USAGE;
+    if (!rack)
+        return EXIT_DONE;
+    text_add(&word, "rack=%s", rack);
+    if (!is_node)
+        complain("only a node stands in a rack: leave --rack out");
+    else if (option_given(arguments, "--no-start"))
+        complain("--rack needs a running node: leave it out, and later run: pactfs nodes label "
+                 "NODE rack=NAME");
+    else if (!rack[0] || labels_change(&labels, text_string(&word), &error) != OK)
+        complain("--rack takes a name. %s", error.text);
+    else
+        code = EXIT_DONE;
+    text_free(&word);
+    text_free(&labels);
+    return code;
+}
+
+int labels_set_rack(const struct arguments *arguments, const char *path)
+{
+    const char *rack = option_value(arguments, "--rack");
+    struct cell_home *home = rack ? cell_home_find(arguments, path) : NULL;
+    if (!home)
+        return rack ? EXIT_FAILED : EXIT_DONE;
+    json_t *answer = cell_ask(home,
+                              json_pack("{s:s, s:s, s:[s+]}", "request", "label", "node",
+                                        home->file.self, "changes", "rack=", rack),
+                              CELL_ASK_MS);
+    int code =
+        answer_ok(answer)
+            ? EXIT_DONE
+            : complain(
+                  "the node runs, but its rack is not set: %s Run: pactfs nodes label %s rack=%s",
+                  answer_text(answer, "error"), home->file.self, shell_word(rack));
+    json_decref(answer);
+    free(home);
+    return code;
+}

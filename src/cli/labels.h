@@ -13,6 +13,11 @@
 int labels_command(const struct arguments *arguments, const struct cell_home *home,
                    const char *kind);
 
+/* For --rack of init and join: before anything is made; then when the node of the home at `path`
+ * runs. They return exit codes, and do nothing without the option. */
+int labels_check_rack(const struct arguments *arguments, bool is_node);
+int labels_set_rack(const struct arguments *arguments, const char *path);
+
 /* Joins all --where options into `selector`, which stays empty without one. False after saying
  * what is wrong. */
 bool labels_where(const struct arguments *arguments, struct text *selector);

@@ -92,6 +92,35 @@ class Small(Repairing):
         self.assert_reads(34)
         self.pactfs(first, 'leave', lost.name, says=['has left the cell'])
 
+    def test_copies_spread_over_racks_and_survive_one(self):
+        self.cell_on_disks(3, 400)
+        first, second, third = self.nodes
+        self.pactfs(first, 'volume', 'create', 'v', 'domain=rack', 'replicas=2', code=1, says=['as many racks', 'are in 1'])
+        for node, rack in (first, 'x'), (second, 'x'), (third, 'y'):
+            self.pactfs(first, 'nodes', 'label', node.name, f'rack={rack}')
+        fourth = cell.Node(self.top, 'd')
+        self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--rack', 'y', '--no-start', code=2, says=['running node'])
+        self.disk('d', 400)
+        self.addCleanup(subprocess.run, [PACTFS, 'down', fourth.home], capture_output=True, check=False)
+        self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--name', 'd', '--rack', 'z')
+        self.assertRegex(self.pactfs(first, 'nodes', '--where', 'rack=z'), r' d .* rack=z\n')
+        self.pactfs(first, 'volume', 'create', 'v', 'data=chunks', 'replicas=2', 'least=1', '--on', 'rack=x')
+        self.wait_for('two members', lambda: len(self.members('v')) == 2)
+        write(os.path.join(self.mount(first).where, 'file'), 0, 34)
+        self.wait_until_whole([first, second], 2)
+
+        self.pactfs(first, 'volume', 'set', 'v', 'domain=rack', code=1, says=['as many racks'])
+        self.pactfs(first, 'volume', 'set', 'v', 'domain=rack', '--on', 'any')
+
+        def spread():
+            in_x = [os.path.basename(path)[:16] for path in self.copies(first, second)]
+            return len(in_x) == len(set(in_x)) and not {first.number, second.number} <= self.members('v')
+        self.wait_for('no rack has two copies or replicas', spread)
+        self.wait_until_whole([*self.nodes, fourth], 2)
+        for copy in self.copies(first, second):
+            os.unlink(copy)
+        self.assert_reads(34)
+
     @SOAK
     def test_leaving_more_copies_and_size(self):
         self.cell_on_disks(4, 400)

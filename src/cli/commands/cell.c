@@ -35,6 +35,7 @@ static const struct option for_s3[] = {{"--endpoint", "https://s3.example.org"},
                                        END};
 static const struct option for_init[] = {{"--listen", "10.0.0.1:4700"},
                                          {"--name", "alpha"},
+                                         {"--rack", "a"},
                                          {"--cell", "lab"},
                                          {"--etcd", "https://10.0.0.9:2379"},
                                          {"--etcd-tls", "/etc/etcd/client"},
@@ -45,6 +46,7 @@ static const struct option for_init[] = {{"--listen", "10.0.0.1:4700"},
                                          END};
 static const struct option for_join[] = {{"--listen", "10.0.0.2:4700"},
                                          {"--name", "beta"},
+                                         {"--rack", "b"},
                                          {"--no-start", NULL},
                                          HOME_OPTION,
                                          JSON,
@@ -109,7 +111,7 @@ static const struct option for_demo[] = {{"--contract", "strong"},
 const struct command cell_commands[] = {
     {"init",
      "init [HOME] --listen ADDR[:PORT] [--name NODE] [--cell NAME] [--no-start] [--json]\n"
-     "            [--etcd URL[,URL]... [--etcd-tls DIR]]",
+     "            [--rack NAME] [--etcd URL[,URL]... [--etcd-tls DIR]]",
      "create a cell, with this machine as its first node",
      "ADDR is where the other machines reach this one (port 4700 by default). Creates the\n"
      "cell's certificate authority in HOME and starts the node. With --etcd the cell keeps its\n"
@@ -138,10 +140,13 @@ const struct command cell_commands[] = {
      "  pactfs invite --client --uid 1000\n"
      "  pactfs invite --guest --days 90 --name course",
      for_invite, 0, 0, command_invite},
-    {"join", "join CODE|- [HOME] [--listen ADDR[:PORT]] [--name NAME] [--no-start] [--json]",
+    {"join",
+     "join CODE|- [HOME] [--listen ADDR[:PORT]] [--name NAME] [--rack NAME] [--no-start]\n"
+     "            [--json]",
      "add this machine to a cell",
      "CODE is what pactfs invite printed; - reads it from standard input. A node needs\n"
-     "--listen. An interrupted join can be repeated with the same code.\n" DEFAULTS "\n"
+     "--listen. An interrupted join can be repeated with the same code. --rack: sets the node's\n"
+     "label rack, by which volumes with domain = rack spread their copies.\n" DEFAULTS "\n"
      "\n"
      "  pactfs join PF04G... --listen 10.0.0.2\n"
      "  pactfs join PF04G... ~/client",

@@ -124,7 +124,8 @@ uint32_t contract_since(const struct contract *contract)
                contract->conflict == CONFLICT_SERIAL;
     if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
         return 3;
-    if (contract->page_cache || contract->data == DATA_CHUNKS || contract->lease_ns)
+    if (contract->page_cache || contract->by_rack || contract->data == DATA_CHUNKS ||
+        contract->lease_ns)
         return 3;
     if (contract->replicate == REPLICATE_QUORUM &&
         (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
@@ -242,6 +243,17 @@ static const char *print_rumour(uint32_t k, char buf[VALUE_MAX])
     return buf;
 }
 
+static const char *print_cold(const struct contract *c, enum rule_key key, char buf[VALUE_MAX])
+{
+    return key == KEY_COLD ? cold_print(&c->cold, buf) : duration_print_days(c->cold.after_ns, buf);
+}
+
+static const char *print_propagate(const struct contract *c, char buf[VALUE_MAX])
+{
+    return c->propagate == PROPAGATE_RUMOUR ? print_rumour(c->rumour, buf)
+                                            : rules[KEY_PROPAGATE].values[c->propagate];
+}
+
 static const char *value_of(const struct contract *c, enum rule_key key, char buf[VALUE_MAX])
 {
     const char *const *values = rules[key].values;
@@ -268,12 +280,13 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return c->cache == CACHE_EXPIRE ? print_expire(c->expire_ns, buf) : values[c->cache];
     case KEY_PAGES:
         return values[c->page_cache];
+    case KEY_DOMAIN:
+        return values[c->by_rack];
     case KEY_DATA:
         return values[c->data];
     case KEY_COLD:
-        return cold_print(&c->cold, buf);
     case KEY_COLD_AFTER:
-        return duration_print_days(c->cold.after_ns, buf);
+        return print_cold(c, key, buf);
     case KEY_SHARE:
         return values[c->share];
     case KEY_SERVER:
@@ -297,8 +310,7 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
     case KEY_SYNC:
         return values[c->sync];
     case KEY_PROPAGATE:
-        return c->propagate == PROPAGATE_RUMOUR ? print_rumour(c->rumour, buf)
-                                                : values[c->propagate];
+        return print_propagate(c, buf);
     case KEY_FAILOVER:
         return duration_print(c->failover_ns, buf);
     case KEY_LEASE:
@@ -331,6 +343,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->page_cache;
     if (key == KEY_LEASE) /* likewise */
         return c->lease_ns > 0;
+    if (key == KEY_DOMAIN) /* likewise */
+        return c->by_rack;
     if (key == KEY_DATA) /* likewise */
         return c->data != DATA_LOG;
     if (key == KEY_COLD || key == KEY_COLD_AFTER) /* likewise */

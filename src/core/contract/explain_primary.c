@@ -296,6 +296,8 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct t
         say(s, "Changes wait while any replica is away (least = replicas), until it is back or "
                "another has taken its place.");
     chunks_explain(s, c);
+    if (c->by_rack)
+        say(s, "Copies are placed in different racks, by the nodes' label rack (domain = rack).");
     explain_care(s, c);
 }
 

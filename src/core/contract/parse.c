@@ -350,6 +350,8 @@ static void take_word(struct contract *c, enum rule_key key, unsigned place)
         c->cache = (enum contract_cache)place;
     else if (key == KEY_DATA)
         c->data = (enum contract_data)place;
+    else if (key == KEY_DOMAIN)
+        c->by_rack = place != 0;
     else if (key == KEY_PAGES)
         c->page_cache = place != 0;
     else if (key == KEY_VERSIONS)

@@ -31,6 +31,7 @@ enum rule_key {
     KEY_DATA,
     KEY_COLD,
     KEY_COLD_AFTER,
+    KEY_DOMAIN,
     KEY_SERVER,
     KEY_MOUNT,
     KEY_ISOLATE,

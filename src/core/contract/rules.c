@@ -106,6 +106,11 @@ const struct rule rules[RULES] = {
                   {NULL}},
     [KEY_COLD_AFTER] =
         {"cold-after", "the age at which a chunk is cold", RULE_DURATION, {"1h"}, {NULL}},
+    [KEY_DOMAIN] = {"domain",
+                    "the failure domain: what two copies do not share",
+                    RULE_WORD,
+                    {"node", "rack"},
+                    {NULL}},
     [KEY_SERVER] = {"server",
                     "whether replicas keep state about their clients",
                     RULE_WORD,

@@ -77,10 +77,11 @@ struct scheme {
 #define SYNCED_ALWAYS                                       \
     "others see a change without a lock; with replicate = " \
     "active they may see it at the next lock"
-#define PAGES_NEED_LEASES   "the page cache needs leases, and one order of all changes"
-#define LEASE_NEEDS_PRIMARY "longer leases need a primary that serves all clients"
-#define DATA_NEEDS_PRIMARY  "chunks need replicate = primary, and each replica has all data"
-#define GUESTS_READ_ONLY    "guests read a volume, or do not see that it is there"
+#define PAGES_NEED_LEASES    "the page cache needs leases, and one order of all changes"
+#define LEASE_NEEDS_PRIMARY  "longer leases need a primary that serves all clients"
+#define DOMAIN_NEEDS_PRIMARY "placement by racks needs replicate = primary"
+#define DATA_NEEDS_PRIMARY   "chunks need replicate = primary, and each replica has all data"
+#define GUESTS_READ_ONLY     "guests read a volume, or do not see that it is there"
 
 extern const struct scheme scheme_one, scheme_primary, scheme_quorum, scheme_copies, scheme_active,
     scheme_lazy, scheme_optimist, scheme_byzantine;

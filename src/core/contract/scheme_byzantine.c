@@ -60,6 +60,7 @@ const struct scheme scheme_byzantine = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},
             [KEY_SNAPSHOTS] = {0, "PBFT replicas cannot read earlier states yet"},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},

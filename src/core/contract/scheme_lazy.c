@@ -59,6 +59,7 @@ const struct scheme scheme_lazy = {
                               "is no moment to go back to"},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},

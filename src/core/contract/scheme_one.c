@@ -31,6 +31,7 @@ const struct scheme scheme_one = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "only the newest version of a file is kept"},
             [KEY_SNAPSHOTS] = {0, ONE "snapshots are taken by hand: mkdir .snapshots/NAME"},
             [KEY_DATA] = {0, "a local volume has one disk"},
+            [KEY_DOMAIN] = {0, "a local volume has one disk"},
             [KEY_COLD] = {0, "a local volume has one disk"},
             [KEY_COLD_AFTER] = {0, "a local volume has one disk"},
             [KEY_SIZE] = {LEGAL_ALL, NULL},

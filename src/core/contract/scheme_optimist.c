@@ -49,6 +49,7 @@ const struct scheme scheme_optimist = {
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), MEET "there is no moment to go back to"},
             [KEY_SNAPSHOTS] = {0, MEET "there is no moment to keep"},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},

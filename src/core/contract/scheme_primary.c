@@ -262,6 +262,7 @@ const struct scheme scheme_primary = {
                  "each replica has all data in its log, or large files are spread over the nodes"},
             [KEY_COLD] = {LEGAL_ALL, NULL},
             [KEY_COLD_AFTER] = {LEGAL_ALL, NULL},
+            [KEY_DOMAIN] = {LEGAL_ALL, "copies are on different nodes, or in different racks"},
             [KEY_SERVER] = {LEGAL_ALL, "the replicas keep the sessions of the machines that use "
                                        "the volume, or remember nothing of them"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},

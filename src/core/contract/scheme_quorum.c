@@ -179,6 +179,7 @@ const struct scheme scheme_quorum = {
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
+            [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},

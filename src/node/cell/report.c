@@ -321,6 +321,7 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     plain.size_bytes = 0;
     plain.data = DATA_LOG; /* the primary reads and writes the chunks */
     plain.cold = (struct cold_policy){0};
+    plain.by_rack = false;
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;
     if (contract_is_lazy(&plain)) /* release 0.2 has none there */

@@ -141,6 +141,8 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
     assert_int_equal(contract_change_legal(&chunks, &log, &fault), ERR_CONTRACT);
     assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
+    assert_true(compose("", "domain=rack", &log) && log.by_rack && contract_since(&log) == 3);
+    assert_false(compose("preset = edge", "domain=rack", &log));
 }
 
 static void cold_takes_a_code_or_a_store(void **state)

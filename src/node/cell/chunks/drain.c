@@ -196,7 +196,7 @@ enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *wh
                            "few %s for them. Let another machine join first, or: pactfs volume set "
                            "%s replicas=%u",
                            v->record.name, v->contract.replicas,
-                           places_by_rack(&v->contract) ? "racks" : "nodes", v->record.name, after);
+                           v->contract.by_rack ? "racks" : "nodes", v->record.name, after);
     }
     return OK;
 }

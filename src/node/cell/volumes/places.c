@@ -29,12 +29,6 @@ static bool stays(const struct cell_volume *volume)
 
 /* --- failure domains --- */
 
-bool places_by_rack(const struct contract *contract)
-{
-    (void)contract; /* contracts have no key for it yet, so each node is its own domain */
-    return false;
-}
-
 bool places_may_hold(const struct contract *contract, const struct placement_on *on,
                      const struct record_node *node)
 {
@@ -44,7 +38,7 @@ bool places_may_hold(const struct contract *contract, const struct placement_on 
 uint64_t places_rack(const struct cell *cell, const struct contract *contract, uint32_t node)
 {
     struct label label;
-    if (!places_by_rack(contract))
+    if (!contract->by_rack)
         return 0;
     for (const char *at = labels_of_node(cell, node); labels_next(&at, &label);)
         if (strcmp(label.key, "rack") == 0)
@@ -54,7 +48,7 @@ uint64_t places_rack(const struct cell *cell, const struct contract *contract, u
 
 bool places_known(const struct cell *cell, const struct contract *contract)
 {
-    return !places_by_rack(contract) || (cell->labels && cell->labels->mirror.filled);
+    return !contract->by_rack || (cell->labels && cell->labels->mirror.filled);
 }
 
 uint32_t places_domains(const struct cell *cell, const struct contract *contract,
@@ -79,7 +73,7 @@ enum err places_have_racks(const struct cell *cell, const struct contract *contr
                            const struct placement_on *on, struct store_error *why)
 {
     uint32_t racks = places_domains(cell, contract, on, 0);
-    if (!places_by_rack(contract) || racks >= contract->replicas)
+    if (!contract->by_rack || racks >= contract->replicas)
         return OK;
     return err_say(why, ERR_NO_VIEW,
                    "With domain = rack, %u replicas need as many racks, and the volume's nodes are "

@@ -19,7 +19,6 @@ enum err places_read(const struct cell *cell, const struct contract *contract,
 enum err places_sound(const struct cell *cell, const struct contract *contract,
                       const struct placement_on *on, struct store_error *why);
 
-bool places_by_rack(const struct contract *contract);
 /* Does the node stay, and may it have data of such a volume? */
 bool places_may_hold(const struct contract *contract, const struct placement_on *on,
                      const struct record_node *node);

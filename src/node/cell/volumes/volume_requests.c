@@ -441,7 +441,7 @@ static enum err check_domains(const struct order *order, const struct cell_volum
 {
     const struct cell *cell = order->ask->cell;
     const struct placement_on *on = order->elsewhere ? &order->on : &volume->on;
-    if (!order->elsewhere && places_by_rack(contract) == places_by_rack(&volume->contract) &&
+    if (!order->elsewhere && contract->by_rack == volume->contract.by_rack &&
         contract->replicas <= volume->contract.replicas)
         return OK;
     if (contract->data == DATA_CHUNKS && on->count && on->count < contract->replicas)
@@ -486,7 +486,7 @@ static enum err set_make(struct edit *edit)
     if (err == OK)
         err = check_domains(order, volume, &contract, &why);
     if (err == OK && (order->elsewhere || !cold_equal(&volume->contract.cold, &contract.cold) ||
-                      places_by_rack(&contract) != places_by_rack(&volume->contract)))
+                      contract.by_rack != volume->contract.by_rack))
         err =
             cold_possible(edit->cell, &contract, order->elsewhere ? &order->on : &volume->on, &why);
     if (err != OK)
