@@ -3,6 +3,7 @@
 """Every machine its own copy (preset config): whoever is left alone goes on reading, also after a new start; its changes fail soon."""
 import fcntl
 import os
+import re
 import signal
 import subprocess
 import time
@@ -65,6 +66,26 @@ class Active(Files):
         self.wait_for('a change is taken again', lambda: self.writes(again, 'together'))
         for where in self.where:
             self.wait_for('all see it', lambda where=where: self.read(where, 'together') == 'together')
+
+    def test_left_out(self):
+        """A partitioned node that learns from the registry of a view without it still serves reads."""
+        here, first = self.where[0], self.nodes[0]
+        self.write(self.where[1], 'unread', 'text')
+        rested = time.monotonic() + RESTS_S
+        self.wait_for('nothing has changed for a while', lambda: time.monotonic() > rested)
+        self.good(first, 'isolate', on=True, nodes=True)
+        for other in self.nodes[1:]:  # its mount is on its side
+            self.good(other, 'isolate', on=False, without=[first.name])
+        self.wait_for('it knows the new view', lambda: str(first.number) not in self.last_view(first))
+        self.write(self.where[1], 'later', 'text')
+        self.assertEqual((self.read(here, 'unread'), self.read(here, 'later')), ('text', None))
+        for node in self.nodes:
+            self.good(node, 'isolate', on=False)
+        self.wait_for('it catches up', lambda: self.read(here, 'later') == 'text')
+
+    @staticmethod
+    def last_view(node):
+        return re.findall(r'volume v: view \d+ {(.*)}', node.log())[-1].replace('*', '').split()
 
     def sees_in_order(self, here, there):
         """What a kernel has kept is gone before a program sees anything newer: an attribute that another machine changes, before it makes a name."""

@@ -33,6 +33,15 @@ static bool may_ask_nearby(const struct remote *remote, const struct slot *slot)
            !keeps && remote_now(remote) >= remote->route.near_ns;
 }
 
+/* The view has left out the replica on this machine, which may be on this side of a partition (RL4
+ * of reader.c). It may also be down, so every second try goes to a member. */
+static bool tries_outsider(const struct remote *remote, const struct slot *slot)
+{
+    uint32_t near = remote->options.near;
+    return remote->options.alone && !remote->route.serves && near &&
+           !view_has(&remote->route.view, near) && slot->tries % 2 == 0;
+}
+
 /* One change at a time, as long as none is answered; what has been answered here first: a new
  * primary lets all others wait for that. */
 static bool may_try(const struct remote *remote, const struct slot *slot)
@@ -58,6 +67,8 @@ uint32_t primary_whom(const struct remote *remote, const struct slot *slot)
     uint32_t host = host_whom(remote, slot);
     if (host != 0 && host != route->view.primary)
         return host;
+    if (may_ask_nearby(remote, slot) && tries_outsider(remote, slot))
+        return remote->options.near;
     uint32_t near =
         may_ask_nearby(remote, slot) ? primary_nearby(remote) : leased_read_backup(remote, slot);
     if (near != 0 && (near != route->view.primary || remote->options.alone))

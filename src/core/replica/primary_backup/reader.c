@@ -18,9 +18,9 @@
  *       it waits before it leaves a member out.
  *   RL3  The primary proposes no view without a member whose reader's lease lasts. One that is to
  *       leave gets no other.
- *   RL4  With `active` and `read = one`, who was a member last answers reads until it learns of a
- *       view without it, and shows only what is committed. So all see the changes in one order, and
- *       what somebody has seen is in every later view.
+ *   RL4  With `active` and `read = one`, who was a member last answers reads, and shows only what
+ *       is committed. So all see the changes in one order, and what somebody has seen is in every
+ *       later view. After a view without it, it answers only while it cannot reach the primary.
  *       While it hears nobody, it shows the state before records of which it does not know that.
  *   RL5  What is committed, and the view, are noted in the store when nothing has changed for a
  *       while. So a replica that starts anew answers by RL4 before it has heard of anybody.
@@ -89,12 +89,26 @@ bool reader_may_leave_out(const struct primary *p)
 #define NOTED_BYTES 128u
 #define RESTS_NS    UINT64_C(500000000) /* nothing changes for so long: it is noted */
 
-bool reader_goes_on(const struct primary *p)
+/* What it has not heard to be committed, it will not hear soon. */
+static bool is_alone(const struct primary *p)
 {
-    bool knows = p->part != PART_JOINING &&
-                 (p->part != PART_LOOKING || stamp_less(STAMP_ZERO, p->group.committed));
+    return p->part == PART_PRIMARY ? !lease_held(p)
+                                   : now_ns(p) - p->heard > 2 * p->timing.heartbeat;
+}
+
+/* One that has left the view has only the state that it pinned as a member: a copy ends that. */
+static bool has_state(const struct primary *p)
+{
+    bool knows = p->part == PART_JOINING
+                     ? stamp_less(STAMP_ZERO, p->noted.held)
+                     : p->part != PART_LOOKING || stamp_less(STAMP_ZERO, p->group.committed);
     return contract_reads_alone(&p->contract) && knows && p->group.whole && !p->broken &&
            !p->durability.forgot;
+}
+
+bool reader_goes_on(const struct primary *p)
+{
+    return has_state(p) && (p->part != PART_JOINING || is_alone(p));
 }
 
 /* Behind the letter that says whether the store is whole. */
@@ -134,7 +148,7 @@ void reader_note(struct primary *p)
 {
     uint64_t now = now_ns(p);
     uint8_t note[NOTED_BYTES];
-    if (!reader_goes_on(p) || p->part == PART_LOOKING || p->part == PART_CANDIDATE)
+    if (!reader_goes_on(p) || (p->part != PART_PRIMARY && p->part != PART_BACKUP))
         return;
     bool same = stamp_equal(p->noted.committed, p->group.committed) &&
                 p->noted.view == p->group.view.number;
@@ -160,19 +174,12 @@ void reader_release(struct primary *p)
     p->noted.held = p->group.held = STAMP_ZERO;
 }
 
-/* What it has not heard to be committed, it will not hear soon. */
-static bool is_alone(const struct primary *p)
-{
-    return p->part == PART_PRIMARY ? !lease_held(p)
-                                   : now_ns(p) - p->heard > 2 * p->timing.heartbeat;
-}
-
 void reader_hold(struct primary *p)
 {
     struct stamp committed = p->group.committed;
     if (!contract_reads_alone(&p->contract))
         return;
-    if (!reader_goes_on(p)) {
+    if (!has_state(p)) {
         reader_release(p);
         return;
     }
