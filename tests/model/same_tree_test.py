@@ -5,7 +5,7 @@
     same_tree_test.py OFFLINE GOSSIP [FIRST_SEED COUNT]
 
 OFFLINE and GOSSIP are the programs merged_offline and merged_gossip. Files are small here, and none stays open. The exit code is 1
-unless exactly the KNOWN seeds differ.
+if any history gives two trees.
 """
 import os
 import re
@@ -16,8 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..', 'chaos'))
 import histories  # noqa: E402
 
-COUNT = 500
-KNOWN = {199, 325}  # seeds that still differ: see Limitations in docs/guides/conflicts.md
+COUNT = 2000 if os.environ.get('PACTFS_SOAK') else 500
 HELD_AS = {'>': 'write', '<>': 'patch', '>>': 'append'}
 
 
@@ -54,15 +53,15 @@ def merged_trees(program, lines):
 
 def main(offline, gossip, first=1, count=COUNT):
     with open(os.path.join(HERE, 'same_tree.txt'), encoding='utf-8') as file:
-        lines = [line.strip() for line in file if not line.startswith('#')]
-    drawn = {seed: line_of(histories.generate(seed)) for seed in range(int(first), int(first) + int(count))}
-    lines += drawn.values()
+        rows = [line.strip().partition(' => ') for line in file if not line.startswith('#')]
+    lines, wanted = [line for line, _, _ in rows], {line: tree.split() for line, _, tree in rows if tree}
+    lines += [line_of(histories.generate(seed)) for seed in range(int(first), int(first) + int(count))]
     differing = [(line, one, other) for line, one, other in zip(lines, merged_trees(offline, lines), merged_trees(gossip, lines), strict=True)
-                 if one != other]
+                 if one != other or one != wanted.get(line, one)]
     for line, one, other in sorted(differing, key=lambda found: len(found[0])):
         print(f'{line}\n    offline: {" ".join(one)}\n    gossip:  {" ".join(other)}')
-    print(f'{len(differing)} of {len(lines)} histories gave different trees')
-    return 0 if {line for line, _, _ in differing} == {drawn[seed] for seed in KNOWN & drawn.keys()} else 1
+    print(f'{len(differing)} of {len(lines)} histories gave different trees, or not the stated one')
+    return 1 if differing else 0
 
 
 if __name__ == '__main__':

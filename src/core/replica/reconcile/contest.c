@@ -265,8 +265,10 @@ enum err contest_members(struct replay *r, const struct link *name, uint64_t fro
 {
     enum err err = r->change->past ? recent_members(r->ws, number_of(name), from, out)
                                    : trace_each(r->ws, number_of(name), TRACE_MEMBER, out);
-    for (uint32_t i = 0; err == OK && i < out->count; i++)
+    for (uint32_t i = 0; err == OK && i < out->count; i++) {
         want_entry(r, out->traces[i].ino); /* else each would have the replay begin anew */
+        ws_want(r->ws, trace_key(out->traces[i].ino, TRACE_HEIR_OF));
+    }
     return err;
 }
 
@@ -456,6 +458,26 @@ static enum err is_redundant(struct replay *r, const struct member *m, const str
     return compare_files(r, &m->inode, &holder->inode, yes);
 }
 
+/* TRACE_PLACE is about one of a file's names. Others may have given it this one later. */
+static enum err count_naming(struct replay *r, const struct link *name, struct member *m)
+{
+    struct trace_list moves = {0};
+    struct trace linked;
+    if (!inode_is_file(&m->inode))
+        return OK;
+    ws_want(r->ws, trace_key(m->link.ino, trace_linked(&name->name, name->dir)));
+    enum err err = trace_each(r->ws, m->link.ino, TRACE_FROM, &moves);
+    if (err == OK)
+        err = trace_get(r->ws, m->link.ino, trace_linked(&name->name, name->dir), &linked);
+    for (uint32_t i = 0; err == OK && i <= moves.count; i++) {
+        const struct trace *one = i ? &moves.traces[i - 1] : &linked;
+        bool here = !i || one->ino == trace_name(&name->name, name->dir);
+        if (here && !seen(r, one) && later(one->when, m->last))
+            m->last = one->when;
+    }
+    return err;
+}
+
 /* Afterwards *holder has the name. name->ino: the member that the change has written. */
 static enum err settle_pair(struct replay *r, const struct link *name, struct member *holder,
                             struct member *m)
@@ -464,7 +486,9 @@ static enum err settle_pair(struct replay *r, const struct link *name, struct me
                  inode_is_file(&holder->inode);
     INVARIANT(m->link.ino != holder->link.ino && same_place(&holder->link, name));
     bool same = index, wins = index && m->link.ino == name->ino && !r->set_touched;
-    enum err err = stamp_against(r, m->link.ino, holder->link.ino, &m->last);
+    enum err err = count_naming(r, name, holder);
+    if (err == OK)
+        err = stamp_against(r, m->link.ino, holder->link.ino, &m->last);
     if (err == OK)
         err = stamp_against(r, holder->link.ino, m->link.ino, &holder->last);
     if (err == OK && !index)

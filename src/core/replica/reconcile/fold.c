@@ -24,6 +24,7 @@ struct known {
     uint32_t removed; /* as a directory: the last removal in it */
     uint32_t names;   /* likewise: so many changes of names in it are to be told */
     bool bound;       /* it has taken another one's place, or more names: it cannot vanish */
+    bool pinned;      /* it is bound for another reason than a place that it took: no AF2 */
 };
 
 RB_HEAD(known_tree, known);
@@ -58,6 +59,11 @@ static struct known *know(struct folding *f, uint64_t ino)
     known->ino = known->source = key.ino;
     RB_INSERT(known_tree, &f->all, known);
     return known;
+}
+
+static void pin(struct known *known)
+{
+    known->bound = known->pinned = true;
 }
 
 static struct entry *entry_at(struct folding *f, uint32_t place)
@@ -120,12 +126,15 @@ static void fold_contents(struct folding *f, uint32_t place)
     entry->change.op.ino = known->ino;
     if (known->made) { /* of two files of one name the one that was written last keeps it */
         entry_at(f, known->made)->change.when = entry->change.when;
+        if (known->contents)
+            entry_at(f, known->contents)->change.when = entry->change.when;
         drop(f, place);
         return;
     }
     if (known->contents) {
         struct entry *before = entry_at(f, known->contents);
         widen(&entry->change.op, &before->change.op);
+        entry->change.before = before->change.before; /* of a save */
         if (known->contents != known->early)
             drop(f, known->contents);
     }
@@ -224,6 +233,9 @@ static void put_in_place(struct folding *f, uint32_t place, struct known *new, s
         entry_at(f, old->made)->source = old->source;
         entry_at(f, old->made)->change.when = rename.when;
         entry_at(f, old->made)->change.subject = old->source;
+    }
+    /* If it is bound, release 0.2 may have begun the round, and sent the making without them. */
+    if (old->made && !old->bound) {
         tell_rights(f, place, &rename, old->ino);
         return;
     }
@@ -382,7 +394,7 @@ static void fold_rename(struct folding *f, uint32_t place)
         change->replaced = replaced->ino;
     bool plain = !(change->op.flags & (FS_RENAME_EXCHANGE | FS_RENAME_WHITEOUT));
     if (replaced && plain && moved->made && !moved->bound && change->links == 1 &&
-        !replaced->bound && is_file(&change->after) && is_file(&change->before)) {
+        !replaced->pinned && is_file(&change->after) && is_file(&change->before)) {
         put_in_place(f, place, moved, replaced);
         return;
     }
@@ -392,9 +404,11 @@ static void fold_rename(struct folding *f, uint32_t place)
     }
     if (!replaced && plain && (made_there(f, moved, place) || made_now(f, moved, place)))
         return;
-    moved->bound |= replaced != NULL || !plain;
+    moved->bound |= replaced != NULL;
+    if (!plain)
+        pin(moved);
     if (replaced) {
-        replaced->bound = true;
+        pin(replaced);
         if (change->links == 1 && plain)
             drop_contents(f, replaced);
     }
@@ -446,7 +460,7 @@ static struct apart_rights last_rights(struct folding *f, const struct known *kn
 static bool was_succeeded(struct folding *f, struct known *old, uint32_t place)
 {
     struct apart_change *change = &entry_at(f, place)->change;
-    uint32_t moved = old->made || old->bound || !is_file(&change->before) ? 0 : moved_away(f, old);
+    uint32_t moved = old->pinned || !is_file(&change->before) ? 0 : moved_away(f, old);
     struct known *new = moved ? successor(f, moved, place) : NULL;
     if (!new)
         return false;
@@ -536,11 +550,11 @@ static void fold_removal(struct folding *f, uint32_t place)
     change->subject = known->ino;
     f->weight[place - 1] = 1;
     if (change->links > 1) {
-        known->bound = true;
+        pin(known);
         return;
     }
-    if (vanishes(f, known, place) || file_vanishes(f, known, place) ||
-        was_succeeded(f, known, place))
+    if (vanishes(f, known, place) || was_succeeded(f, known, place) ||
+        file_vanishes(f, known, place))
         return;
     remove_where_it_was(f, known, place);
     dir = know(f, change->op.ino);
@@ -562,9 +576,9 @@ static void leave(struct folding *f, uint32_t place)
     if (change->op.code == FS_WRITE)
         change->subject = entry->source = change->op.ino;
     if (change->subject)
-        know(f, change->subject)->bound = true;
+        pin(know(f, change->subject));
     if (change->replaced)
-        know(f, change->replaced)->bound = true;
+        pin(know(f, change->replaced));
 }
 
 static void fold_one(struct folding *f, uint32_t place)
@@ -602,12 +616,14 @@ static void fold_one(struct folding *f, uint32_t place)
     case FS_LINK:
         known = know(f, op->ino);
         op->ino = known->ino;
-        known->bound = true;
+        pin(known);
         known->early = known->early ? known->early : known->contents;
         break;
     default:
         known = know(f, op->ino);
         op->ino = known->ino;
+        if (known->source != known->ino && !known->early)
+            known->early = known->contents;
         about(f, known, place);
         break;
     }

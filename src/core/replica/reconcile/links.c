@@ -107,12 +107,20 @@ enum err locate(struct replay *r, const struct link *link, struct whereabouts *o
 
 /* --- what comes back --- */
 
+/* With r->mover: has the author done this, and the mover not known of it? Of an offline client's
+ * changes it has known none since the disconnection. */
+static bool is_news_to_mover(const struct replay *r, const struct trace *trace)
+{
+    bool knew = r->change->past ? past_has(r->mover, trace->other) : saw_cause(r, trace);
+    return trace_is(trace) && seen(r, trace) && !knew;
+}
+
 /* With r->mover: has the author made the inode since? */
 static enum err is_new_to_mover(struct replay *r, uint64_t ino, bool *yes)
 {
     struct trace born = {0};
     enum err err = r->mover ? trace_get(r->ws, ino, TRACE_BORN, &born) : OK;
-    *yes = trace_is(&born) && seen(r, &born) && !past_has(r->mover, born.other);
+    *yes = trace_is(&born) && is_news_to_mover(r, &born);
     return err;
 }
 
@@ -136,14 +144,22 @@ static enum err has_successor(struct replay *r, uint64_t ino, bool *yes)
     return err == ERR_STALE ? OK : err;
 }
 
+/* AV6: others had removed it, and it had a name only because of the author. */
+static enum err was_revived(struct replay *r, uint64_t ino, bool *yes)
+{
+    struct trace revived;
+    enum err err = trace_get(r->ws, ino, TRACE_REVIVED, &revived);
+    *yes = is_news_to_mover(r, &revived);
+    return err;
+}
+
 /* AV6: a file that the author had renamed comes back under the name that the mover knows. No name:
  * that is in another directory. */
 static enum err unrename(struct replay *r, struct link *link)
 {
     struct trace from;
     enum err err = trace_get(r->ws, link->ino, TRACE_FROM | r->change->when.node, &from);
-    if (err == OK && from.ino == trace_name(&link->name, link->dir) &&
-        !past_has(r->mover, from.other))
+    if (err == OK && from.ino == trace_name(&link->name, link->dir) && is_news_to_mover(r, &from))
         link->name = from.dir == link->dir ? from.name : (struct bytes){0};
     return err;
 }
@@ -162,6 +178,8 @@ static enum err bring_back_one(struct replay *r, const struct link *removed)
     err = is_new_to_mover(r, link.ino, &is_new);
     if (err == OK)
         err = has_successor(r, link.ino, &replaced);
+    if (err == OK && for_mover && !inode.nlink && !replaced)
+        err = was_revived(r, link.ino, &replaced);
     if (err == OK && keeps_versions(r) && !inode.nlink)
         err = trace_get(r->ws, link.ino, TRACE_GONE, &gone);
     bool other_name = gone.dir == link.dir && !same_bytes(gone.name, link.name); /* a copy's */
@@ -191,14 +209,14 @@ enum err bring_back_rest(struct replay *r, uint64_t dir)
         ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_ALIAS));
         if (r->mover) {
             ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_BORN));
+            ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_REVIVED));
             ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_FROM | r->change->when.node));
         }
         place_want(&r->call, dir, left.traces[i].name);
     }
     for (uint32_t i = 0; err == OK && i < left.count; i++) {
         const struct trace *trace = &left.traces[i];
-        bool unknown =
-            r->mover ? seen(r, trace) && !past_has(r->mover, trace->other) : !seen(r, trace);
+        bool unknown = r->mover ? is_news_to_mover(r, trace) : !seen(r, trace);
         if (trace->left == LEFT_REMOVED && unknown)
             err = bring_back_one(r, &(struct link){dir, trace->name, trace->ino});
     }

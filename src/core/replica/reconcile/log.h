@@ -38,7 +38,8 @@ struct entry {
  *   AF3  What was made and removed again is not told.
  *   AF4  `rm -r` is one removal for each directory, up to 1,000 names.
  *   AF5  What was made and then moved is made where it went.
- *   AF6  A write stays ahead of a link, so that the new name is one of its author's version. */
+ *   AF6  A write stays ahead of a link, so that the new name is one of its author's version. So
+ *        does a save ahead of a change of attributes. */
 void fold(struct entry *entries, uint32_t count);
 
 #endif

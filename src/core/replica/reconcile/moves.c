@@ -235,14 +235,15 @@ static enum err rival_saw(struct replay *r, const struct whereabouts *at, const 
     return err;
 }
 
-/* A save makes no new file for anybody: its making is that of the file that it has replaced. */
-static enum err get_first_born(struct replay *r, uint64_t ino, struct trace *born)
+enum err version_born(struct replay *r, uint64_t ino, struct trace *born)
 {
     struct trace save = {.ino = ino};
     enum err err = OK;
     for (uint32_t i = 0; err == OK && save.ino && i < SAVES_MOST; i++) {
         ino = save.ino;
         err = trace_get(r->ws, ino, TRACE_HEIR_OF, &save);
+        if (r->change->past && same_stamp(save.other, r->apart->cause))
+            break; /* by this very change */
     }
     return err == OK ? trace_get(r->ws, ino, TRACE_BORN, born) : err;
 }
@@ -253,12 +254,12 @@ static enum err is_draft(struct replay *r, const struct move *m, const struct vi
     const struct inode *file = &m->inode;
     struct trace born = {0}, move = {0}, older = {0};
     bool known = false;
-    enum err err = get_first_born(r, file->ino, &born);
+    enum err err = version_born(r, file->ino, &born);
     if (err == OK)
         err = rival_saw(r, &v->at.from, &born, &known);
     if (err == OK)
         err = rival_saw(r, &m->from, &born, &known);
-    if (err == OK && r->change->past && v->at.from.moved.time)
+    if (err == OK && r->change->past)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_MOVER, &move);
     /* The author's own save has followed the move: only what it made since is new. */
     if (err == OK && r->change->past && v->at.from.moved.time && seen(r, &move))
@@ -301,9 +302,51 @@ enum err victim_retire(struct replay *r, const struct victim *v, uint64_t heir)
     struct fs_op op = {.code = inode_is_dir(&v->at.inode) ? FS_RMDIR : FS_UNLINK,
                        .ino = link->dir,
                        .name = link->name};
-    enum err err = act(r, &op);
+    struct link home = *link;
+    enum err err = contest_name(r, &home);
+    if (err == OK)
+        err = act(r, &op);
     if (err == OK && heir && v->at.inode.nlink == 1)
         note_heir(r, link->ino, heir);
+    if (err == OK && inode_is_file(&v->at.inode) && v->at.inode.nlink > 1 &&
+        !same_place(&home, link)) { /* nobody knows it under the name of a conflict copy */
+        lead(r, link, &home, &(struct trace){.when = r->change->when, .left = LEFT_DISPLACED});
+        lead(r, &home, &home, &(struct trace){.when = r->change->when, .left = LEFT_REMOVED});
+    }
+    return err;
+}
+
+/* TRACE_HEIR_OF: `dir` and `fate` are the last move by others that the saves have followed. */
+static enum err note_save(struct replay *r, const struct victim *v, uint64_t heir)
+{
+    struct trace before, save = trace_here(r);
+    enum err err = trace_get(r->ws, v->own, TRACE_HEIR_OF, &before);
+    struct stamp moved = {before.dir, before.fate};
+    INVARIANT(heir != 0);
+    if (later(v->at.from.moved, moved))
+        moved = v->at.from.moved;
+    save.ino = v->own;
+    save.dir = moved.time;
+    save.fate = moved.node;
+    if (err == OK)
+        trace_put(r->ws, heir, TRACE_HEIR_OF, &save);
+    return err;
+}
+
+enum err victims_yield(struct replay *r, const struct whereabouts *at, uint64_t heir)
+{
+    struct trace_list kin;
+    INVARIANT(at->where == WHERE_HERE);
+    enum err err = move_kin(r, at, &kin);
+    for (uint32_t i = 0; err == OK && i < kin.count; i++) {
+        const struct trace *one = &kin.traces[i];
+        struct victim v = {.at.from.link = {one->dir, one->name, one->ino}, .there = true};
+        err = one->name.len ? get_inode(r, one->ino, &v.at.inode) : OK;
+        if (err == OK && inode_is_file(&v.at.inode))
+            err = rights_inherit(r, heir, one->ino);
+        if (err == OK && inode_is_file(&v.at.inode) && v.at.inode.nlink > 1)
+            err = victim_retire(r, &v, 0);
+    }
     return err;
 }
 
@@ -313,9 +356,9 @@ enum err victim_succeed(struct replay *r, const struct victim *v, const struct m
     enum err err = v->changed ? version_keep_ancestor(r, v->own) : OK;
     if (err == OK)
         err = rights_inherit(r, m->inode.ino, v->at.inode.ino);
-    struct trace contest = {0}, save = trace_here(r);
-    save.ino = v->own;
-    trace_put(r->ws, m->inode.ino, TRACE_HEIR_OF, &save);
+    if (err == OK)
+        err = note_save(r, v, m->inode.ino);
+    struct trace contest = {0};
     if (err == OK)
         err = trace_get(r->ws, v->at.inode.ino, TRACE_CONTEST, &contest);
     if (err == OK && !trace_is(&contest))
@@ -331,6 +374,15 @@ enum err victim_forsake(struct replay *r, const struct victim *v)
     return differs && r->change->links == 1 && v->own == v->at.inode.ino
                ? version_forsake(r, v->own)
                : OK;
+}
+
+void note_spared(struct replay *r, const struct link *asked)
+{
+    struct trace spared = trace_here(r);
+    spared.dir = asked->dir;
+    spared.name = asked->name;
+    if (r->change->links > 1 || (!r->change->past && r->change->op.code == FS_RENAME))
+        trace_put(r->ws, asked->ino, TRACE_SPARED, &spared);
 }
 
 void move_redirect(struct replay *r, const struct link *from, const struct link *to,
@@ -353,6 +405,16 @@ static enum err follow_victim(struct replay *r, const struct victim *v, struct m
     return err;
 }
 
+/* Others have removed the old file, so the new one has a name for this save alone. */
+static enum err succeed_removed(struct replay *r, const struct victim *v, const struct move *m)
+{
+    INVARIANT(!v->there && m->saves);
+    enum err err = rights_inherit(r, m->inode.ino, v->at.inode.ino);
+    if (err == OK)
+        err = note_save(r, v, m->inode.ino);
+    return err == OK ? withdraw_note_revived(r, m->inode.ino) : err;
+}
+
 /* Of a rename onto a name that the author saw in use. `holds` false: the rename has lost. */
 static enum err replace(struct replay *r, struct move *m, bool holds)
 {
@@ -362,24 +424,28 @@ static enum err replace(struct replay *r, struct move *m, bool holds)
     if (err != OK || !v.at.inode.ino || v.at.inode.ino == m->inode.ino)
         return err;
     struct trace gone = {0};
-    if (!v.there)
+    const struct link *last = &v.at.from.link;
+    if (!v.there && v.at.inode.nlink) /* it lives on under other names */
+        err = trace_get(r->ws, last->dir, trace_name(&last->name, last->ino), &gone);
+    else if (!v.there)
         err = trace_get(r->ws, v.at.inode.ino, TRACE_GONE, &gone);
-    if (err == OK && holds && !makes_backup(&r->change->op) &&
-        (v.there || (!v.at.inode.nlink && !seen(r, &gone))))
+    if (err == OK && holds && !makes_backup(&r->change->op) && (v.there || !seen(r, &gone)))
         err = is_draft(r, m, &v, &draft);
     m->saves = draft;
     if (err == OK && draft && v.at.from.moved.time)
         err = follow_victim(r, &v, m);
     if (err != OK || !v.there)
-        return err == OK && draft ? rights_inherit(r, m->inode.ino, v.at.inode.ino) : err;
-    if (draft)
-        err = victim_succeed(r, &v, m);
-    else if (!v.at.from.moved.time && v.own == v.at.inode.ino)
+        return err == OK && draft ? succeed_removed(r, &v, m) : err;
+    if (draft && (err = victim_succeed(r, &v, m)) == OK)
+        err = victims_yield(r, &v.at.from, m->inode.ino);
+    else if (!draft && !v.at.from.moved.time && v.own == v.at.inode.ino)
         err = may_go(r, &v.at.from.link, r->change->links, &goes);
     if (draft || v.unwanted)
         goes = !v.changed || v.at.inode.nlink > 1 || MUTANT(apart_removes_changed);
     if (err == OK && (!goes || v.at.inode.nlink > 1))
         err = victim_forsake(r, &v);
+    if (!goes && !inode_is_dir(&v.at.inode))
+        note_spared(r, &(struct link){r->change->op.ino2, r->change->op.name2, v.at.inode.ino});
     m->replaces = holds && goes && same_place(&v.at.from.link, &m->to);
     return err == OK && goes && !m->replaces ? victim_retire(r, &v, holds ? m->inode.ino : 0) : err;
 }
@@ -457,6 +523,20 @@ static bool is_among(const struct trace_list *list, uint64_t ino)
     return false;
 }
 
+/* Others have moved the file and then removed it. A save in vim's way follows that move, too. */
+static void note_last_move(struct replay *r, const struct whereabouts *last)
+{
+    struct trace trace = trace_here(r);
+    INVARIANT(last->where == WHERE_GONE);
+    trace.when = last->moved;
+    trace.other = last->cause;
+    trace.dir = last->link.dir;
+    trace.name = last->link.name;
+    trace.fate = OVERRIDDEN_FOR_SAVE;
+    if (last->moved.time)
+        trace_put(r->ws, last->link.ino, TRACE_OVERRIDDEN, &trace);
+}
+
 /* `before`: its kin before it became the heir of what it replaces. */
 static enum err move_with_kin(struct replay *r, struct move *m, const struct trace_list *before)
 {
@@ -468,8 +548,12 @@ static enum err move_with_kin(struct replay *r, struct move *m, const struct tra
         err = trace_get(r->ws, m->inode.ino, TRACE_GONE, &gone);
     if (err == OK)
         err = move(r, m);
-    if (err == OK && !seen(r, &gone))
+    if (err == OK && m->from.where == WHERE_GONE)
+        note_last_move(r, &m->from);
+    if (err == OK && !seen(r, &gone)) {
         list_put(r, &m->to, APART_KEPT, gone.when);
+        err = withdraw_note_revived(r, m->inode.ino);
+    }
     for (uint32_t i = 0; err == OK && i < kin.count; i++)
         if (is_among(before, kin.traces[i].ino))
             err = move_along(r, &(struct link){to.dir, to.name, kin.traces[i].ino});

@@ -9,6 +9,8 @@
 
 #define SAVES_MOST 64u /* of one file, that are followed back */
 
+enum { OVERRIDDEN_FOR_SAVE = 1 }; /* TRACE_OVERRIDDEN.fate: its mover has removed the file */
+
 struct move {
     struct whereabouts from;
     struct link to;
@@ -39,6 +41,9 @@ enum err victim_open(struct replay *r, const struct link *link, struct victim *o
 enum err victim_succeed(struct replay *r, const struct victim *v, const struct move *m);
 /* The victim goes, though it is not where its heir will be. */
 enum err victim_retire(struct replay *r, const struct victim *v, uint64_t heir);
+/* A save is one of the unseen versions at that name, too: the heir gets their rights, and those
+ * that have other names lose this one. */
+enum err victims_yield(struct replay *r, const struct whereabouts *at, uint64_t heir);
 /* The victim stays. An offline client has not sent what it wrote into that before. */
 enum err victim_forsake(struct replay *r, const struct victim *v);
 /* Had whoever left `contents` seen this change of the author's? */
@@ -46,6 +51,8 @@ bool writer_saw(struct replay *r, const struct trace *contents, const struct tra
 /* The inode has just lost its last name, which nobody meant it to keep: vim's backup, or that of a
  * conflict copy. It counts as removed at `home`, and comes back there. */
 enum err note_gone_from(struct replay *r, const struct link *home);
+/* The change has not taken this name. So no later `rm -r` of its author takes it. */
+void note_spared(struct replay *r, const struct link *asked);
 void note_heir(struct replay *r, uint64_t ino, uint64_t heir);
 /* The author will ask for the inode at `from`, but an unseen move has it at `to`. */
 void move_redirect(struct replay *r, const struct link *from, const struct link *to,

@@ -136,7 +136,7 @@ void apart_note(const struct apart *apart, struct stamp when, const struct fs_op
         break;
     case FS_LINK:
         note_place(&n, &(struct link){op->ino2, op->name2, op->ino}, LEFT_MOVED);
-        if (!apart->cause.time) /* only an offline client removes whole trees */
+        if (n.versions)
             note(&n, op->ino, trace_linked(&op->name2, op->ino2));
         break;
     case FS_UNLINK:

@@ -8,6 +8,29 @@
 #define LISTED     256u
 #define DEPTH_MOST 1000u /* as the names that one change removes */
 
+/* Others have removed the file as it is, and only the author's link or move has brought it back. */
+static enum err is_revived_by_name(struct replay *r, uint64_t ino, const struct trace *place,
+                                   bool *yes)
+{
+    struct trace gone = {0}, head = {0};
+    bool own = place->left == LEFT_MOVED && place->when.node == r->change->when.node;
+    enum err err = own ? trace_get(r->ws, ino, TRACE_GONE, &gone) : OK;
+    if (err == OK && !seen(r, &gone))
+        err = version_head(r->ws, ino, &head);
+    *yes = err == OK && !seen(r, &gone) && head.order <= gone.order;
+    return err;
+}
+
+/* Others have given the file a further name, and have removed that again. */
+static enum err has_left(struct replay *r, uint64_t ino, const struct trace *place, bool *yes)
+{
+    struct trace left;
+    INVARIANT(!seen(r, place));
+    enum err err = trace_get(r->ws, place->dir, trace_name(&place->name, ino), &left);
+    *yes = left.left == LEFT_REMOVED && !seen(r, &left) && left.order >= place->order;
+    return err;
+}
+
 enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool *yes)
 {
     uint64_t ino = link->ino;
@@ -21,20 +44,26 @@ enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool 
         err = get_inode(r, ino, &inode);
     if (err != OK)
         return err;
-    bool other_name = keeps_versions(r) && !inode_is_dir(&inode) && inode.nlink > 1 &&
-                      !same_place(link, &(struct link){place.dir, place.name, ino});
-    if (!seen(r, &place) && !other_name)
+    bool elsewhere = keeps_versions(r) && !inode_is_dir(&inode) &&
+                     !same_place(link, &(struct link){place.dir, place.name, ino});
+    bool other_name = elsewhere && inode.nlink > 1, left = false;
+    if (elsewhere && !other_name && !seen(r, &place) &&
+        (err = has_left(r, ino, &place, &left)) != OK)
+        return err;
+    if (!seen(r, &place) && !other_name && !left)
         *yes = false; /* somebody else put it there */
     else if (inode_is_dir(&inode))
         *yes = inode.entries == 0;
     else
         *yes = inode.nlink > 1 || ((seen(r, &contents) || MUTANT(apart_removes_changed)) &&
                                    (links <= 1 || MUTANT(apart_removes_last_name)));
+    if (!*yes && keeps_versions(r) && links > 1 && seen(r, &place))
+        err = is_revived_by_name(r, ino, &place, yes);
     if (other_name && !seen(r, &place) && links <= 1) /* the file was to go with this name */
         list_put(r, &(struct link){place.dir, place.name, ino}, APART_KEPT, place.when);
     if (!*yes)
         r->out->other = contents.when;
-    return OK;
+    return err;
 }
 
 enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes)
@@ -96,10 +125,15 @@ static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_ent
     enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
     if (err == OK && keeps_versions(r))
         err = trace_get(r->ws, entry->attr.ino, TRACE_SPARED, &spared);
-    if (err != OK || !saw_cause(r, &spared))
+    struct inode inode = {0};
+    if (err == OK && !saw_cause(r, &spared))
+        err = get_inode(r, entry->attr.ino, &inode);
+    if (err != OK || inode.nlink == 1 || inode_is_dir(&inode))
         return err;
     bool known = seen(r, &place);
-    if (err == OK && !is_dir && place.left == LEFT_MOVED && !saw_cause(r, &place) &&
+    bool own = known && same_place(&(struct link){dir, entry->name, 0},
+                                   &(struct link){place.dir, place.name, 0});
+    if (err == OK && !is_dir && !own && place.left == LEFT_MOVED && !saw_cause(r, &place) &&
         keeps_versions(r))
         err = is_known_name(r, &(struct link){dir, entry->name, entry->attr.ino}, &known);
     if (err != OK || !known || (place.left == LEFT_DISPLACED && !saw_cause(r, &place)))
@@ -226,6 +260,23 @@ static enum err forsake_entry(struct replay *r, uint64_t dir, const struct fs_en
 enum err forsake_all_seen(struct replay *r, uint64_t dir)
 {
     return each_entry(r, dir, forsake_entry);
+}
+
+static enum err bring_back_in(struct replay *r, uint64_t dir, const struct fs_entry *entry)
+{
+    struct trace place;
+    (void)dir;
+    if ((entry->attr.mode & FS_TYPE) != FS_DIR)
+        return OK;
+    enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
+    return err == OK && seen(r, &place) ? bring_back_below(r, entry->attr.ino) : err;
+}
+
+enum err bring_back_below(struct replay *r, uint64_t dir)
+{
+    INVARIANT(r->mover && r->change->tree);
+    enum err err = each_entry(r, dir, bring_back_in);
+    return err == OK ? bring_back_rest(r, dir) : err;
 }
 
 enum err replay_remove(struct replay *r)

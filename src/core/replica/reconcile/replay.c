@@ -197,6 +197,10 @@ static enum err route(struct replay *r, struct apart_change *change)
     enum err err = version_route_name(r, &from);
     if (err == OK && to.ino)
         err = version_route_name(r, &to);
+    if (err == OK && code == FS_UNLINK)
+        err = withdraw_before_removal(r, change->subject, &from.ino);
+    else if (err == OK && to.ino && !(change->op.flags & FS_RENAME_EXCHANGE))
+        err = withdraw_before_removal(r, change->replaced, &to.ino);
     change->subject = from.ino;
     change->replaced = to.ino;
     return err;

@@ -174,11 +174,11 @@ static enum err inherit_xattrs(struct replay *r, struct inode *heir, const struc
 enum err rights_inherit(struct replay *r, uint64_t heir, uint64_t ino)
 {
     const struct apart_rights *was = &r->change->before;
-    struct trace rights, born;
+    struct trace rights, born = {0};
     struct inode old = {0}, inode = {0};
     enum err err = trace_get(r->ws, ino, TRACE_RIGHTS, &rights);
     if (err == OK)
-        err = trace_get(r->ws, heir, TRACE_BORN, &born);
+        err = r->change->past && !seen(r, &rights) ? version_born(r, heir, &born) : OK;
     if (err == OK)
         err = get_inode(r, ino, &old);
     if (err == OK)
@@ -186,8 +186,13 @@ enum err rights_inherit(struct replay *r, uint64_t heir, uint64_t ino)
     if (err == OK && old.xattr_bytes)
         err = inherit_xattrs(r, &inode, &old);
     const struct past setter = trace_past(r, &rights);
-    if (err != OK || seen(r, &rights) || (rights.name.len && past_has(&setter, born.other)))
-        return err; /* who set them knew both files, and meant the other one */
+    /* The author's own change may have been merged with an unseen one. */
+    bool merged = trace_is(&rights) && rights.when.node == r->change->when.node && was->mode &&
+                  ((was->mode ^ old.mode) & 0777);
+    /* Who knew both files has meant the other one. */
+    bool unseen = !seen(r, &rights) && !(rights.name.len && past_has(&setter, born.other));
+    if (err != OK || !(merged || unseen))
+        return err;
     uint32_t changed = (was->mode ^ inode.mode) & 0777; /* AP8: set-id bits go */
     inode.mode = FS_REG | (old.mode & 0777 & ~changed) | (inode.mode & changed);
     inode.uid = inode.uid == was->uid ? old.uid : inode.uid;

@@ -7,6 +7,8 @@
 #include "core/replica/reconcile/moves.h"
 #include "core/replica/reconcile/sets.h"
 
+#define KEEPER_DEPTH 16u
+
 /* The author's move of the inode to that name; none, if it made none. */
 static enum err get_move_to(struct replay *r, const struct link *to, struct trace *out)
 {
@@ -92,17 +94,34 @@ enum err version_note_unlink(const struct apart *apart, struct stamp when, const
 enum err move_back(struct replay *r, const struct link *at, const struct link *home)
 {
     uint64_t ino = at->ino;
-    struct trace place, head;
+    struct trace place, head, save = {0};
     enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     if (err == OK)
         err = version_head(r->ws, ino, &head);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_HEIR_OF, &save);
     if (err != OK)
         return err;
+    if (save.dir) { /* nor does the move that it has followed count */
+        save.dir = save.fate = 0;
+        trace_put(r->ws, ino, TRACE_HEIR_OF, &save);
+    }
     head.dir = place.dir;
     head.name = place.name;
     if (trace_is(&head) && trace_is(&place))
         trace_put(r->ws, ino, TRACE_PLACE, &head);
     return move_put(r, at, &(struct link){home->dir, home->name, ino});
+}
+
+static enum err move_all_back(struct replay *r, const struct trace_list *kin,
+                              const struct link *home)
+{
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && i < kin->count; i++) {
+        const struct trace *one = &kin->traces[i];
+        err = move_back(r, &(struct link){one->dir, one->name, one->ino}, home);
+    }
+    return err;
 }
 
 /* The old file was moved away, a new one made in its place, and now the old one is removed. */
@@ -111,7 +130,7 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
 {
     struct link home = draft->to;
     struct whereabouts by = v->at.from;
-    struct trace_list kin;
+    struct trace_list kin = {0}, behind = {0};
     bool stays = v->changed && v->at.inode.nlink == 1; /* else under its other names */
     enum err err = move_kin(r, &v->at.from, &kin);
     if (err == OK)
@@ -140,17 +159,22 @@ static enum err finish_save(struct replay *r, const struct victim *v, struct mov
     if (err == OK && !v->changed && v->at.inode.nlink == 1)
         err = note_gone_from(r, &(struct link){home.dir, home.name, v->at.inode.ino});
     if (err == OK)
+        err = victims_yield(r, &draft->from, draft->inode.ino);
+    if (err == OK && !same_place(&home, &draft->to)) /* backups.c has left them at the old name */
+        err = move_kin(r, &draft->from, &behind);
+    if (err == OK)
         err = version_put(r, &(struct link){home.dir, home.name, draft->inode.ino});
     if (err == OK)
         move_redirect(r, &draft->to, &home, &by);
+    if (err == OK && overridden->fate == OVERRIDDEN_FOR_SAVE)
+        err = withdraw_note_revived(r, draft->inode.ino);
     if (err == OK && v->changed)
         err = victim_forsake(r, v);
     if (err == OK && stays)
         err = move_back(r, &v->at.from.link, &home);
-    for (uint32_t i = 0; err == OK && i < kin.count; i++)
-        err = move_back(r, &(struct link){kin.traces[i].dir, kin.traces[i].name, kin.traces[i].ino},
-                        &home);
-    return err;
+    if (err == OK)
+        err = move_all_back(r, &kin, &home);
+    return err == OK ? move_all_back(r, &behind, &home) : err;
 }
 
 /* A version that outlives a removal goes back to where the author had moved the file from, unless
@@ -200,6 +224,49 @@ static enum err keep_kin(struct replay *r, const struct trace_list *kin, const s
     return err;
 }
 
+/* What a directory stays for: the last unseen write or move of its first file; or none. */
+static enum err find_keeper(struct replay *r, uint64_t dir, struct trace *out)
+{
+    *out = (struct trace){0};
+    for (uint32_t depth = 0; depth < KEEPER_DEPTH; depth++) {
+        struct fs_op op = {.code = FS_READDIR, .ino = dir, .length = 3}; /* with . and .. */
+        struct fs_attr first = {0};
+        enum err err = act_quietly(r, &op);
+        for (uint32_t i = 0; err == OK && i < r->result.entry_count && !first.ino; i++)
+            if (!name_is_dot(r->result.entries[i].name) && !name_is_up(r->result.entries[i].name))
+                first = r->result.entries[i].attr;
+        if (err == OK && first.ino)
+            err = get_contents(r, first.ino, out);
+        if (err == OK && first.ino && seen(r, out))
+            err = trace_get(r->ws, first.ino, TRACE_MOVER, out);
+        if (err != OK || !seen(r, out) || (first.mode & FS_TYPE) != FS_DIR)
+            return err;
+        dir = first.ino;
+    }
+    return OK;
+}
+
+/* As undo_move. An offline client has folded the move away. */
+static enum err undo_directory_move(struct replay *r, struct link *at)
+{
+    struct trace from = {0}, keeper = {0};
+    INVARIANT(r->change->op.code == FS_RMDIR);
+    enum err err = r->change->past && !r->change->set ? get_from(r, at->ino, &from) : OK;
+    if (err == OK && trace_is(&from))
+        err = find_keeper(r, at->ino, &keeper);
+    if (err != OK || seen(r, &keeper) || !keeper.name.len || writer_saw(r, &keeper, &from))
+        return err;
+    struct link home = {from.dir, from.name, at->ino};
+    uint64_t mark = ws_mark(r->ws);
+    err = move_put(r, at, &home);
+    if (err == ERR_INVAL) { /* its old parent is inside it by now */
+        ws_rollback(r->ws, mark);
+        return OK;
+    }
+    *at = home;
+    return err;
+}
+
 /* `rm -r` of a directory that somebody moved takes nothing that the mover saw in it. */
 static enum err keep(struct replay *r, const struct victim *v, const struct trace *overridden,
                      const struct trace *from)
@@ -211,19 +278,28 @@ static enum err keep(struct replay *r, const struct victim *v, const struct trac
     if (err != OK)
         return err;
     if (!seen(r, overridden) && !v->at.from.moved.time) { /* the author's own move had won */
-        at = (struct link){overridden->dir, overridden->name, at.ino};
+        const struct link home = {overridden->dir, overridden->name, at.ino};
+        struct trace_list kin;
+        at = home;
         list_drop(r, at.ino, APART_OVERRULED);
-        err = version_put(r, &at);
-    } else if (!v->at.from.moved.time && (v->changed || later(contest.when, from->when))) {
+        err = move_kin(r, &v->at.from, &kin);
+        if (err == OK)
+            err = version_put(r, &at);
+        if (err == OK)
+            err = move_all_back(r, &kin, &home);
+    } else if (!v->at.from.moved.time && inode_is_dir(&v->at.inode)) {
+        err = undo_directory_move(r, &at);
+    } else if (!v->at.from.moved.time &&
+               (v->changed || r->change->links > 1 || later(contest.when, from->when))) {
         err = undo_move(r, from, &at);
     }
-    if (err == OK && inode_is_dir(&v->at.inode) && r->change->past &&
+    if (err == OK && inode_is_dir(&v->at.inode) &&
         (v->at.from.moved.time || !seen(r, overridden))) {
         err = move_get_mover(r, at.ino, &mover);
         r->mover = &mover;
         r->move = v->at.from.moved.time ? v->at.from.cause : overridden->other;
         if (err == OK)
-            err = bring_back_rest(r, at.ino);
+            err = r->change->tree ? bring_back_below(r, at.ino) : bring_back_rest(r, at.ino);
         r->mover = NULL;
     }
     tell_fate(r, APART_KEPT, v->at.from.moved.time ? v->at.from.moved : r->out->other);
@@ -252,7 +328,6 @@ static enum err remove_victim(struct replay *r, const struct victim *v,
                               const struct trace *overridden, const struct trace *from)
 {
     const struct link *link = &v->at.from.link;
-    const struct trace spared = trace_here(r);
     struct trace_list kin = {0};
     bool goes = false, carried = false;
     enum err err = r->change->part ? was_carried_off(r, link->dir, &carried) : OK;
@@ -270,8 +345,8 @@ static enum err remove_victim(struct replay *r, const struct victim *v,
     goes = (goes || v->unwanted) && !carried;
     if (err == OK && inode_is_file(&v->at.inode) && (!goes || v->at.inode.nlink > 1))
         err = victim_forsake(r, v);
-    if (err == OK && !goes && !r->change->past && r->change->links > 1)
-        trace_put(r->ws, link->ino, TRACE_SPARED, &spared);
+    if (err == OK && !goes)
+        note_spared(r, &(struct link){r->change->op.ino, r->change->op.name, link->ino});
     if (err == OK)
         err = goes ? take_name(r, v, from) : keep(r, v, overridden, from);
     return err == OK ? keep_kin(r, &kin, from) : err;
@@ -298,6 +373,26 @@ static enum err keep_successor(struct replay *r)
     return keep_kin(r, &(struct trace_list){&successor, 1}, &from);
 }
 
+/* The author's move of the file to this name. It may have been before a branch, or before saves. */
+static enum err find_from(struct replay *r, const struct victim *v, struct trace *from)
+{
+    struct trace save = {.ino = v->own};
+    enum err err = get_from(r, v->at.inode.ino, from);
+    for (uint32_t i = 0; err == OK && !trace_is(from) && save.ino && i < SAVES_MOST; i++) {
+        uint64_t ino = save.ino, root = ino;
+        err = get_from(r, ino, from);
+        if (err == OK && !trace_is(from))
+            err = version_root(r, ino, &root);
+        if (err == OK && root != ino)
+            err = get_from(r, root, from);
+        if (err == OK)
+            err = trace_get(r->ws, ino, TRACE_HEIR_OF, &save);
+        if (save.when.node != r->change->when.node)
+            break;
+    }
+    return err;
+}
+
 enum err version_remove(struct replay *r)
 {
     const struct fs_op *op = &r->change->op;
@@ -305,7 +400,6 @@ enum err version_remove(struct replay *r)
     struct victim v;
     struct move draft = {0};
     bool no = false, saves = false;
-    uint64_t root = 0;
     enum err err = victim_open(r, &(struct link){op->ino, op->name, r->change->subject}, &v);
     if (err != OK || !v.there) {
         tell_fate(r, APART_NOTHING, STAMP_ZERO);
@@ -318,21 +412,15 @@ enum err version_remove(struct replay *r)
         return err;
     err = trace_get(r->ws, v.at.inode.ino, TRACE_OVERRIDDEN, &overridden);
     if (err == OK && inode_is_file(&v.at.inode))
-        err = get_from(r, v.at.inode.ino, &from);
-    if (err == OK && inode_is_file(&v.at.inode) && !trace_is(&from))
-        err = get_from(r, v.own, &from);
-    if (err == OK && inode_is_file(&v.at.inode) && !trace_is(&from))
-        err = version_root(r, v.own, &root);
-    if (err == OK && root && root != v.own) /* the move was before the branch */
-        err = get_from(r, root, &from);
+        err = find_from(r, &v, &from);
     if (err == OK)
         err = find_draft(r, &from, &draft);
     saves = draft.inode.ino && draft.inode.ino != v.at.inode.ino &&
             !(r->change->past && writer_saw(r, &v.contents, &from));
     if (err != OK)
         return err;
-    if (saves &&
-        overridden.order < from.order) /* by an earlier move of the author's, which holds */
+    /* An earlier move of the author's holds; and so does a removal by both sides. */
+    if (saves ? overridden.order < from.order : overridden.fate == OVERRIDDEN_FOR_SAVE)
         overridden = (struct trace){0};
     return saves ? finish_save(r, &v, &draft, &overridden)
                  : remove_victim(r, &v, &overridden, &from);

@@ -269,14 +269,19 @@ enum err version_home(struct replay *r, uint64_t ino, struct link *out, bool *ha
 
 enum err version_last(struct replay *r, uint64_t ino, struct stamp *when, bool *unseen)
 {
-    struct trace place = {0}, head = {0}, theirs = {0};
+    struct trace place = {0}, head = {0}, theirs = {0}, save = {0};
     want_entry(r, ino);
+    ws_want(r->ws, trace_key(ino, TRACE_HEIR_OF));
     enum err err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     if (err == OK)
         err = version_head(r->ws, ino, &head);
     if (err == OK)
         err = get_contents(r, ino, &theirs);
+    if (err == OK)
+        err = trace_get(r->ws, ino, TRACE_HEIR_OF, &save);
+    const struct stamp followed = {save.dir, save.fate}; /* moves.c */
     *when = later(head.when, place.when) ? head.when : place.when;
+    *when = later(followed, *when) ? followed : *when;
     *unseen = !seen(r, &place) || !seen(r, &theirs);
     return err;
 }

@@ -117,6 +117,8 @@ enum err version_keep_ancestor(struct replay *r, uint64_t ino);
 /* The vector clock of the author, if it has one, as the `name` of a trace; and back. */
 void trace_add_past(struct replay *r, struct trace *trace);
 struct past trace_past(struct replay *r, const struct trace *trace);
+/* A save makes no new file for anybody: its making is that of the file that it has replaced. */
+enum err version_born(struct replay *r, uint64_t ino, struct trace *born);
 enum err version_rename(struct replay *r);
 enum err version_remove(struct replay *r);
 /* After an unlink on the volume itself, which may be the last call of a save. */
@@ -126,6 +128,11 @@ enum err version_note_unlink(const struct apart *apart, struct stamp when, const
 enum err version_unmove(struct replay *r, const struct link *at);
 /* Puts to->ino, with or without a name, at that place or into its contest. Nobody asked for it. */
 enum err version_put(struct replay *r, struct link *to);
+
+/* --- removal.c --- */
+
+/* As bring_back_rest, in the whole tree: the removal of one of several names is never folded. */
+enum err bring_back_below(struct replay *r, uint64_t dir);
 
 /* --- backups.c --- */
 
@@ -138,7 +145,9 @@ enum err backups_settle(struct replay *r);
 
 /* After any change: AV6. */
 enum err withdraw_settle(struct replay *r);
-/* The file had no name, and has got one for the author's write. */
+/* Before the change takes a name of the file that it calls `named`, and that is now *routed. */
+enum err withdraw_before_removal(struct replay *r, uint64_t named, uint64_t *routed);
+/* The file had no name, and has got one for the author's write or move. */
 enum err withdraw_note_revived(struct replay *r, uint64_t ino);
 /* For a removed file that comes back with a directory, which the update `keeper` has moved. */
 enum err withdraw_contents(struct replay *r, uint64_t ino, struct stamp keeper);

@@ -130,11 +130,14 @@ static enum err withdraw_save(struct replay *r, struct link *link)
     struct trace contents = {0};
     struct inode old = {0};
     struct link member = {0}, wants;
-    uint64_t moved;
+    uint64_t moved, heir = 0;
     enum err err = find_moved(r, link->ino, &moved);
     if (err != OK || !moved)
         return err;
     err = get_contents(r, link->ino, &contents);
+    if (err == OK)
+        err = version_heir(r, moved, &heir); /* others have saved it, too */
+    moved = heir && heir != link->ino ? heir : moved;
     if (err == OK)
         err = get_inode(r, moved, &old);
     if (err == OK)
@@ -152,6 +155,36 @@ static enum err withdraw_save(struct replay *r, struct link *link)
         err = version_put(r, &home);
     list_drop(r, at.link.ino, APART_KEPT);
     list_put(r, &home, APART_KEPT, at.moved);
+    return err;
+}
+
+/* --- directories --- */
+
+/* A directory that others had removed, and that came back for an entry, goes with its last one. */
+static enum err withdraw_directories(struct replay *r, uint64_t dir)
+{
+    enum err err = resolve(r, &dir);
+    while (err == OK && dir != FS_ROOT_INO) {
+        struct trace revived = {0}, gone = {0}, place = {0};
+        struct whereabouts at = {.where = WHERE_GONE};
+        struct inode inode = {0};
+        err = get_inode(r, dir, &inode);
+        if (err == OK && inode.nlink && !inode.entries)
+            err = trace_get(r->ws, dir, TRACE_REVIVED, &revived);
+        if (err == OK && revived.when.node == r->change->when.node && trace_is(&revived))
+            err = trace_get(r->ws, dir, TRACE_GONE, &gone);
+        if (err == OK && !seen(r, &gone))
+            err = trace_get(r->ws, dir, TRACE_PLACE, &place);
+        if (err == OK && !seen(r, &gone) && place.order < revived.order)
+            err = locate(r, &(struct link){revived.dir, revived.name, dir}, &at);
+        if (err != OK || at.where != WHERE_HERE)
+            return err;
+        dir = at.link.dir;
+        err = act(r, &(struct fs_op){.code = FS_RMDIR, .ino = dir, .name = at.link.name});
+        /* It is the others who have removed it. */
+        trace_put(r->ws, inode.ino, TRACE_GONE, &gone);
+        list_drop(r, inode.ino, APART_KEPT);
+    }
     return err;
 }
 
@@ -198,7 +231,8 @@ static enum err withdraw_version(struct replay *r, const struct link *link, bool
     if (!*done)
         return err;
     list_drop(r, link->ino, APART_KEPT);
-    return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at.link.dir, .name = at.link.name});
+    err = act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at.link.dir, .name = at.link.name});
+    return err == OK ? withdraw_directories(r, at.link.dir) : err;
 }
 
 /* The author has just got a branch, which has its appends. They leave the others' version. */
@@ -261,34 +295,42 @@ static enum err withdraw_removed(struct replay *r, struct link link)
     return err == OK ? withdraw_contents(r, link.ino, STAMP_ZERO) : err;
 }
 
-/* --- directories --- */
-
-/* A directory that others had removed, and that came back for an entry, goes with its last one. */
-static enum err withdraw_directories(struct replay *r, uint64_t dir)
+/* The author's branch had stayed when it lost its name, because the file had further ones. Those
+ * belong to the root. Now the author takes the last, so the earlier removal holds for both. */
+static enum err withdraw_spared(struct replay *r, uint64_t branch, uint64_t root, uint64_t *routed)
 {
-    enum err err = resolve(r, &dir);
-    while (err == OK && dir != FS_ROOT_INO) {
-        struct trace revived = {0}, gone = {0}, place = {0};
-        struct whereabouts at = {.where = WHERE_GONE};
-        struct inode inode = {0};
-        err = get_inode(r, dir, &inode);
-        if (err == OK && inode.nlink && !inode.entries)
-            err = trace_get(r->ws, dir, TRACE_REVIVED, &revived);
-        if (err == OK && revived.when.node == r->change->when.node && trace_is(&revived))
-            err = trace_get(r->ws, dir, TRACE_GONE, &gone);
-        if (err == OK && !seen(r, &gone))
-            err = trace_get(r->ws, dir, TRACE_PLACE, &place);
-        if (err == OK && !seen(r, &gone) && place.order < revived.order)
-            err = locate(r, &(struct link){revived.dir, revived.name, dir}, &at);
-        if (err != OK || at.where != WHERE_HERE)
-            return err;
-        dir = at.link.dir;
-        err = act(r, &(struct fs_op){.code = FS_RMDIR, .ino = dir, .name = at.link.name});
-        /* It is the others who have removed it. */
-        trace_put(r->ws, inode.ino, TRACE_GONE, &gone);
-        list_drop(r, inode.ino, APART_KEPT);
-    }
-    return err;
+    struct whereabouts at = {.where = WHERE_GONE};
+    struct trace spared, contents = {0};
+    struct link has = {0}, wants;
+    struct inode inode = {0};
+    INVARIANT(branch != root);
+    enum err err = trace_get(r->ws, branch, TRACE_SPARED, &spared);
+    if (err != OK || !trace_is(&spared) || spared.when.node != r->change->when.node)
+        return err;
+    err = get_contents(r, branch, &contents);
+    if (err == OK && seen(r, &contents))
+        err = contest_place(r, branch, &has, &wants);
+    if (err != OK || !has.ino)
+        return err;
+    *routed = root;
+    list_drop(r, branch, APART_KEPT);
+    err = act(r, &(struct fs_op){.code = FS_UNLINK, .ino = has.dir, .name = has.name});
+    if (err == OK)
+        err = get_inode(r, root, &inode);
+    if (err == OK && inode.nlink > 1)
+        err = locate(r, &(struct link){spared.dir, spared.name, root}, &at);
+    if (err != OK || at.where != WHERE_HERE || at.moved.time)
+        return err == ERR_STALE ? OK : err; /* a replica may have reclaimed the root */
+    return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = at.link.dir, .name = at.link.name});
+}
+
+enum err withdraw_before_removal(struct replay *r, uint64_t named, uint64_t *routed)
+{
+    uint64_t own = named;
+    if (!may_withdraw(r) || r->change->links != 1)
+        return OK;
+    enum err err = version_route(r, &own);
+    return err == OK && own != named ? withdraw_spared(r, own, named, routed) : err;
 }
 
 enum err withdraw_settle(struct replay *r)

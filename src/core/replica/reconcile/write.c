@@ -226,7 +226,9 @@ enum err version_is_unwanted(struct replay *r, const struct inode *inode, bool *
         err = trace_get(r->ws, inode->ino, TRACE_CONTEST, &contest);
     if (err == OK)
         err = trace_get(r->ws, inode->ino, TRACE_ORIGIN, &origin);
-    *yes = err == OK && seen(r, &place) && !trace_is(&contest) && !trace_is(&origin);
+    /* An offline client's write may come behind the move that has led into a contest. */
+    bool contends = trace_is(&contest) && (saw_cause(r, &contest) || !seen(r, &contest));
+    *yes = err == OK && seen(r, &place) && !contends && !trace_is(&origin);
     return err;
 }
 
@@ -252,7 +254,11 @@ static enum err drop_unwanted_root(struct replay *r, uint64_t branch)
         return err == ERR_STALE ? OK : err;
     list_drop(r, root.ino, APART_KEPT);
     list_put(r, &(struct link){home.dir, home.name, branch}, APART_KEPT, gone.when);
-    return act(r, &(struct fs_op){.code = FS_UNLINK, .ino = home.dir, .name = home.name});
+    struct link has, wants;
+    err = contest_place(r, root.ino, &has, &wants);
+    home = has.ino ? has : home;
+    return err ? err
+               : act(r, &(struct fs_op){.code = FS_UNLINK, .ino = home.dir, .name = home.name});
 }
 
 static enum err is_linked_unseen(struct replay *r, uint64_t ino, bool *yes)
