@@ -41,7 +41,7 @@ test('cell_chunk_repair', python, suite: 'cell', args: files('chunk_repair_test.
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_near_cache', python, suite: 'cell', args: files('near_cache_test.py'), depends: [cell_tool, pactfs], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
-foreach name : ['cold', 'seaweedfs']
+foreach name : ['cold', 'seaweedfs', 'stalled_disk']
   test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), depends: [cell_tool, pactfs], timeout: 600,
     env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 endforeach
