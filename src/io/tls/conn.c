@@ -250,6 +250,8 @@ static void opened(struct conn *conn)
 
 void conn_shake(struct conn *conn)
 {
+    if (data_diverts(conn))
+        return;
     ERR_clear_error();
     int done = SSL_do_handshake(conn->ssl);
     int error = SSL_get_error(conn->ssl, done);
@@ -286,6 +288,8 @@ static void connected(struct conn *conn)
     socklen_t len = sizeof number;
     char sentence[SENTENCE];
     if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &number, &len) == 0 && number == 0) {
+        if (conn->transport->data.is_loop)
+            data_announce(conn);
         conn_start_tls(conn);
         return;
     }
@@ -301,6 +305,8 @@ static void connected(struct conn *conn)
 static bool may_send(const struct conn *conn, struct bytes message)
 {
     struct cursor c = cursor_over(message.data, message.len);
+    if (conn->transport->data.is_loop) /* DC1 */
+        return data_is_chunk_message(message.data, message.len);
     if (conn->identity.role)
         return true;
     get_bytes(&c, 6);

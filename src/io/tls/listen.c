@@ -145,6 +145,16 @@ static void turn_away(struct transport *t)
     t->status.refused_full++;
 }
 
+void listen_take(struct transport *t, int fd)
+{
+    if (!make_place(t)) {
+        close(fd);
+        return;
+    }
+    socket_options(fd, !t->options.no_delay_probe);
+    conn_start_tls(conn_new(t, fd, true));
+}
+
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
     struct transport *t = poll->data;
@@ -155,12 +165,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
             turn_away(t);
         if (fd < 0)
             return;
-        if (!make_place(t)) {
-            close(fd);
-            continue;
-        }
-        socket_options(fd, !t->options.no_delay_probe);
-        conn_start_tls(conn_new(t, fd, true));
+        listen_take(t, fd);
     }
 }
 

@@ -160,9 +160,8 @@ static bool take_slot(struct conn *conn)
     while (t->slots[t->next_slot % TRANSPORT_PEERS])
         t->next_slot++;
     uint32_t slot = t->next_slot++ % TRANSPORT_PEERS;
-    uint32_t most = (UINT32_MAX - TRANSPORT_GUESTS) / TRANSPORT_PEERS;
-    conn->peer = TRANSPORT_GUESTS + t->generation * TRANSPORT_PEERS + slot;
-    t->generation = (t->generation + 1) % most; /* a late answer goes to nobody else */
+    conn->peer = t->first_guest + t->generation * TRANSPORT_PEERS + slot;
+    t->generation = (t->generation + 1) % t->generations; /* a late answer goes to nobody else */
     t->slots[slot] = conn;
     t->guests++;
     t->strangers += stranger;
@@ -173,6 +172,11 @@ static bool take_slot(struct conn *conn)
 static void take_guest(struct conn *conn)
 {
     struct transport *t = conn->transport;
+    if (t->data.is_loop && conn->anybody) { /* DC2 */
+        t->status.refused_certificate++;
+        conn_end(conn);
+        return;
+    }
     if (!take_slot(conn)) {
         t->status.refused_full++;
         conn_end(conn);

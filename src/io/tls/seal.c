@@ -68,23 +68,22 @@ static long bio_control(BIO *bio, int command, long number, void *pointer)
     return command == BIO_CTRL_FLUSH; /* "done" */
 }
 
-static BIO_METHOD *bio_method(void)
+static BIO_METHOD *method; /* made once, for the process's life and all its threads */
+
+static void make_method(void)
 {
-    static BIO_METHOD *method; /* made once, for the process's life */
-    if (method)
-        return method;
     method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pactfs");
     if (method) {
         BIO_meth_set_write(method, bio_write);
         BIO_meth_set_read(method, bio_read);
         BIO_meth_set_ctrl(method, bio_control);
     }
-    return method;
 }
 
 enum err seal_start(struct conn *conn)
 {
-    BIO_METHOD *method = bio_method();
+    static uv_once_t once = UV_ONCE_INIT;
+    uv_once(&once, make_method);
     BIO *bio = method ? BIO_new(method) : NULL;
     conn->ssl = bio ? SSL_new(conn->transport->ctx) : NULL;
     if (!conn->ssl) {

@@ -105,6 +105,8 @@ static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pie
         return OK; /* nothing to arrive */
     if (to == net->self && to != 0)
         return send_own(t, pieces, count, len);
+    if (data_carries(t, to, &pieces[0]))
+        return data_send(t, to, pieces, count);
     if (!conn && node)
         conn = node->attempt;
     if (!conn)
@@ -125,8 +127,11 @@ static void net_listen(struct net *net, void (*deliver)(void *, uint32_t, struct
 static struct net_flow net_flow(struct net *net, uint32_t peer)
 {
     const struct conn *conn = peer_conn(transport_of(net), peer);
-    if (peer == net->self)
-        return transport_of(net)->bulk;
+    if (peer == net->self) {
+        struct net_flow sums = transport_of(net)->bulk;
+        data_add_flow(transport_of(net), &sums);
+        return sums;
+    }
     return conn && conn->bulk.agreed ? bulk_flow(conn) : (struct net_flow){0};
 }
 
@@ -166,9 +171,8 @@ static struct transport *transport_new(const struct transport_options *options)
     t->net = (struct net){.ops = &ops, .self = options->self};
     t->loop = options->loop;
     t->options = *options;
-    t->dir = strdup(options->dir);
-    t->name = strdup(options->name);
-    INVARIANT(t->dir && t->name);
+    t->first_guest = TRANSPORT_GUESTS;
+    t->generations = (DATA_GUESTS - TRANSPORT_GUESTS) / TRANSPORT_PEERS;
     t->listen_fd = t->spare_fd = -1;
     if (!t->options.queue_bytes)
         t->options.queue_bytes = QUEUE_BYTES;
@@ -178,6 +182,10 @@ static struct transport *transport_new(const struct transport_options *options)
         t->options.again_ms = AGAIN_MS;
     if (!t->options.key_records)
         t->options.key_records = KEY_RECORDS;
+    if (!t->options.data_loops)
+        t->options.data_loops = uv_available_parallelism();
+    if (t->options.data_loops > DATA_LOOPS_MAX)
+        t->options.data_loops = DATA_LOOPS_MAX;
     LIST_INIT(&t->conns);
     TAILQ_INIT(&t->flush);
     TAILQ_INIT(&t->again);
@@ -191,6 +199,8 @@ enum err transport_open(const struct transport_options *options, struct transpor
                         struct store_error *error)
 {
     struct transport *t = transport_new(options);
+    t->dir = allocated(strdup(options->dir));
+    t->name = allocated(strdup(options->name));
     enum err err = identity_context(t->dir, t->name, options->strangers, &t->ctx, error);
     if (!err && options->listen)
         err = listen_open(t, error);
@@ -204,12 +214,21 @@ enum err transport_open(const struct transport_options *options, struct transpor
     return OK;
 }
 
-enum err transport_renew(struct transport *t, struct store_error *error)
+struct transport *transport_for_data(const struct transport_options *options, uint32_t first_guest)
 {
-    SSL_CTX *fresh;
+    struct transport *t = transport_new(options);
+    INVARIANT(first_guest >= DATA_GUESTS && first_guest % TRANSPORT_PEERS == 0);
+    t->data.is_loop = true;
+    t->first_guest = first_guest;
+    t->generations = DATA_SPAN / TRANSPORT_PEERS;
+    turn_start(t);
+    return t;
+}
+
+void transport_use(struct transport *t, SSL_CTX *fresh)
+{
     struct conn *conn;
-    enum err err = identity_context(t->dir, t->name, t->options.strangers, &fresh, error);
-    if (!err) {
+    if (fresh) {
         SSL_CTX_free(t->ctx); /* connections that stand hold it as long as they do */
         t->ctx = fresh;
         t->revoked = false;
@@ -222,6 +241,14 @@ enum err transport_renew(struct transport *t, struct store_error *error)
         t->status.refused_certificate++;
         conn_end(conn);
     }
+    data_renew(t);
+}
+
+enum err transport_renew(struct transport *t, struct store_error *error)
+{
+    SSL_CTX *fresh = NULL;
+    enum err err = identity_context(t->dir, t->name, t->options.strangers, &fresh, error);
+    transport_use(t, fresh);
     return err;
 }
 
@@ -240,6 +267,7 @@ void transport_place(struct transport *t, uint32_t number, const char *address)
     if (strcmp(node->address, address ? address : "") == 0)
         return;
     snprintf(node->address, sizeof node->address, "%s", address ? address : "");
+    data_place(t, number, node->address);
     node->trouble[0] = 0;
     node->next_ms = 0;
     dial_forget(node);
@@ -252,7 +280,7 @@ void transport_place(struct transport *t, uint32_t number, const char *address)
 const struct identity *transport_who(const struct transport *transport, uint32_t peer)
 {
     const struct conn *conn = peer_conn(transport, peer);
-    return conn ? &conn->identity : NULL;
+    return conn ? &conn->identity : data_who(transport, peer);
 }
 
 void transport_drop(struct transport *transport, uint32_t peer)
@@ -260,6 +288,7 @@ void transport_drop(struct transport *transport, uint32_t peer)
     struct conn *conn = peer_conn(transport, peer);
     if (conn)
         conn_end(conn);
+    data_drop(transport, peer);
 }
 
 const char *transport_trouble(const struct transport *transport, uint32_t number)
@@ -287,6 +316,7 @@ void transport_status(const struct transport *transport, struct transport_status
     out->peers = 0;
     for (uint32_t i = 0; i < transport->node_room; i++)
         out->peers += transport->nodes[i] && transport->nodes[i]->conn;
+    data_add_status(transport, out);
 }
 
 void transport_public(const struct transport *t,
@@ -339,6 +369,7 @@ void transport_close(struct transport *t, uint64_t grace_ms, void (*done)(void *
     t->done = done;
     t->done_ctx = ctx;
     listen_close(t);
+    data_close(t, grace_ms);
     for (uint32_t i = 0; i < t->node_room; i++)
         if (t->nodes[i])
             dial_forget(t->nodes[i]);

@@ -27,6 +27,10 @@
  *   T5  Two nodes have one connection. When both connect at once, that of the lower number stays;
  *       what was sent on the other still arrives. A connection that its other end has given up is
  *       replaced by the new one, and told (lost, then joined).
+ *   T6  The messages of chunk servers have connections of their own, which other threads serve
+ *       (data.h). They keep no order with other messages, and net_flow counts them only in its
+ *       sums. A client's data connection has another number than its first. All callbacks run on
+ *       `loop`.
  */
 #ifndef PACTFS_IO_TLS_TRANSPORT_H
 #define PACTFS_IO_TLS_TRANSPORT_H
@@ -54,6 +58,7 @@ struct transport_options {
     uint64_t queue_bytes;            /* 0: 64 MiB */
     uint32_t handshake_ms, again_ms; /* 0: 3000, 100 */
     uint32_t key_records;            /* of one connection, before it gets new keys; 0: 2^22 */
+    uint32_t data_loops;             /* 0: one for each processor; at most 8 */
     /* May be NULL. joined and lost are never called from inside a call of the transport, nor after
      * transport_close. A stranger's identity has role 0. `joined` of a node that this side
      * connected to is told when that node has accepted this side's certificate. */
@@ -93,6 +98,7 @@ void transport_close(struct transport *transport, uint64_t grace_ms, void (*done
 
 struct transport_status {
     uint32_t peers, guests, public_guests; /* these are among the guests, too */
+    uint32_t data_connections;             /* beside those; the counters below include them */
     uint64_t messages_in, messages_out, bytes_in, bytes_out;
     /* Connections that were ended: no handshake of ours (rubbish, an older TLS, too slow); a
      * certificate that is not accepted; a message too long or not a stranger's; no room. */

@@ -9,6 +9,7 @@
  *     conn.c       a connection's life: handshake, reading, its end
  *     seal.c       its writing half: from outboxes through TLS to the socket
  *     bulk.c       data in segments, so that control messages overtake it
+ *     data.c       connections and threads for the messages of chunk servers
  *     packed.c     heads of messages made short
  *     peers.c      who is connected: nodes, guests; laws T2, T5
  *     call.c       one question, without a loop
@@ -21,11 +22,9 @@
 #include <sys/queue.h>
 
 #include "io/tls/bulk.h"
-#include "io/tls/frames.h"
-#include "io/tls/outbox.h"
+#include "io/tls/data.h"
 #include "io/tls/packed.h"
 #include "io/tls/private.h"
-#include "io/tls/transport.h"
 #include "io/tls/verify.h"
 
 #define CONNECT_MS    1000u   /* for TCP's handshake */
@@ -80,6 +79,7 @@ struct conn {
     bool unread;    /* not read at present: it leaves too much unread, or memory is short */
     uint32_t peer;  /* its number; 0: not known yet */
     uint32_t dialled;
+    struct data_preamble preamble;
     struct identity identity;
     struct frames in;
     struct outbox plain, sealed;
@@ -110,6 +110,7 @@ struct node_place {
     bool refuses;      /* this side's certificate, as of the last try */
     char address[RECORD_ADDR_MAX];
     char trouble[SENTENCE];
+    struct identity data_identity; /* of its data connection; role 0: there is none */
 };
 
 struct self_message {
@@ -153,9 +154,9 @@ struct transport {
     struct node_place **nodes; /* by number; NULL: nothing known */
     uint32_t node_room;
     uint64_t vain_ms; /* the first attempt that failed since a node was connected; 0: none has */
-    struct conn *slots[TRANSPORT_PEERS]; /* guests: number = GUESTS + generation * PEERS + slot */
-    uint32_t generation, next_slot;
-    uint32_t resolving;
+    struct conn *slots[TRANSPORT_PEERS]; /* guests: number = first + generation * PEERS + slot */
+    uint32_t first_guest, generations, generation, next_slot, resolving;
+    struct data_side data;
 
     struct outbox_spare spare;
     struct conn *cipher_of;

@@ -606,11 +606,11 @@ static json_t *traffic_json(const struct cell *cell)
 {
     struct transport_status t;
     transport_status(cell->transport, &t);
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "peers", json_number(t.peers), "guests",
-                     json_number(t.guests), "public_guests", json_number(t.public_guests),
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "peers", json_number(t.peers),
+                     "guests", json_number(t.guests), "public_guests", json_number(t.public_guests),
                      "messages_in", json_number(t.messages_in), "messages_out",
                      json_number(t.messages_out), "bytes_in", json_number(t.bytes_in), "bytes_out",
-                     json_number(t.bytes_out));
+                     json_number(t.bytes_out), "data_connections", json_number(t.data_connections));
 }
 
 /* What a guest may know: who it talks to. */

@@ -43,8 +43,13 @@ static bool again(struct raw *raw, int result)
 
 bool raw_tls(struct raw *raw, const struct end *to, const char *dir, const char *name)
 {
-    int done;
     raw_connect(raw, to);
+    return raw_handshake(raw, dir, name);
+}
+
+bool raw_handshake(struct raw *raw, const char *dir, const char *name)
+{
+    int done;
     if (name)
         assert_int_equal(identity_context(dir, name, false, &raw->ctx, &ends.error), OK);
     else

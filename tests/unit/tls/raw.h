@@ -22,6 +22,8 @@ extern bool raw_multiplexes;
 void raw_connect(struct raw *raw, const struct end *to);
 /* TLS with DIR/NAME.crt; name NULL: without a certificate. False: refused in the handshake. */
 bool raw_tls(struct raw *raw, const struct end *to, const char *dir, const char *name);
+/* The same, after raw_connect. */
+bool raw_handshake(struct raw *raw, const char *dir, const char *name);
 /* Sends bytes, while the loop turns. False: the connection is over. */
 bool raw_send(struct raw *raw, const void *data, size_t len);
 /* The head of a message of `len` bytes, and `there` of them. */
