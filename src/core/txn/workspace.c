@@ -246,7 +246,9 @@ enum err ws_get(struct workspace *ws, struct object_key key, struct object_versi
     struct ws_object *object = ws_object_at(ws, key);
     if (!ws_object_known(object)) {
         need_object(ws, object);
-        return ERR_NEED;
+        if (!ws->supplier || !ws->supplier(ws))
+            return ERR_NEED;
+        INVARIANT(ws_object_known(object));
     }
     if (object->supplied && (!object->write || object->block))
         object->read = true;
@@ -289,8 +291,8 @@ static const uint8_t *own_padded(struct workspace *ws, struct ws_block *block, u
     return block->padded[page];
 }
 
-enum err ws_get_page(struct workspace *ws, struct object_key key, uint32_t page,
-                     const uint8_t **data)
+static enum err held_page(struct workspace *ws, struct object_key key, uint32_t page,
+                          const uint8_t **data)
 {
     INVARIANT(page < BLOCK_PAGES);
     struct ws_object *object = ws_object_at(ws, key);
@@ -315,6 +317,17 @@ enum err ws_get_page(struct workspace *ws, struct object_key key, uint32_t page,
     }
     object->read = true;
     return OK;
+}
+
+enum err ws_get_page(struct workspace *ws, struct object_key key, uint32_t page,
+                     const uint8_t **data)
+{
+    enum err err = held_page(ws, key, page, data);
+    if (err != ERR_NEED || !ws->supplier || !ws->supplier(ws))
+        return err;
+    err = held_page(ws, key, page, data);
+    INVARIANT(err == OK);
+    return err;
 }
 
 /* --- supplying --- */

@@ -5,7 +5,8 @@
  * A workspace answers reads from what it holds, remembers what was read and at which version (the
  * read set), and collects what would change (the write set). It never fetches: a read of
  * something it does not hold is noted as a need and answers ERR_NEED; the owner supplies all
- * noted needs and runs the operation again. It reads its own writes.
+ * noted needs and runs the operation again. It reads its own writes. An owner that has the objects
+ * at hand may supply them during the read instead (`supplier`).
  *
  * Law
  *   W1  An operation sees each object at one version, the one first supplied, overlaid with the
@@ -65,6 +66,8 @@ struct workspace {
     struct ws_write *writes;        /* private list, newest first */
     uint64_t serial;
     uint64_t bytes; /* payload bytes in the write set (a page counts in full), for limits */
+    /* Or NULL. Before a read answers NEED; true: all needs are met. On false it unsets itself. */
+    bool (*supplier)(struct workspace *ws);
 };
 
 /* How many pages a block's mask names. */

@@ -84,6 +84,8 @@ static enum err gather_base(struct workspace *ws, const struct ws_need *range, s
             rest.from = at;
             rest.limit = range->limit - g->count;
             need_scan(ws, &rest);
+            if (ws->supplier && ws->supplier(ws))
+                continue;
             return ERR_NEED;
         }
         for (uint32_t i = first_from(e, at); i < e->found.count; i++) {

@@ -60,6 +60,7 @@ struct apart_round {
     struct sent batch[BATCH_MOST];
     uint32_t batch_from[BATCH_MOST]; /* which entries */
     uint32_t batch_count, batch_most;
+    uint32_t window; /* a further limit of the batch: learn_fates */
     size_t batch_bytes;
     uint8_t *buffer;
     struct request read, send;

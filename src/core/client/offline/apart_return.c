@@ -13,12 +13,13 @@
 #include "core/client/offline/apart_private.h"
 #include "core/store/elsewhere.h"
 
-#define PART_BYTES  (512u << 10) /* of a file, in one change */
-#define BATCH_BYTES (640u << 10)
-#define FEW         64u                  /* so few changes are left, */
-#define LITTLE      (UINT64_C(1) << 20)  /* and bytes: programs wait until they are there */
-#define AGAIN_NS    UINT64_C(1000000000) /* what the primary cannot take now is sent again */
-#define ZEROS       4096u
+#define PART_BYTES   (512u << 10) /* of a file, in one change */
+#define BATCH_BYTES  (640u << 10)
+#define FEW          64u                  /* so few changes are left, */
+#define LITTLE       (UINT64_C(1) << 20)  /* and bytes: programs wait until they are there */
+#define AGAIN_NS     UINT64_C(1000000000) /* what the primary cannot take now is sent again */
+#define WINDOW_LEAST 16u
+#define ZEROS        4096u
 
 static void go_on(struct apart_agent *a);
 
@@ -90,7 +91,7 @@ static void begin_round(struct apart_agent *a)
     arena_reset(&round->sending);
     round->at = round->batch_count = 0;
     round->batch_bytes = 0;
-    round->batch_most = BATCH_MOST;
+    round->batch_most = round->window = BATCH_MOST;
     round->part = (struct apart_part){0};
     round->active = round->syncing = true;
     round->sync.done = synced;
@@ -156,6 +157,10 @@ static enum err learn_fates(struct apart_agent *a, const struct fs_result *resul
     if (result->offset > log_last(a) * 2 + 1)
         return ERR_EXIST; /* somebody else uses a copy of this copy: what is here has to stay */
     a->taken = result->offset;
+    /* The primary stops at a change that it wants whole, but has read for all behind it, and those
+     * are sent again. So a batch is twice as long as what was last taken. */
+    size_t window = 2 * result->value.len;
+    round->window = (uint32_t)(window < WINDOW_LEAST ? WINDOW_LEAST : window);
     for (size_t i = 0; i < result->value.len && i < round->batch_count; i++) {
         uint8_t fate = result->value.data[i];
         if (fate == APART_WHOLE) {
@@ -406,7 +411,7 @@ static bool read_part(struct apart_agent *a)
 
 static bool is_full(const struct apart_round *round)
 {
-    return round->batch_count + 2 > round->batch_most ||
+    return round->batch_count + 2 > round->batch_most || round->batch_count >= round->window ||
            round->batch_bytes >= BATCH_BYTES - PART_BYTES;
 }
 

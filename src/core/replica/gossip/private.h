@@ -90,8 +90,9 @@ struct journal {
     uint32_t unapplied; /* records; as of the last commit */
     uint32_t low;       /* in the plan: all before this one have taken effect */
     struct state state, plan;
-    struct workspace lab;  /* an update on trial */
-    struct workspace then; /* whole.c */
+    struct workspace lab;    /* an update on trial */
+    struct workspace *outer; /* which the lab sees, while that has a supplier */
+    struct workspace then;   /* whole.c */
     struct workspace names;
     struct shared lent; /* "owns" the data in `lab` that lasts as long as the outer workspace */
     bool loaded;

@@ -98,6 +98,17 @@ enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace 
     return missing;
 }
 
+/* Else a replay begins anew for each object that it reads: some tens of times. */
+static bool supply_at_once(struct workspace *lab)
+{
+    struct journal *j = OWNER(lab, struct journal, lab);
+    INVARIANT(j->outer != NULL);
+    if (trial_supply(j, j->outer, lab) == OK)
+        return true;
+    lab->supplier = NULL; /* the disk is needed: the further needs are collected for one read */
+    return false;
+}
+
 /* --- the trial --- */
 
 /* What POSIX calls an error says that it cannot happen any more (AP6). */
@@ -229,7 +240,10 @@ static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t a
     apart.client = out->client;
     if (j->plan.stepping.seq == record->seq)
         out->task = j->plan.stepping.task;
+    j->outer = ws;
+    j->lab.supplier = supply_at_once;
     enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
+    j->lab.supplier = NULL;
     if (err == OK && !out->task.kind)
         list_copy(j, change, record->id, &out->outcome);
     if (err != OK || !out->task.kind)
