@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/assert.h"
 #include "core/contract/duration.h"
 
 bool cold_store_sound(const char *name)
@@ -34,13 +35,19 @@ static bool closes(const char *text)
     return rest && !*rest;
 }
 
+static bool code_sound(uint64_t data, uint64_t parity)
+{
+    return data >= 2 && parity >= 1 && parity <= COLD_PARITY_MAX &&
+           data <= COLD_FRAGMENTS_MAX - parity;
+}
+
 static const char *parse_code(const char *text, struct cold_policy *out)
 {
     uint64_t data = 0, parity = 0;
     const char *second = text ? behind(number_parse(text, &data), "+") : NULL;
     if (!second || !closes(number_parse(second, &parity)))
         return "it does not give the numbers of data and parity fragments";
-    if (data < 2 || parity < 1 || parity > COLD_PARITY_MAX || data + parity > COLD_FRAGMENTS_MAX)
+    if (!code_sound(data, parity))
         return "a code has 2 or more data fragments and 1 to 4 parity fragments, 16 at most in all";
     out->kind = COLD_RS;
     out->data = (uint32_t)data;
@@ -75,6 +82,7 @@ const char *cold_parse(const char *text, struct cold_policy *out, const char **n
 
 const char *cold_print(const struct cold_policy *policy, char out[COLD_TEXT_MAX])
 {
+    INVARIANT(policy->kind != COLD_RS || code_sound(policy->data, policy->parity));
     if (policy->kind == COLD_RS)
         snprintf(out, COLD_TEXT_MAX, "rs(%u+%u)", policy->data, policy->parity);
     else if (policy->kind == COLD_S3)

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "core/base/assert.h"
 #include "core/base/saved.h"
 #include "io/json.h"
 
@@ -175,5 +176,6 @@ enum err s3_keys_parse(struct bytes text, struct s3_store *store, struct store_e
     if (err == OK && (!store->key_id[0] || !store->secret[0]))
         return err_say(error, ERR_USAGE, "It has no line '%s = ...'.",
                        store->key_id[0] ? "aws_secret_access_key" : "aws_access_key_id");
+    INVARIANT(err != OK || (key_sound(store->key_id) && key_sound(store->secret)));
     return err;
 }

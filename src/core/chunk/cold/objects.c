@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/chunk/cold/private.h"
 
@@ -69,11 +70,19 @@ static void delete_next(struct cold *cold);
 static void deleted(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
 {
     struct cold *cold = OWNER(call, struct cold, objects.deletion);
+    INVARIANT(call->op == BUCKET_DELETE && !call->impl); /* BK1 */
     if (err == OK)
         cold->objects.failing.failures = 0;
     else
         store_failed(cold, call, answer->why);
     delete_next(cold);
+}
+
+static bool is_listed(const struct cold *cold, struct chunk_name name)
+{
+    struct chunk_record record;
+    return chunk_record_get(cold->k->options.store, name.chunk, &record) == OK &&
+           record.encoding == CHUNK_IN_S3 && record.object == name.copy;
 }
 
 /* From the end of the list, which needs no shifting. */
@@ -86,6 +95,8 @@ static void delete_next(struct cold *cold)
     const struct dead_object *dead = &o->doomed.items[o->doomed.count - 1];
     if (!keeper_is_stable(cold->k, dead->after) && !MUTANT(cold_object_deleted_early)) /* CC4 */
         return;
+    INVARIANT(!is_listed(cold, dead->name) || MUTANT(cold_inventory_takes_new) ||
+              MUTANT(cold_id_not_stable)); /* K6 */
     o->deletion = (struct bucket_call){.op = BUCKET_DELETE, .done = deleted};
     memcpy(o->deletion.store, dead->store, sizeof o->deletion.store);
     bucket_key(cold->k->client.volume, dead->name, o->deletion.key);
@@ -109,6 +120,7 @@ static bool is_stray(const struct cold *cold, struct chunk_name name)
 static void doom_strays(struct cold *cold, const char *store)
 {
     struct objects *o = &cold->objects;
+    INVARIANT(keeper_acts(cold->k) && !o->listing.impl); /* CC4 */
     for (uint32_t i = 0; i < o->strays.count; i++)
         add_dead(cold, &o->doomed, store, o->strays.items[i].name);
     cold->k->status.strays += o->strays.count;

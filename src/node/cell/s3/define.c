@@ -58,6 +58,7 @@ static enum err make(struct edit *edit)
 {
     struct defining *d = (struct defining *)edit;
     char key[REGISTRY_KEY_MAX + 1];
+    INVARIANT(*d->step == COMMIT); /* ST2, ST3: the store has passed every step */
     if (s3_entry(edit->cell, d->call.store)->revision != d->revision)
         return err_say(&d->error, ERR_CONFLICT, "Somebody else has changed the store meanwhile.");
     snprintf(key, sizeof key, STORE_KEYS "%s", d->call.store);
@@ -122,6 +123,7 @@ static void go_on(struct defining *d)
         edit_begin(&d->edit);
         return;
     }
+    INVARIANT(*d->step != DELETE_MARKER || (d->removes && d->step[-1] == LIST_ALL)); /* ST3 */
     d->call.op = steps[*d->step].op;
     d->call.body = bytes_from(MARKER_TEXT);
     d->call.offset = 1; /* so that a server without ranges is found out */

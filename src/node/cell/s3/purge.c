@@ -37,6 +37,7 @@ void cell_s3_purge(struct edit *edit, const struct cell_volume *volume)
 
 static enum err forget_note(struct edit *edit)
 {
+    INVARIANT(edit->cell->s3->purger.runs && !edit->cell->s3->purger.failed);
     edit_delete(edit, edit->cell->s3->purger.volume);
     return OK;
 }
@@ -56,6 +57,7 @@ static void call(struct cell_s3 *s3, enum bucket_op op, const char *key)
 {
     struct purger *p = &s3->purger;
     struct buckets *buckets = s3_buckets(s3->client);
+    INVARIANT(p->runs && !p->call.impl && key[0]); /* an empty prefix would list every volume */
     p->call = (struct bucket_call){.op = op, .token = text_string(&p->token), .done = answered};
     snprintf(p->call.store, sizeof p->call.store, "%.*s", (int)COLD_STORE_MAX - 1,
              p->store + strlen(STORE_KEYS));

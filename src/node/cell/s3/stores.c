@@ -54,6 +54,7 @@ void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *s
     record_uuid_print(cell->file.uuid, uuid);
     snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s/", store->prefix,
              store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name);
+    INVARIANT(store->folder[strlen(store->folder) - 1] == '/'); /* cut short, it may be another's */
 }
 
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
@@ -91,7 +92,8 @@ bool s3_is_named(const struct cell_volume *volume, const char *name)
 
 static json_t *row_of(struct cell *cell, const char *name, const struct s3_store *store)
 {
-    json_t *row = s3_store_json(store, false), *volumes = json_array(); /* ST1 */
+    json_t *row = s3_store_json(store, false), *volumes = json_array();
+    INVARIANT(!json_object_get(row, "key_id") && !json_object_get(row, "secret")); /* ST1 */
     for (const struct cell_volume *v = cell->volumes; v; v = v->next)
         if (s3_is_named(v, name) && !v->record.deleted)
             json_array_append_new(volumes, json_string(v->record.name));
