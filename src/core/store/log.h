@@ -142,6 +142,7 @@ void spare_timer_fired(struct env_timer *timer);
 void spare_make(struct spare_job *spare);
 /* Makes the one that a store needs to begin with; OK on a full disk too. Before the loop runs. */
 enum err spare_first(struct store *store);
+void spare_start(struct store *store); /* on the loop, after that */
 /* Gives a spare's disk space up, so that a checkpoint can be written on a full disk. */
 bool spare_sacrifice(struct store *store);
 /* Gives up what was made for a log that ran fast, now that it rests. */

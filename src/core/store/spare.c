@@ -208,9 +208,14 @@ enum err spare_first(struct store *store)
     if (!store->full)
         return spare.err;
     MARK(spare_none_at_start);
-    /* a full disk can still be read, and need not stay full */
-    store->env->ops->timer_start(store->env, &store->spare_timer, RETRY_NS);
-    return OK;
+    return OK; /* a full disk can still be read */
+}
+
+void spare_start(struct store *store)
+{
+    if (store->full) /* it need not stay so */
+        store->env->ops->timer_start(store->env, &store->spare_timer, RETRY_NS);
+    spare_kick(store);
 }
 
 void spare_timer_fired(struct env_timer *timer)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/start.h"
 #include "core/store/store_private.h"
 
 #define OPEN_FILES_MAX 256u
@@ -213,7 +214,7 @@ static enum err resize(struct store *store, uint32_t segment_bytes, struct store
     return OK;
 }
 
-enum err store_open(struct env *env, const struct store_options *options, struct store **out,
+enum err store_load(struct env *env, const struct store_options *options, struct store **out,
                     struct store_error *error)
 {
     struct store *store = store_new(env, options);
@@ -233,16 +234,30 @@ enum err store_open(struct env *env, const struct store_options *options, struct
         store_free(store);
         return err;
     }
-    store->opening = false;
     *out = store;
-    spare_kick(store);
+    return OK;
+}
+
+void store_start(struct store *store)
+{
+    INVARIANT(store->opening);
+    store->opening = false;
+    spare_start(store);
     log_kick(store);
     checkpoint_kick(store); /* a long replay may have left one to be made */
     cleaner_kick(store);
     chunked_load(store);
     if (store->snapshots.count)
         identity_mark(store);
-    return OK;
+}
+
+enum err store_open(struct env *env, const struct store_options *options, struct store **out,
+                    struct store_error *error)
+{
+    enum err err = store_load(env, options, out, error);
+    if (err == OK)
+        store_start(*out);
+    return err;
 }
 
 /* --- closing: everything comes to rest, then a last checkpoint --- */

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "core/replica/offline/follower.h"
+#include "core/store/start.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 
@@ -213,7 +214,7 @@ enum err copy_home_open(const struct copy_home *copy, struct env *env, struct st
                                     .node = FOLLOWER_NODE,
                                     .limits = copy_limits(),
                                     .partial = true};
-    return store_open(env, &options, out, error);
+    return store_load(env, &options, out, error);
 }
 
 enum err copy_home_learn(struct copy_home *copy, const json_t *known, struct store_error *error)

@@ -48,7 +48,7 @@ enum err copy_home_make(const struct copy_home_new *options, struct copy_home *o
                         struct store_error *error);
 /* LOCKED: another process has it, as the sentence says. `mount` is what others are told. */
 enum err copy_home_lock(struct copy_home *copy, const char *mount, struct store_error *error);
-/* The copy's store. Blocking. */
+/* The copy's store, which needs store_start on the loop. Blocking. */
 enum err copy_home_open(const struct copy_home *copy, struct env *env, struct store **out,
                         struct store_error *error);
 /* The cell says something else of the volume than before. */

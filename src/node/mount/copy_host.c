@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/client/offline/hoard_read.h"
 #include "core/contract/traits.h"
+#include "core/store/start.h"
 #include "io/json.h"
 #include "node/mount/copy_part.h"
 #include "node/mount/mounting_private.h"
@@ -191,6 +192,8 @@ static struct copy_host *worked(struct env_job *job)
 {
     struct copy_host *host = OWNER(job, struct copy_host, job);
     host->works = false;
+    if (host->store) /* the job has loaded it */
+        store_start(host->store);
     return host;
 }
 

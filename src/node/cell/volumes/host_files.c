@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/store/start.h"
 #include "io/whole_file.h"
 #include "node/cell/volumes/host.h"
 
@@ -78,7 +79,7 @@ void host_open_job(struct env_job *job)
                                     .policy = host->policy,
                                     .rebuild_index = host->rebuild};
     if (err == OK)
-        err = store_open(host->cell->env, &options, &host->store, &host->error);
+        err = store_load(host->cell->env, &options, &host->store, &host->error);
     if (err != OK)
         host->store = NULL;
     host->job_err = err;

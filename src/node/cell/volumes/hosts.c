@@ -29,6 +29,7 @@
 #include "core/replica/pbft/liar.h"
 #include "core/replica/primary_backup/export.h"
 #include "core/store/replicate.h"
+#include "core/store/start.h"
 #include "io/json.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/calls.h"
@@ -318,6 +319,8 @@ static void store_opened(struct env_job *job)
     struct cell *cell = host->cell;
     INVARIANT(cell->opening == host); /* H1 */
     cell->opening = NULL;
+    if (host->store)
+        store_start(host->store);
     use_store(host, host->job_err, 0);
     for (struct host *other = cell->hosts; other && !cell->opening; other = other->next)
         host_step(other);
