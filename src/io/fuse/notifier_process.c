@@ -157,6 +157,7 @@ static _Noreturn void serve(struct process *process)
         atomic_fetch_add(&process->workers, 1);
         if (pthread_create(&thread, NULL, work, process) != 0)
             _exit(EXIT_FAILURE);
+        pthread_detach(thread);
     }
     struct pollfd channel = {.fd = process->channel}; /* POLLHUP alone */
     while (poll(&channel, 1, -1) < 0)
