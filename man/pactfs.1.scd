@@ -400,6 +400,9 @@ _docs/reference/formats.md_ lists all files. The unit _pactfs@.service_ runs *pa
 *PACTFS_WAYS*
 	The permitted discovery methods; by default _kept,dns,lan,cell,ring_.
 
+*PACTFS_VOLUME_LOOPS*
+	When a node gives a volume its own thread: _auto_ (while it is busy beside another), _always_ or _never_.
+
 *PACTFS_CELLS*
 	The directory of links from cell names to homes.
 

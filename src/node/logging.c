@@ -13,6 +13,7 @@
 
 #define NEVER UINT64_MAX
 
+static _Atomic uint64_t slow_ns_shared = NEVER; /* the same, for other threads */
 static uint64_t slow_ns = NEVER;
 
 static bool read_level(const char *word, enum journal_level *out)
@@ -38,7 +39,7 @@ enum err logging_set(const char *level, const char *slow, struct store_error *er
         return err_say(error, ERR_USAGE,
                        "what counts as slow is a time like 500ms or 2s, or off, not '%.40s'", slow);
     journal_set_level(wanted);
-    slow_ns = ns;
+    slow_ns_shared = slow_ns = ns;
     return OK;
 }
 
@@ -60,6 +61,11 @@ void logging_watch(struct activity *activity,
     activity->slow_ns = &slow_ns;
     activity->slow = slow;
     activity->ctx = ctx;
+}
+
+uint64_t logging_slow_ns(void)
+{
+    return slow_ns_shared;
 }
 
 void logging_slow(const char *volume, const char *who, const struct activity_event *event)

@@ -21,6 +21,8 @@ json_t *logging_request(const json_t *request);
 /* What slow requests of this activity are compared with, and told about by `slow`. */
 void logging_watch(struct activity *activity,
                    void (*slow)(void *ctx, const struct activity_event *event), void *ctx);
+/* That time, for an activity on another thread, which needs a copy of its own. */
+uint64_t logging_slow_ns(void);
 /* The line of a slow request: `volume` NULL: there is only one; `who` asked. */
 void logging_slow(const char *volume, const char *who, const struct activity_event *event);
 

@@ -60,7 +60,8 @@ class Node:
         self.number = 0
 
     def start(self, program=None):
-        """With `program`, another build of pactfs than the one that is tested."""
+        """With `program`, another build of pactfs than the one that is tested; PACTFS_NODE names one for all nodes."""
+        program = program or os.environ.get('PACTFS_NODE')
         ours, theirs = os.pipe()
         words = [program, 'serve', '--ready-fd', str(theirs), '--', self.home] if program else [TOOL, 'serve', self.home, str(theirs)]
         with open(self.home + '.log', 'a', encoding='utf-8') as log:

@@ -13,7 +13,7 @@ import tempfile
 
 def main(test):
     with tempfile.TemporaryDirectory(prefix='pactfs-reports-') as reports:
-        options = {name: f'{os.environ.get(name, "")}:log_path={reports}/report' for name in ('ASAN_OPTIONS', 'UBSAN_OPTIONS')}
+        options = {name: f'{os.environ.get(name, "")}:log_path={reports}/report' for name in ('ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')}
         code = subprocess.run([sys.executable, *test], env={**os.environ, **options}).returncode
         found = [report.read_text(errors='replace') for report in pathlib.Path(reports).iterdir()]
     print(*found, sep='\n', file=sys.stderr)

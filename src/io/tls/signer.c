@@ -180,6 +180,12 @@ struct signer *signer_new(void)
     return signer_of(tls_new_key());
 }
 
+struct signer *signer_copy(const struct signer *signer)
+{
+    const struct real_signer *s = (const struct real_signer *)(const void *)signer;
+    return signer_of(EVP_PKEY_dup(s->own));
+}
+
 void signer_free(struct signer *signer)
 {
     struct real_signer *s = (struct real_signer *)(void *)signer;

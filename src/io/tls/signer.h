@@ -14,6 +14,8 @@ enum err signer_open(const char *dir, const char *name, bool make, struct signer
                      struct store_error *error);
 /* With a key that nobody else has, and that is gone with it. NULL: there is no chance to be had. */
 struct signer *signer_new(void);
+/* With the same key, for another thread. NULL: out of memory. */
+struct signer *signer_copy(const struct signer *signer);
 void signer_free(struct signer *signer); /* NULL: nothing */
 /* The public key in a certificate's file. NOENT; CERTIFICATE: it is no Ed25519 key; IO. */
 enum err signer_certified_key(const char *path, uint8_t key[SIGN_KEY], struct store_error *error);

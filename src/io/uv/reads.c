@@ -29,7 +29,6 @@
 #include "io/uv/files.h"
 
 #define RING_SIZE 128u
-#define RING_MOST 65536u /* to copy more costs more than a hand-over: a worker does it beside us */
 
 struct reads {
     struct env *env;
@@ -223,7 +222,7 @@ void reads_start(struct reads *reads, struct env_read *read)
     read->err = OK;
     if (!reads->tried)
         start(reads);
-    if (reads->usable && read->len <= RING_MOST)
+    if (reads->usable && read->len <= READS_RING_MOST)
         append(reads, read);
     else
         read_by_worker(reads, read);

@@ -7,6 +7,9 @@
 
 #include "io/uv/env_uv.h"
 
+/* Bytes. To copy more costs more than a hand-over: a worker does it beside the loop. */
+#define READS_RING_MOST 65536u
+
 struct reads;
 
 /* Reads for `env` on its loop, made as `how` says. NULL: no memory. */

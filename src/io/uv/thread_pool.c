@@ -4,10 +4,11 @@
  */
 #include "io/uv/thread_pool.h"
 
-#include <pthread.h>
-#include <signal.h>
+#include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "io/uv/thread.h"
+#include "io/uv/turns.h"
 
 #define IDLE_NS UINT64_C(30000000000)
 
@@ -18,10 +19,12 @@ struct jobs {
 
 struct thread_pool {
     uv_async_t finished;
-    uv_mutex_t mutex; /* for all below */
+    void (*tell)(struct env_job *job); /* instead of that */
+    uv_mutex_t mutex;                  /* for all below */
     uv_cond_t wake;
     struct jobs waiting, done;
     uint32_t threads, idle, most;
+    bool freed; /* the last thread destroys it */
 };
 
 static void push(struct jobs *jobs, struct env_job *job)
@@ -48,16 +51,33 @@ static void run_first(struct thread_pool *pool)
     uv_mutex_unlock(&pool->mutex);
     job->run(job);
     uv_mutex_lock(&pool->mutex);
+    if (pool->tell) {
+        pool->tell(job);
+        return;
+    }
     push(&pool->done, job);
     uv_async_send(&pool->finished);
+}
+
+/* With the mutex held. */
+static void let_go(struct thread_pool *pool)
+{
+    bool last = pool->freed && !pool->threads;
+    uv_mutex_unlock(&pool->mutex);
+    if (!last)
+        return;
+    uv_mutex_destroy(&pool->mutex);
+    uv_cond_destroy(&pool->wake);
+    free(pool);
 }
 
 static void *work(void *ctx)
 {
     struct thread_pool *pool = ctx;
     bool rested = false;
+    turns_long();
     uv_mutex_lock(&pool->mutex);
-    while (pool->waiting.count || !rested) {
+    while (pool->waiting.count || !(rested || pool->freed)) {
         rested = false;
         if (pool->waiting.count) {
             run_first(pool);
@@ -68,7 +88,7 @@ static void *work(void *ctx)
         pool->idle--;
     }
     pool->threads--;
-    uv_mutex_unlock(&pool->mutex);
+    let_go(pool);
     return NULL;
 }
 
@@ -85,18 +105,13 @@ static void finished(uv_async_t *async)
     }
 }
 
-/* Signals are for the loop's thread. */
 static void start_thread(struct thread_pool *pool)
 {
-    sigset_t all, before;
     pthread_t thread;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&thread, NULL, work, pool) == 0) {
+    if (thread_start(&thread, "worker", work, pool)) {
         pthread_detach(thread);
         pool->threads++;
     }
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 void thread_pool_submit(struct thread_pool *pool, struct env_job *job)
@@ -111,11 +126,27 @@ void thread_pool_submit(struct thread_pool *pool, struct env_job *job)
     uv_mutex_unlock(&pool->mutex);
 }
 
-struct thread_pool *thread_pool_new(uv_loop_t *loop, uint32_t most)
+struct thread_pool *thread_pool_new_with(uint32_t most, void (*tell)(struct env_job *job))
 {
     struct thread_pool *pool = zalloc(sizeof *pool);
     pool->most = most;
+    pool->tell = tell;
     INVARIANT(most > 0 && uv_mutex_init(&pool->mutex) == 0 && uv_cond_init(&pool->wake) == 0);
+    return pool;
+}
+
+void thread_pool_free(struct thread_pool *pool)
+{
+    uv_mutex_lock(&pool->mutex);
+    INVARIANT(pool->tell && !pool->waiting.count);
+    pool->freed = true;
+    uv_cond_broadcast(&pool->wake);
+    let_go(pool);
+}
+
+struct thread_pool *thread_pool_new(uv_loop_t *loop, uint32_t most)
+{
+    struct thread_pool *pool = thread_pool_new_with(most, NULL);
     INVARIANT(uv_async_init(loop, &pool->finished, finished) == 0);
     uv_unref((uv_handle_t *)&pool->finished);
     return pool;

@@ -24,6 +24,7 @@
 #include "node/cell/groups.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
+#include "node/cell/volumes/loop.h"
 #include "node/discovery/homes.h"
 #include "node/priority.h"
 #include "node/service.h"
@@ -221,7 +222,9 @@ static enum err open_control(struct cell *cell, struct store_error *error)
 
 static enum err start(struct cell *cell, struct store_error *error)
 {
-    enum err err = open_home(cell, error);
+    enum err err = host_loops_check(error);
+    if (err == OK)
+        err = open_home(cell, error);
     if (err == OK)
         err = env_uv_new(&cell->loop, &cell->env);
     if (err == OK)

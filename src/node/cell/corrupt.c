@@ -11,6 +11,7 @@
 #include "io/json.h"
 #include "node/cell/ask.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/loop.h"
 
 bool corrupt_may(const struct cell *cell)
 {
@@ -20,6 +21,7 @@ bool corrupt_may(const struct cell *cell)
 
 void corrupt_host(struct host *host)
 {
+    host_recall(host);
     if (host->liar)
         liar_set(host->liar, host->cell->lies);
 }

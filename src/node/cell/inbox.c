@@ -13,6 +13,7 @@
 #include "node/cell/groups.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/loop.h"
 
 void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 {
@@ -76,11 +77,12 @@ static bool is_open(const struct cell *cell, const struct message *message)
     return volume && volume_shown(volume, GATE_GUEST);
 }
 
-static void dispatch(struct cell *cell, uint32_t from, enum gate_role role,
+static void dispatch(struct cell *cell, const struct inbound *inbound,
                      const struct message *message)
 {
+    uint32_t from = inbound->from;
     if (message->kind == MESSAGE_CALL)
-        ask_peer(cell, from, role, message);
+        ask_peer(cell, from, inbound->peer->role, message);
     else if (message->kind == MESSAGE_ANSWER)
         calls_answered(cell, from, message);
     else if (message->kind == MESSAGE_GREETING)
@@ -89,7 +91,7 @@ static void dispatch(struct cell *cell, uint32_t from, enum gate_role role,
         cell_groups_deliver(cell, from, message->payload);
     else if (chunk_server_takes(message))
         cell_chunks_deliver(cell, from, message);
-    else
+    else if (!host_loop_takes(cell, inbound, message))
         host_deliver(cell, from, message);
 }
 
@@ -117,7 +119,7 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     if (verdict == GATE_PASS && peer.role == GATE_GUEST && !is_open(cell, &message))
         verdict = GATE_USER;
     if (verdict == GATE_PASS) {
-        dispatch(cell, from, peer.role, &message);
+        dispatch(cell, &(struct inbound){from, &peer, bytes}, &message);
         return;
     }
     if (verdict == GATE_USER)

@@ -20,6 +20,7 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
+#include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
 
 #define TICK_NS       (1000 * CELL_MS)
@@ -118,6 +119,7 @@ static void tick(struct env_timer *timer)
     assignment_tick(cell);
     migration_tick(cell);
     cell_s3_tick(cell);
+    host_loops_tick(cell);
     hosts_tidy(cell);
     disks_tick(cell);
     overview_tick(cell->overview);

@@ -5,7 +5,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
-  's3/define.c', 's3/purge.c', 's3/stores.c', 'volumes/cold.c',
+  's3/define.c', 's3/purge.c', 's3/stores.c', 'volumes/cold.c', 'volumes/loop.c', 'volumes/loop_net.c', 'volumes/relay.c',
   c_args: '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   include_directories: root_inc, dependencies: [core_dep, env_uv_dep, control_dep, tls_dep, dns_dep, registry_dep, etcd_dep, s3_dep, node_dep, jansson, libuv, libidn2, openssl])
 cell_dep = declare_dependency(link_with: cell_lib, include_directories: root_inc,

@@ -10,6 +10,7 @@
 #include "core/membership/move.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
+#include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relocate.h"
 
@@ -144,7 +145,7 @@ static void hand_over(struct cell *cell, struct cell_volume *volume, uint32_t to
     handing->cell = cell;
     memcpy(handing->uuid, volume->record.identity.uuid, sizeof handing->uuid);
     volume->moving = true;
-    rm_hand_over(host_manager(volume), to, handed_over, handing);
+    host_hand_over(volume->host, to, handed_over, handing);
 }
 
 static uint32_t lost_ones(const struct cell *cell, const struct cell_volume *volume)

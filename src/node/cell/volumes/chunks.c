@@ -10,9 +10,10 @@
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
-#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/relay.h"
 
 STATIC_ASSERT(CELL_NODES_MAX <= CHUNK_SERVERS_MAX, "every node can be a chunk server");
 
@@ -42,9 +43,15 @@ bool cell_has_chunks(const struct cell_volume *volume)
     return volume->sound && !volume->gone && volume->contract.data == DATA_CHUNKS;
 }
 
-static void list_servers(void *ctx, struct chunk_servers *out)
+struct listing {
+    const struct host *host;
+    struct chunk_servers *out;
+};
+
+static void list_servers(void *ctx)
 {
-    const struct host *host = ctx;
+    const struct host *host = ((struct listing *)ctx)->host;
+    struct chunk_servers *out = ((struct listing *)ctx)->out;
     struct cell_volume *volume = host->volume;
     if (!cell_has_chunks(volume))
         return;
@@ -63,10 +70,15 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     }
 }
 
+static void ask_for_servers(void *ctx, struct chunk_servers *out)
+{
+    host_call(ctx, list_servers, &(struct listing){ctx, out});
+}
+
 struct chunk_site cell_chunks_site(struct host *host)
 {
-    return (struct chunk_site){.servers = list_servers,
+    return (struct chunk_site){.servers = ask_for_servers,
                                .ctx = host,
                                .limits = chunk_limits_default(),
-                               .buckets = cell_s3_buckets(host->cell)};
+                               .buckets = relay_buckets(host->relay)};
 }

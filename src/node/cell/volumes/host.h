@@ -32,15 +32,20 @@ struct host {
     struct cell_volume *volume;
     char dir[HOME_PATH_MAX + 64];
     enum host_state state;
+    struct strand *strand; /* runs the store and the manager: loop.h */
+    struct host_loop *loop;
+    struct relay *relay;
     struct store *store;
     struct replica_manager *manager;
     struct arrival *arrival; /* ARRIVING: it has the store, and there is no manager */
     bool arrival_failed;
     struct contract contract; /* that the replica manager was made with */
     struct activity activity; /* of clients */
+    uint64_t slow_ns;         /* for that */
     bool restart;             /* with another contract, at restart_ns */
     uint64_t restart_ns;
     bool founding;
+    uint32_t hand_overs;     /* under way */
     uint64_t saved_revision; /* of the record in the directory */
     uint64_t unwanted_ns;    /* since when */
     /* rests between tries */
@@ -62,6 +67,7 @@ struct host {
     /* where replicas may lie: the first record; and, in a demo, by which this one does */
     struct charter charter;
     struct net *liar;
+    struct signer *signer;       /* a copy of the node's, which is not for two threads */
     struct agreement *agreement; /* agree_here.c; or NULL */
     struct store_sync clean;     /* clean.c */
     bool cleans;
@@ -73,6 +79,8 @@ struct host {
 struct host *host_new(struct cell *cell, struct cell_volume *volume);
 /* The store of an arriving replica has failed: it is closed, and opened again after a while. */
 void host_arrival_failed(struct host *host, enum err err);
+/* rm_hand_over, of a replica that runs. */
+void host_hand_over(struct host *host, uint32_t to, rm_done *done, void *ctx);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
 void host_keep_log(struct host *host);
 

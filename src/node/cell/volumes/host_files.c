@@ -13,6 +13,7 @@
 #include "core/store/start.h"
 #include "io/whole_file.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/loop.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + 128)
 
@@ -79,7 +80,7 @@ void host_open_job(struct env_job *job)
                                     .policy = host->policy,
                                     .rebuild_index = host->rebuild};
     if (err == OK)
-        err = store_load(host->cell->env, &options, &host->store, &host->error);
+        err = store_load(host_env(host), &options, &host->store, &host->error);
     if (err != OK)
         host->store = NULL;
     host->job_err = err;

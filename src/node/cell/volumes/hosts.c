@@ -31,6 +31,7 @@
 #include "core/store/replicate.h"
 #include "core/store/start.h"
 #include "io/json.h"
+#include "io/tls/signer.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -39,7 +40,9 @@
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/relay.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/logging.h"
 
@@ -137,49 +140,85 @@ static void failed_now(struct env_timer *timer)
     struct host *host = OWNER(timer, struct host, failure);
     if (host->state != HOST_OPEN)
         return; /* it is being stopped anyway */
+    host_recall(host);
     rest(host);
     close_store(host);
 }
 
-static void manager_failed(void *ctx, enum err err)
+/* --- from the manager, perhaps on another thread: VL3 --- */
+
+struct notice {
+    struct host *host;
+    enum err err;
+    const char *line;
+    const struct activity_event *event;
+    uint32_t who;
+    char name[ACTIVITY_NAME]; /* of `who` */
+};
+
+static void note_failure(void *ctx)
 {
-    struct host *host = ctx;
+    const struct notice *notice = ctx;
+    struct host *host = notice->host;
     struct env *env = host->cell->env;
     snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; it is started again",
-             err_text(err));
+             err_text(notice->err));
     journal_error("volume %s: %s", host->volume->record.name, host->trouble);
     host->failure.fire = failed_now;
     env->ops->timer_start(env, &host->failure, 0);
 }
 
-/* --- opening --- */
+static void manager_failed(void *ctx, enum err err)
+{
+    host_call(ctx, note_failure, &(struct notice){.host = ctx, .err = err});
+}
+
+static void note_line(void *ctx)
+{
+    const struct notice *notice = ctx;
+    journal("volume %s: %s", notice->host->volume->record.name, notice->line);
+}
 
 static void manager_says(void *ctx, const char *line)
 {
-    const struct host *host = ctx;
-    journal("volume %s: %s", host->volume->record.name, line);
+    host_call(ctx, note_line, &(struct notice){.host = ctx, .line = line});
 }
 
 static void served(void *ctx, const struct activity_event *event)
 {
     struct host *host = ctx;
+    host->slow_ns = logging_slow_ns();
     activity_note(&host->activity, event);
+}
+
+static void find_name(void *ctx)
+{
+    struct notice *notice = ctx;
+    const struct identity *identity = transport_who(notice->host->cell->transport, notice->who);
+    snprintf(notice->name, sizeof notice->name, "%.60s",
+             identity ? identity->name : "(a machine that has gone)");
 }
 
 static void machine(void *ctx, uint32_t who, char name[ACTIVITY_NAME])
 {
-    const struct host *host = ctx;
-    const struct identity *identity = transport_who(host->cell->transport, who);
-    snprintf(name, ACTIVITY_NAME, "%.60s", identity ? identity->name : "(a machine that has gone)");
+    struct notice notice = {.host = ctx, .who = who};
+    host_call(ctx, find_name, &notice);
+    memcpy(name, notice.name, ACTIVITY_NAME);
+}
+
+static void note_slow(void *ctx)
+{
+    struct notice *notice = ctx;
+    find_name(notice);
+    logging_slow(notice->host->volume->record.name, notice->name, notice->event);
 }
 
 static void slow(void *ctx, const struct activity_event *event)
 {
-    const struct host *host = ctx;
-    char name[ACTIVITY_NAME];
-    machine(ctx, event->who, name);
-    logging_slow(host->volume->record.name, name, event);
+    host_call(ctx, note_slow, &(struct notice){.host = ctx, .event = event, .who = event->who});
 }
+
+/* --- opening --- */
 
 struct elsewhere {
     struct cell *cell;
@@ -236,12 +275,12 @@ static void tell_places(struct host *host, const struct cell_volume *volume)
 static struct net *speaks_by(struct host *host)
 {
     struct cell *cell = host->cell;
-    struct liar_options options = {.env = cell->env,
-                                   .net = &cell->versions.net,
-                                   .signer = cell->signer,
+    struct liar_options options = {.env = host_env(host),
+                                   .net = host_net(host),
+                                   .signer = host->signer,
                                    .charter = &host->charter};
     if (!corrupt_may(cell) || charter_decode(host->volume->record.charter, &host->charter) != OK)
-        return &cell->versions.net;
+        return host_net(host);
     memcpy(options.volume, host->volume->record.identity.uuid, sizeof options.volume);
     host->liar = liar_new(&options);
     corrupt_host(host);
@@ -261,9 +300,9 @@ static enum err start_manager(struct host *host)
     host->contract = volume->contract;
     store_set_most(host->store, volume->contract.size_bytes);
     struct chunk_site chunks = cell_chunks_site(host);
-    struct rm_options options = {.env = cell->env,
-                                 .net = &cell->versions.net,
-                                 .registry = cell->registry,
+    struct rm_options options = {.env = host_env(host),
+                                 .net = host_net(host),
+                                 .registry = relay_registry(host->relay),
                                  .identity = &volume->record.identity,
                                  .contract = &host->contract,
                                  .name = cell->file.self,
@@ -275,8 +314,10 @@ static enum err start_manager(struct host *host)
     enum err err = OK;
     if (contract_traits(&host->contract)->byzantine) {
         err = trusted_check(cell, &volume->record, &host->error);
+        if (err == OK && !host->signer)
+            host->signer = allocated(signer_copy(cell->signer));
         options.net = err == OK ? speaks_by(host) : NULL;
-        options.signer = cell->signer;
+        options.signer = host->signer;
         options.charter = volume->record.charter;
     }
     if (err == OK)
@@ -417,6 +458,31 @@ static void found(struct host *host)
     rm_found(host->manager, founded, host);
 }
 
+/* --- handing over --- */
+
+struct hand_over {
+    struct host *host;
+    rm_done *done;
+    void *ctx;
+};
+
+static void handed_over(void *ctx, enum err err)
+{
+    struct hand_over asked = *(struct hand_over *)ctx;
+    free(ctx);
+    INVARIANT(asked.host->hand_overs > 0);
+    asked.host->hand_overs--;
+    asked.done(asked.ctx, err);
+}
+
+void host_hand_over(struct host *host, uint32_t to, rm_done *done, void *ctx)
+{
+    struct hand_over *asked = allocated(malloc(sizeof *asked));
+    *asked = (struct hand_over){host, done, ctx};
+    host->hand_overs++; /* VL2 */
+    rm_hand_over(host_manager(host->volume), to, handed_over, asked);
+}
+
 /* --- what the registry says --- */
 
 /* Keys that a replica manager reads only when it is made. */
@@ -460,12 +526,15 @@ static void host_free(struct host *host)
     cell->host_count--;
     host->volume->host = NULL;
     host_scrub_free(host);
+    host_loop_free(host);
+    signer_free(host->signer);
     activity_free(&host->activity);
     free(host);
 }
 
 static void host_step(struct host *host)
 {
+    host_recall(host);
     bool want = wanted(host);
     const struct arrival *arrival = migration_arrival(host->volume, host->cell);
     if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
@@ -497,6 +566,8 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     host->volume = volume;
     host->activity.name = machine;
     logging_watch(&host->activity, slow, host);
+    host->activity.slow_ns = &host->slow_ns;
+    host_loop_new(host);
     host->next = cell->hosts;
     cell->hosts = host;
     cell->host_count++;
@@ -520,6 +591,7 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
     if (!volume->host && (cell->stopping || !here || !host_new(cell, volume)))
         return;
     struct host *host = volume->host;
+    host_recall(host);
     if (volume->revision && volume->revision != host->saved_revision &&
         host_save_record(host) == OK)
         host->saved_revision = volume->revision;
@@ -554,7 +626,7 @@ void host_deliver(struct cell *cell, uint32_t from, const struct message *messag
     if (!volume)
         return;
     if (volume->host && volume->host->manager)
-        rm_deliver(volume->host->manager, from, message);
+        host_loop_deliver(volume->host, from, message);
     else if (volume->view.number &&
              (message->kind == MESSAGE_WHERE || message->kind == MESSAGE_REQUEST ||
               message->kind == MESSAGE_RENEW))
@@ -565,7 +637,7 @@ void hosts_lost(struct cell *cell, uint32_t peer)
 {
     for (struct host *host = cell->hosts; host; host = host->next)
         if (host->manager)
-            rm_lost(host->manager, peer);
+            host_loop_lost(host, peer);
 }
 
 /* --- looking after them --- */
@@ -590,11 +662,13 @@ void hosts_tidy(struct cell *cell)
     for (struct host *host = cell->hosts, *next; host; host = next) {
         struct cell_volume *volume = host->volume;
         next = host->next;
+        host_recall(host);
         fit_store(host);
         if (host->state == HOST_OPEN)
             host_keep_log(host);
         host_step(host);
-        if (host->state != HOST_CLOSED || wanted(host) || host_scrubs(host))
+        if (host->state != HOST_CLOSED || wanted(host) || host_scrubs(host) ||
+            !strand_is_idle(host->strand))
             continue;
         uint64_t for_ns = cell_now(cell) - host->unwanted_ns;
         bool purged = volume->gone && volume->record.deleted;
@@ -626,14 +700,23 @@ void hosts_stop(struct cell *cell)
     }
 }
 
+/* VL1 */
+static bool recall_open(const struct cell_volume *volume)
+{
+    if (!volume->host || volume->host->state != HOST_OPEN)
+        return false;
+    host_recall(volume->host);
+    return true;
+}
+
 struct replica_manager *host_manager(const struct cell_volume *volume)
 {
-    return volume->host && volume->host->state == HOST_OPEN ? volume->host->manager : NULL;
+    return recall_open(volume) ? volume->host->manager : NULL;
 }
 
 struct store *host_store(const struct cell_volume *volume)
 {
-    return volume->host && volume->host->state == HOST_OPEN ? volume->host->store : NULL;
+    return recall_open(volume) ? volume->host->store : NULL;
 }
 
 const char *host_trouble(const struct cell_volume *volume)

@@ -125,7 +125,7 @@ static json_t *state_of(const struct local_scrub *local)
 {
     const struct rm_scrub *scrub = &local->scrub;
     struct rm_status status = {.replaced = local->replaced_before};
-    if (local->host->state == HOST_OPEN)
+    if (host_manager(local->host->volume))
         rm_status(local->host->manager, &status);
     json_int_t left = (json_int_t)scrub->damaged - (json_int_t)scrub->mended;
     bool lazy = contract_is_lazy(&local->host->contract);

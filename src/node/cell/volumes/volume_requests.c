@@ -19,6 +19,7 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/cold.h"
+#include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -668,7 +669,7 @@ void request_hand_over(struct ask *ask)
                  to->record.number, to->record.name, volume->record.name);
         return;
     }
-    rm_hand_over(manager, to->record.number, handed_over, ask);
+    host_hand_over(volume->host, to->record.number, handed_over, ask);
 }
 
 void request_volume_move(struct ask *ask)
