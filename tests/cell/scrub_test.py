@@ -98,6 +98,7 @@ class Scrub(mount_test.Mounting):
             if node.process:
                 self.wait_for('another primary', lambda: self.good(node, 'volume-show', volume='v')['view']['primary'] != view['primary'])
         primary.start()
+        self.wait_for('it hears from the registry', lambda: primary.ask('volume-show', volume='v')['ok'])
         self.wait_for('three members', lambda: len(self.members('v')) == 3)
         self.move('v', backup.number)
         again = self.mount(self.nodes[0])
