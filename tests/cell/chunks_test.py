@@ -24,12 +24,14 @@ def piece(number):
     return NOISE[number % 4096:][:MIB]
 
 
-def write(path, first, count):
-    """So many MiB from the first on."""
+def write(path, first, count, step=MIB):
+    """So many MiB from the first on, `step` bytes at a time."""
     fd = os.open(path, os.O_WRONLY | os.O_CREAT)
     try:
         for number in range(first, first + count):
-            assert os.pwrite(fd, piece(number), number * MIB) == MIB
+            data = piece(number)
+            for at in range(0, MIB, step):
+                assert os.pwrite(fd, data[at:at + step], number * MIB + at) == step
         os.fsync(fd)
     finally:
         os.close(fd)
@@ -89,7 +91,7 @@ class Chunks(OnDisks):
         self.assertEqual(self.copies(), [])
         self.good(other, 'volume-set', volume='v', contract=CONTRACT + 'data = chunks\n')
         self.wait_for('df counts four disks', lambda: os.statvfs(path).f_blocks * 4096 > 560 * MIB)
-        write(path, 4, 36)  # migration begins at a sixteenth of a disk
+        write(path, 4, 36, 32768)  # too small for direct I/O; migration begins at a sixteenth of a disk
         self.wait_for('a chunk', lambda: sum(map(os.path.getsize, self.copies())) > 3 * 16 * MIB)
         self.refusals(other)
         self.backup('v', f'{self.top}/backup', '--home', other.home)

@@ -41,6 +41,8 @@ test('cell_chunk_repair', python, suite: 'cell', args: files('chunk_repair_test.
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_thread_sanitizer', python, suite: ['cell', 'heavy'], args: [files('../tools/thread_sanitizer.py'), meson.project_build_root()],
   depends: cell_tool, timeout: 600, env: {'CELL_TOOL': cell_tool.full_path()})
+test('cell_chunk_direct', python, suite: 'cell', args: files('chunk_direct_test.py'), depends: [cell_tool, pactfs], timeout: 600,
+  env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_near_cache', python, suite: 'cell', args: files('near_cache_test.py'), depends: [cell_tool, pactfs], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 foreach name : ['cold', 'seaweedfs', 'stalled_disk', 'threads']

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
- * chunk.c: extents, chunk records, the packets of chunk servers, and the names of copies. What is
- * accepted is within its limits, and encodes to what decodes alike.
+ * chunk.c: extents, chunk records, the packets of chunk servers, references, and the names of
+ * copies. What is accepted is within its limits, and encodes to what decodes alike.
  */
 #include <string.h>
 
 #include "core/base/assert.h"
 #include "core/chunk/copy_file.h"
+#include "core/chunk/reference.h"
 #include "fuzz.h"
 
 static bool same(struct bytes a, struct bytes b)
@@ -51,6 +52,21 @@ static void try_packet(struct bytes bytes, struct arena *arena)
     INVARIANT(same(chunk_packet_encode(&packet, arena), once));
 }
 
+static void try_references(struct bytes bytes, struct arena *arena)
+{
+    struct chunk_references all;
+    if (chunk_references_decode(bytes, arena, &all) != OK)
+        return;
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct chunk_reference *one = &all.items[i];
+        INVARIANT(one->at + one->length <= (i + 1 < all.count ? one[1].at : all.length));
+        INVARIANT(chunk_pages_over(one->offset, one->length) <= CHUNK_IO_PAGES);
+    }
+    struct bytes once = chunk_references_encode(&all, arena);
+    INVARIANT(chunk_references_decode(once, arena, &all) == OK);
+    INVARIANT(same(chunk_references_encode(&all, arena), once));
+}
+
 static void try_name(struct bytes bytes, struct arena *arena)
 {
     const char *text = arena_copy(arena, bytes.data, bytes.len);
@@ -70,6 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_extent(bytes, &arena);
     try_record(bytes, &arena);
     try_packet(bytes, &arena);
+    try_references(bytes, &arena);
     try_name(bytes, &arena);
     arena_free(&arena);
     return 0;
@@ -91,7 +108,9 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
                                         .total = 9,
                                         .source = {4, 2, 1, 0, 0},
                                         .disks = (const uint32_t[]){7},
-                                        .disk_count = 1};
+                                        .disk_count = 1,
+                                        .chain = record.copies,
+                                        .chain_count = 2};
     struct arena arena;
     uint8_t *at = out;
     arena_init(&arena);
@@ -113,6 +132,11 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         const struct chunk_record object = {
             .length = 8192, .encoding = CHUNK_IN_S3, .object = 7, .store = "archive"};
         bytes_copy(&at, chunk_record_encode(&object, &arena));
+    } else if (number == 6) {
+        const struct chunk_reference items[] = {{1, 4096, 5, 77, 2, record.copies},
+                                                {8192, 9, 7, 0, 0, NULL}};
+        bytes_copy(&at,
+                   chunk_references_encode(&(struct chunk_references){9000, 1, 2, items}, &arena));
     }
     arena_free(&arena);
     return (size_t)(at - out);

@@ -26,14 +26,16 @@ endforeach
 foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestamp-lists', 'synced-kills', 'synced-everything',
     'volumes-bank', 'volumes-lists', 'volumes-mixed', 'copies-available', 'copies-transactions', 'active-reads', 'active-lists', 'active-causal', 'active-crossing', 'active-release', 'active-entry', 'quorum-kills', 'quorum-pauses', 'quorum-partitions', 'quorum-everything3',
     'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'gossip-leases', 'bayou-rules',
-    'cells-steps', 'cells-circle', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads']
+    'cells-steps', 'cells-circle', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads',
+    'chunks-direct']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented] : []
 if is_variable('chunk_instrumented')
-  by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented]
+  by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented,
+    '--manager', chunk_direct_instrumented]
 endif
 if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]

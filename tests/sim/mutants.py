@@ -39,6 +39,9 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
+    'direct_reference_overtakes',
+    'direct_doubtful_overwritten',
+    'direct_missing_is_zeros',
     'move_thaws_in_doubt',
     'move_serves_on_vote',
     'move_without_votes',
@@ -152,6 +155,9 @@ BY_HAND = (
     'chunk_same_rack',
     'chunk_repairs_in_order',
     'chunk_held_collects',
+    'chunk_lent_early',
+    'chunk_closed_referenced',
+    'chunk_chain_answers_early',
     'move_ignores_view',
     'move_ignores_cancel',
     'memo_of_changed',

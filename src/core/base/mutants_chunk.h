@@ -37,6 +37,12 @@
     X(chunk_unmounted_is_empty, "a disk that is not mounted answers that its copies are missing") \
     X(chunk_same_rack, "two copies of a chunk may be in one rack")                                \
     X(chunk_repairs_in_order, "chunks are repaired by their age, not by the copies left")         \
+    X(chunk_lent_early, "a chunk is lent before its id is stable")                                \
+    X(chunk_closed_referenced, "a reference is taken without a loan to its session")              \
+    X(chunk_chain_answers_early, "a chunk server answers an append before its successor")         \
+    X(direct_reference_overtakes, "a reference is sent before the earlier pages are durable")     \
+    X(direct_doubtful_overwritten, "a client writes again where an append has failed")            \
+    X(direct_missing_is_zeros, "a client reads a missing copy as zeros")                          \
     X(chunk_held_collects, "a rescued volume deletes copies")
 
 #endif

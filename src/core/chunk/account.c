@@ -24,7 +24,7 @@ static void *extend(struct arena *arena, void *array, size_t count, size_t *room
 
 /* --- write sets --- */
 
-static void add(struct chunk_writes *w, struct write write)
+void chunk_writes_add(struct chunk_writes *w, struct write write)
 {
     w->set.items = extend(w->arena, w->set.items, w->set.count, &w->room, sizeof write);
     w->set.items[w->set.count++] = write;
@@ -32,12 +32,12 @@ static void add(struct chunk_writes *w, struct write write)
 
 void chunk_writes_put(struct chunk_writes *writes, struct object_key key, struct bytes value)
 {
-    add(writes, (struct write){.action = WRITE_PUT, .key = key, .value = value});
+    chunk_writes_add(writes, (struct write){.action = WRITE_PUT, .key = key, .value = value});
 }
 
 void chunk_writes_delete(struct chunk_writes *writes, struct object_key key)
 {
-    add(writes, (struct write){.action = WRITE_DELETE, .key = key});
+    chunk_writes_add(writes, (struct write){.action = WRITE_DELETE, .key = key});
 }
 
 void chunk_writes_extent(struct chunk_writes *writes, const struct extent *extent)
@@ -122,7 +122,7 @@ static enum err take_write(struct cutting *c, struct store *store, const struct 
     uint32_t first = whole ? 0 : write->first_page, pages = whole ? BLOCK_PAGES : write->pages;
     struct object_version block = {.present = true, .pages = UINT32_MAX};
     if (write->key.kind != OBJECT_BLOCK) {
-        add(&c->writes, *write);
+        chunk_writes_add(&c->writes, *write);
         return OK;
     }
     INVARIANT(pages > 0 && first + pages <= BLOCK_PAGES);
@@ -131,7 +131,7 @@ static enum err take_write(struct cutting *c, struct store *store, const struct 
     if (err != OK)
         return err;
     if (block.present && (block.pages & ((UINT64_C(1) << pages) - 1) << first))
-        add(&c->writes, *write);
+        chunk_writes_add(&c->writes, *write);
     if (whole && MUTANT(chunk_cut_forgotten))
         return OK;
     uint64_t page = write->key.sub * BLOCK_PAGES + first;

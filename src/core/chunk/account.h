@@ -15,6 +15,7 @@ struct chunk_writes {
     size_t room;
 };
 
+void chunk_writes_add(struct chunk_writes *writes, struct write write);
 void chunk_writes_put(struct chunk_writes *writes, struct object_key key, struct bytes value);
 void chunk_writes_delete(struct chunk_writes *writes, struct object_key key);
 void chunk_writes_extent(struct chunk_writes *writes, const struct extent *extent);

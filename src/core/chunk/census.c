@@ -67,7 +67,7 @@ static uint64_t successes(const struct chunk_keeper *k)
 static uint64_t changes(const struct chunk_keeper *k)
 {
     const struct chunk_status *s = &k->status;
-    return s->migrated + s->compacted + s->collected + s->transcoded + successes(k);
+    return s->migrated + s->compacted + s->collected + s->transcoded + s->loans + successes(k);
 }
 
 static void begin(struct chunk_keeper *k)

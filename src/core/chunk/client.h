@@ -28,6 +28,8 @@ struct chunk_peer {
     uint64_t total, available; /* as of the last answer that had them */
     uint32_t state;            /* enum chunk_disk_state */
     uint64_t incarnation;
+    uint64_t avoid_ns; /* it has failed: it gets no copy, or no read of a client, before */
+    uint32_t strikes;  /* for a client: such failures in a row */
     /* for the keeper */
     enum disk_reach reach;
     bool works;              /* its last probe was answered with the disk's size */
@@ -36,7 +38,7 @@ struct chunk_peer {
     uint64_t domain;         /* its failure domain */
     uint64_t away_ns;        /* since when its probes fail; 0: they do not */
     uint64_t probe_ns;       /* when it is asked for its space again */
-    uint64_t avoid_ns;       /* a write has failed: it gets no copy before */
+    uint32_t loans;          /* lent chunks with a copy there */
     uint64_t inventory_ns;   /* when its copies are listed again */
     uint64_t inventoried;    /* the incarnation whose copies were listed last */
     bool check_due, checked; /* the next pass of the audit looks for its copies; this one does */
@@ -69,7 +71,8 @@ struct chunk_client {
     uint32_t peer_count, peer_room;
     TAILQ_HEAD(, chunk_call) calls;
     uint64_t serial;
-    bool of_server; /* its serials have CHUNK_SERVER_SERIAL */
+    uint64_t session; /* of a client that borrows chunks */
+    bool of_server;   /* its serials have CHUNK_SERVER_SERIAL */
     struct arena in, out;
 };
 
@@ -87,7 +90,7 @@ void chunk_call(struct chunk_client *client, struct chunk_call *call,
 /* `done` will not run. Does nothing to a call that is not under way. */
 void chunk_call_cancel(struct chunk_client *client, struct chunk_call *call);
 
-/* A MESSAGE_CHUNK_ANSWER. */
+/* A MESSAGE_CHUNK_ANSWER or MESSAGE_CHUNK_LENT. */
 void chunk_client_answered(struct chunk_client *client, uint32_t from,
                            const struct message *message);
 /* The connection broke: its calls time out at the next tick. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/chunk/direct.h"
 #include "core/chunk/private.h"
 
 #define SECOND         UINT64_C(1000000000)
@@ -22,7 +23,8 @@ struct chunk_limits chunk_limits_default(void)
                                  .rest_ns = 60 * SECOND,
                                  .inventory_ns = 86400 * SECOND,
                                  .scrub_ns = 86400 * SECOND * 30,
-                                 .scrub_slices = 30 * 24};
+                                 .scrub_slices = 30 * 24,
+                                 .direct_bytes = 64u << 10};
 }
 
 /* --- for the parts --- */
@@ -57,7 +59,23 @@ bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp)
 
 bool keeper_uses(const struct chunk_keeper *k, uint64_t chunk)
 {
-    return migrate_uses(k, chunk) || clones_use(k, chunk) || cold_uses(k->cold, chunk);
+    return migrate_uses(k, chunk) || clones_use(k, chunk) || cold_uses(k->cold, chunk) ||
+           loans_use(k, chunk);
+}
+
+enum err keeper_commit_new(struct chunk_keeper *k, struct chunk_record *record)
+{
+    struct chunk_writes writes = keeper_writes(k);
+    struct object_key head = chunk_key(CHUNK_HEAD_INO, 0);
+    struct object_version there;
+    INVARIANT(record->id && record->copy_count && !record->live);
+    record->open = true;
+    for (uint32_t i = 0; i < record->copy_count; i++)
+        record->copies[i].id = record->id;
+    chunk_writes_record(&writes, NULL, record);
+    if (store_get(k->options.store, head, STAMP_MAX, &there) != OK || !there.present)
+        chunk_writes_put(&writes, head, bytes_from(""));
+    return k->options.owner->commit(k->options.ctx, &writes.set);
 }
 
 enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record *before,
@@ -85,12 +103,13 @@ void keeper_say(const struct chunk_keeper *k, const char *format, ...)
 /* --- time --- */
 
 /* K3: nothing that was begun in one reign goes on in another. */
-static void follow_reign(struct chunk_keeper *k)
+void keeper_follow_reign(struct chunk_keeper *k)
 {
     uint64_t reign = k->options.owner->reign(k->options.ctx);
     if (reign == k->reign)
         return;
     migrate_give_up(k);
+    loans_end(k);
     cold_end(k->cold);
     planner_end(k);
     collect_end(k);
@@ -103,6 +122,7 @@ static void advance(struct env_timer *timer)
 {
     struct chunk_keeper *k = OWNER(timer, struct chunk_keeper, timer);
     bool waits = keeper_acts(k) && migrate_advance(k);
+    waits |= keeper_acts(k) && loans_advance(k);
     waits |= keeper_acts(k) && cold_advance(k->cold);
     if ((keeper_acts(k) && planner_advance(k)) || waits)
         k->options.env->ops->timer_start(k->options.env, &k->timer, POLL_NS);
@@ -120,11 +140,12 @@ static void fit_backlog(struct chunk_keeper *k)
 
 void chunk_keeper_tick(struct chunk_keeper *k)
 {
-    follow_reign(k);
+    keeper_follow_reign(k);
     chunk_client_tick(&k->client);
     if (!k->reign)
         return;
     placement_tick(k);
+    loans_tick(k);
     if (!k->copies && !store_has_chunks(k->options.store))
         return;
     fit_backlog(k);
@@ -141,8 +162,14 @@ void chunk_keeper_tick(struct chunk_keeper *k)
 
 void chunk_keeper_answered(struct chunk_keeper *k, uint32_t from, const struct message *message)
 {
-    follow_reign(k);
+    keeper_follow_reign(k);
     chunk_client_answered(&k->client, from, message);
+}
+
+void chunk_keeper_asked(struct chunk_keeper *k, uint32_t from, const struct message *message)
+{
+    keeper_follow_reign(k);
+    loans_asked(k, from, message);
 }
 
 void chunk_keeper_lost(struct chunk_keeper *k, uint32_t node)
@@ -207,7 +234,7 @@ void chunk_keeper_status(const struct chunk_keeper *k, struct chunk_status *out)
 {
     *out = k->status;
     out->files = k->queue.count;
-    out->jobs = cold_jobs(k->cold);
+    out->jobs = cold_jobs(k->cold) + k->loans.count;
     for (uint32_t i = 0; i < JOBS; i++)
         out->jobs += k->jobs[i].state != JOB_FREE;
 }
@@ -263,6 +290,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     store_set_chunk_reader(k->options.store, NULL);
     chunk_reader_free(&k->reader);
     migrate_free(k);
+    loans_end(k);
     cold_free(k->cold);
     planner_end(k);
     collect_end(k);

@@ -13,7 +13,8 @@
  *   K1  A chunk's id is stable before its first byte is written, and is never used again.
  *   K2  Extents are committed only when their bytes are durable on all copies of the chunk: as many
  *       as the volume has replicas, in different failure domains. Until then they stay in the log.
- *   K3  A chunk has one writer, in one reign. An append is repeated only with the same bytes.
+ *   K3  A chunk has one writer, in one reign: a job, or a client (direct.h). An append is repeated
+ *       only with the same bytes.
  *   K4  Migration and compaction replace only what is unchanged since they read it. They change no
  *       inode and no block's contents, so they recall no lease.
  *   K5  A record is removed only when no current extent, snapshot, pin, retained version or read
@@ -43,6 +44,7 @@ struct chunk_limits {
     uint64_t inventory_ns;  /* between two listings of a disk */
     uint64_t scrub_ns;      /* every copy is verified once in this time; 0: only on request */
     uint32_t scrub_slices;  /* in so many parts */
+    uint32_t direct_bytes;  /* clients may transfer so many directly (direct.h); 0: they may not */
 };
 struct chunk_limits chunk_limits_default(void);
 
@@ -121,6 +123,7 @@ struct chunk_status {
     uint64_t repaired, moved, damaged; /* copies, since the start: replaced; relocated; found bad */
     uint64_t cloned_bytes;
     uint64_t transcoded; /* chunks that got another encoding */
+    uint64_t loans;      /* that have ended */
 };
 void chunk_keeper_status(const struct chunk_keeper *keeper, struct chunk_status *out);
 

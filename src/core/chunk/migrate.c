@@ -318,24 +318,15 @@ static enum err allocate(struct job *job)
 {
     struct chunk_keeper *k = job->keeper;
     struct chunk_record *record = &job->record;
-    struct chunk_writes writes = keeper_writes(k);
-    struct object_key head = chunk_key(CHUNK_HEAD_INO, 0);
-    struct object_version there;
     note_placement(k, placement_choose(k, (uint64_t)job->pages * CHUNK_FRAME, record));
     if (k->unplaced)
         return ERR_NOSPC;
     record->id = k->options.owner->new_id(k->options.ctx);
     if (MUTANT(chunk_ids_restart))
         record->id = 1 + k->status.migrated * JOBS + (uint64_t)(job - k->jobs);
-    record->open = true;
     record->first_page = job->runs[0].extent.first;
     record->last_page = extent_end(&job->runs[job->run_count - 1].extent) - 1;
-    for (uint32_t i = 0; i < record->copy_count; i++)
-        record->copies[i].id = record->id;
-    chunk_writes_record(&writes, NULL, record);
-    if (store_get(k->options.store, head, STAMP_MAX, &there) != OK || !there.present)
-        chunk_writes_put(&writes, head, bytes_from(""));
-    enum err err = k->options.owner->commit(k->options.ctx, &writes.set);
+    enum err err = keeper_commit_new(k, record);
     job->allocated = store_last_stamp(k->options.store);
     return err;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * packet.c: see packet.h.
+ * packet.c: see packet.h and reference.h.
  */
 #include "core/chunk/packet.h"
 
@@ -9,6 +9,36 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/chunk/reference.h"
+
+/* --- copies --- */
+
+static Pactfs__Chunk__Copy **pack_copies(const struct chunk_copy *copies, uint32_t count,
+                                         struct arena *arena)
+{
+    Pactfs__Chunk__Copy **list = ARENA_ARRAY(arena, Pactfs__Chunk__Copy *, count);
+    INVARIANT(count <= CHUNK_COPIES_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        list[i] = ARENA_NEW(arena, Pactfs__Chunk__Copy);
+        pactfs__chunk__copy__init(list[i]);
+        list[i]->id = copies[i].id;
+        list[i]->node = copies[i].node;
+        list[i]->disk = copies[i].disk;
+    }
+    return list;
+}
+
+static const struct chunk_copy *unpack_copies(Pactfs__Chunk__Copy *const *list, size_t count,
+                                              struct arena *arena)
+{
+    struct chunk_copy *copies = ARENA_ARRAY(arena, struct chunk_copy, count);
+    for (size_t i = 0; i < count; i++)
+        copies[i] =
+            (struct chunk_copy){.id = list[i]->id, .node = list[i]->node, .disk = list[i]->disk};
+    return copies;
+}
+
+/* --- packets --- */
 
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena)
 {
@@ -35,6 +65,9 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     m.incarnation = packet->incarnation;
     m.disks = (uint32_t *)(uintptr_t)packet->disks;
     m.n_disks = packet->disk_count;
+    m.chain = pack_copies(packet->chain, packet->chain_count, arena);
+    m.n_chain = packet->chain_count;
+    m.capacity = packet->capacity;
     m.ids = arena_alloc(arena, sizeof *m.ids * 2 * packet->name_count);
     for (uint32_t i = 0; i < packet->name_count; i++) {
         m.ids[m.n_ids++] = packet->names[i].chunk;
@@ -49,7 +82,8 @@ static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
     return m->pages <= CHUNK_IO_PAGES && m->page % CHUNK_PAGES_MAX <= CHUNK_PAGES_MAX - m->pages &&
            m->page / CHUNK_PAGES_MAX <= CHUNK_COPIES_MAX && m->shard < CHUNK_SHARDS &&
            m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
-           m->n_disks <= CHUNK_DISKS_MAX &&
+           m->n_disks <= CHUNK_DISKS_MAX && m->n_chain <= CHUNK_COPIES_MAX &&
+           m->capacity <= CHUNK_PAGES_MAX &&
            (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
 }
 
@@ -80,6 +114,9 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
                                  .incarnation = m->incarnation,
                                  .disks = m->disks,
                                  .disk_count = (uint32_t)m->n_disks,
+                                 .chain = unpack_copies(m->chain, m->n_chain, arena),
+                                 .chain_count = (uint32_t)m->n_chain,
+                                 .capacity = m->capacity,
                                  .payload = payload};
     if (m->source)
         out->source = (struct chunk_copy){
@@ -94,6 +131,61 @@ enum err chunk_packet_send(struct net *net, uint32_t to, struct message *message
     arena_reset(arena);
     message->body = chunk_packet_encode(packet, arena);
     return wire_send(net, to, message, &payload, payload.len ? 1 : 0, arena);
+}
+
+/* --- references --- */
+
+struct bytes chunk_references_encode(const struct chunk_references *all, struct arena *arena)
+{
+    Pactfs__Chunk__References m = PACTFS__CHUNK__REFERENCES__INIT;
+    INVARIANT(all->length > 0 && all->count <= CHUNK_REFERENCES_MAX);
+    m.length = all->length;
+    m.head = all->head;
+    m.items = ARENA_ARRAY(arena, Pactfs__Chunk__Reference *, all->count);
+    for (; m.n_items < all->count; m.n_items++) {
+        const struct chunk_reference *from = &all->items[m.n_items];
+        Pactfs__Chunk__Reference *to = m.items[m.n_items] =
+            ARENA_NEW(arena, Pactfs__Chunk__Reference);
+        pactfs__chunk__reference__init(to);
+        to->at = from->at;
+        to->length = from->length;
+        to->chunk = from->chunk;
+        to->offset = from->offset;
+        to->copies = pack_copies(from->copies, from->copy_count, arena);
+        to->n_copies = from->copy_count;
+    }
+    uint8_t *out = arena_alloc(arena, pactfs__chunk__references__get_packed_size(&m));
+    return (struct bytes){out, pactfs__chunk__references__pack(&m, out)};
+}
+
+enum err chunk_references_decode(struct bytes body, struct arena *arena,
+                                 struct chunk_references *out)
+{
+    ProtobufCAllocator allocator = arena_allocator(arena);
+    const Pactfs__Chunk__References *m =
+        pactfs__chunk__references__unpack(&allocator, body.len, body.data);
+    if (!m || !m->length || m->length > FS_IO_MAX || m->head > PAGE_BYTES ||
+        m->n_items > CHUNK_REFERENCES_MAX)
+        return ERR_DECODE;
+    struct chunk_reference *items = ARENA_ARRAY(arena, struct chunk_reference, m->n_items);
+    uint64_t end = 0;
+    for (size_t i = 0; i < m->n_items; i++) {
+        const Pactfs__Chunk__Reference *one = m->items[i];
+        bool follows = one->at >= end && one->length > 0;
+        end = (uint64_t)one->at + one->length;
+        if (!follows || end > m->length || one->n_copies > CHUNK_COPIES_MAX ||
+            (uint64_t)one->offset + one->length > (uint64_t)CHUNK_BYTES_MAX)
+            return ERR_DECODE;
+        items[i] =
+            (struct chunk_reference){.at = one->at,
+                                     .length = one->length,
+                                     .chunk = one->chunk,
+                                     .offset = one->offset,
+                                     .copy_count = (uint32_t)one->n_copies,
+                                     .copies = unpack_copies(one->copies, one->n_copies, arena)};
+    }
+    *out = (struct chunk_references){m->length, m->head, (uint32_t)m->n_items, items};
+    return OK;
 }
 
 /* --- frames --- */
@@ -129,4 +221,21 @@ bool chunk_frames_verify(const struct chunk_place *place, struct bytes frames)
             return false;
     }
     return true;
+}
+
+enum err chunk_frames_take(const struct chunk_place *place, struct bytes frames, uint32_t offset,
+                           uint32_t length, uint8_t *into)
+{
+    INVARIANT(length > 0);
+    if (frames.len != (size_t)chunk_pages_over(offset, length) * CHUNK_FRAME ||
+        !chunk_frames_verify(place, frames))
+        return ERR_CORRUPT;
+    const uint8_t *frame = frames.data;
+    for (uint32_t done = 0; done < length; frame += CHUNK_FRAME) {
+        uint32_t in = (offset + done) % PAGE_BYTES, left = length - done;
+        uint32_t len = PAGE_BYTES - in < left ? PAGE_BYTES - in : left;
+        memcpy(into + done, frame + in, len);
+        done += len;
+    }
+    return OK;
 }

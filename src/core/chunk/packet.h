@@ -22,13 +22,17 @@
 
 enum chunk_op {
     CHUNK_SPACE = 1, /* -> disks; and the disk's size and state, which every answer has */
-    CHUNK_APPEND,    /* chunk, copy, ino, page, pages, payload; answered when it is durable */
+    CHUNK_APPEND,    /* chunk, copy, ino, page, pages, payload, chain; answered when durable */
     CHUNK_READ,      /* chunk, copy, page, pages -> payload. NOENT, CORRUPT, IO */
     CHUNK_DELETE,    /* names; OK also for those that are not there */
     CHUNK_LIST,      /* shard -> names of some shards from there on; shard: the next, 0: none */
     CHUNK_PULL,      /* as APPEND, but the server reads the frames from `source` */
     CHUNK_VERIFY,    /* as READ, without the payload */
     CHUNK_CHECK,     /* names -> those that are missing */
+    /* of clients, to the primary: direct.h */
+    CHUNK_LEND,   /* ino; source: a node that has failed -> chunk, capacity, chain */
+    CHUNK_RETURN, /* chunk: the client writes no more to it. No answer */
+    CHUNK_REPORT, /* chunk, source: that copy has given the message's error. No answer */
 };
 
 enum chunk_disk_state {
@@ -52,17 +56,20 @@ struct chunk_packet {
     uint32_t name_count;
     uint64_t total, available; /* bytes that the disk has for chunks; total 0: not known */
     struct chunk_copy source;
-    uint32_t wait_ms;      /* for the source */
-    bool source_failed;    /* the answer's error is the source's */
+    uint32_t wait_ms;      /* for the source, or the next copy of the chain */
+    bool source_failed;    /* the answer's error is the source's; of an append, `source` names it */
     uint32_t disk_state;   /* enum chunk_disk_state */
     uint64_t incarnation;  /* another number after each start of the server */
     const uint32_t *disks; /* the node's, beside its home */
     uint32_t disk_count;
+    const struct chunk_copy *chain; /* at most CHUNK_COPIES_MAX */
+    uint32_t chain_count;
+    uint32_t capacity;    /* pages */
     struct bytes payload; /* `pages` frames, or nothing */
 };
 
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena);
-/* DECODE: no packet, or one that breaks a limit. Names and disks lie in the arena. */
+/* DECODE: no packet, or one that breaks a limit. Its lists lie in the arena. */
 enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct arena *arena,
                              struct chunk_packet *out);
 /* `message` has kind, volume, serial and err. Resets the arena. As net_ops.send. */
@@ -78,5 +85,20 @@ struct chunk_place {
 /* Turns `pages` pages at the start of `buffer` into frames, for which it has the room. */
 void chunk_frames_make(const struct chunk_place *place, uint8_t *buffer, uint32_t pages);
 bool chunk_frames_verify(const struct chunk_place *place, struct bytes frames);
+
+/* The pages that have these bytes of a chunk; length > 0. */
+static inline uint32_t chunk_pages_over(uint32_t offset, uint32_t length)
+{
+    return (offset + length - 1) / PAGE_BYTES - offset / PAGE_BYTES + 1;
+}
+/* Copies these bytes out of the frames of those pages. CORRUPT: the frames are not those. */
+enum err chunk_frames_take(const struct chunk_place *place, struct bytes frames, uint32_t offset,
+                           uint32_t length, uint8_t *into);
+
+/* Each link of a chain waits less than the one before, so the answer names the silent copy. */
+static inline uint32_t chunk_next_wait_ms(uint64_t wait_ms)
+{
+    return (uint32_t)(wait_ms - wait_ms / 4) + !wait_ms;
+}
 
 #endif

@@ -189,6 +189,11 @@ static uint64_t weight_of(const struct chunk_keeper *k, const struct chunk_peer 
     return room && room >= wish->bytes ? room / PAGE_BYTES + 1 : 0;
 }
 
+static uint64_t load_of(const struct chunk_peer *peer, const struct chunk_wish *wish)
+{
+    return wish->lent ? (uint64_t)(peer->node == wish->shunned) << 32 | peer->loans : 0;
+}
+
 /* The weights make disks of different sizes fill together. */
 struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wish *wish)
 {
@@ -203,26 +208,43 @@ struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wis
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         struct chunk_peer *peer = &k->client.peers[i];
         uint64_t weight = weight_of(k, peer, wish, &domains);
-        sum += weight;
-        if (weight && (wish->emptiest ? !chosen || disk_fullness(peer, 0) < disk_fullness(chosen, 0)
-                                      : env->ops->random(env) % sum < weight))
+        if (!weight || (chosen && load_of(peer, wish) > load_of(chosen, wish)))
+            continue;
+        sum = chosen && load_of(peer, wish) < load_of(chosen, wish) ? weight : sum + weight;
+        if (wish->emptiest ? !chosen || disk_fullness(peer, 0) < disk_fullness(chosen, 0)
+                           : env->ops->random(env) % sum < weight)
             chosen = peer;
     }
     return chosen;
 }
 
-bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
+static bool add_copy(struct chunk_keeper *k, struct chunk_wish wish, struct chunk_record *record)
 {
-    struct chunk_wish wish = {.bytes = bytes,
-                              .record = record,
-                              .apart = (1u << record->copy_count) - 1,
-                              .pulls_most = UINT32_MAX};
+    wish.record = record;
+    wish.apart = (1u << record->copy_count) - 1;
+    wish.pulls_most = UINT32_MAX;
     INVARIANT(record->copy_count < CHUNK_COPIES_MAX);
     const struct chunk_peer *peer = placement_find(k, &wish);
     if (peer)
         record->copies[record->copy_count++] =
             (struct chunk_copy){.node = peer->node, .disk = peer->disk};
     return peer != NULL;
+}
+
+bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
+{
+    return add_copy(k, (struct chunk_wish){.bytes = bytes}, record);
+}
+
+bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record)
+{
+    uint64_t bytes = (uint64_t)k->options.site.limits.chunk_pages * CHUNK_FRAME;
+    INVARIANT(k->copies > 0 && record->copy_count == 0);
+    while (record->copy_count < k->copies)
+        if (!add_copy(k, (struct chunk_wish){.bytes = bytes, .lent = true, .shunned = shunned},
+                      record))
+            return false;
+    return true;
 }
 
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)

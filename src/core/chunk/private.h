@@ -91,6 +91,11 @@ struct collector {
     uint32_t shard; /* of the listing */
 };
 
+struct loans {
+    struct loan *items; /* in the order of their chunks */
+    uint32_t count, room;
+};
+
 struct probe;
 
 struct chunk_keeper {
@@ -104,6 +109,7 @@ struct chunk_keeper {
     LIST_HEAD(, probe) probes;
     struct queue queue;
     struct job jobs[JOBS];
+    struct loans loans;
     struct collector collector;
     struct chunk_repair repair;
     struct cold *cold;
@@ -135,6 +141,8 @@ static inline struct chunk_peer *keeper_callee(struct chunk_keeper *k,
 
 /* --- keeper.c --- */
 
+/* Drops what belongs to an earlier reign. */
+void keeper_follow_reign(struct chunk_keeper *k);
 /* It leads, in the reign that its state belongs to, and may commit now. */
 bool keeper_acts(const struct chunk_keeper *k);
 bool keeper_is_stable(const struct chunk_keeper *k, struct stamp stamp);
@@ -145,6 +153,8 @@ struct chunk_writes keeper_writes(struct chunk_keeper *k);
 bool keeper_has_rested(const struct chunk_keeper *k, struct stamp stamp);
 /* Does a job of any kind work on this chunk? Then no other begins, and it is not collected. */
 bool keeper_uses(const struct chunk_keeper *k, uint64_t chunk);
+/* Commits the record of a new chunk, which has its id and its disks: open, and dead so far. */
+enum err keeper_commit_new(struct chunk_keeper *k, struct chunk_record *record);
 /* Commits a changed record, and dooms the copies that it no longer lists. */
 enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record *before,
                               const struct chunk_record *after);
@@ -158,6 +168,8 @@ void placement_tick(struct chunk_keeper *k);
 void placement_end(struct chunk_keeper *k);
 /* Gives the record its copies, without ids. False: too few servers have the room. */
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
+/* Likewise for a client: disks with few loans, and on the node `shunned` only if need be. */
+bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record);
 struct env_space placement_space(struct chunk_keeper *k);
 
 /* What one more copy of a chunk needs. */
@@ -167,6 +179,8 @@ struct chunk_wish {
     uint32_t apart;      /* bits of its copies, whose failure domains are taken */
     uint32_t pulls_most; /* a disk that more clones write to is left out */
     bool emptiest;       /* else at random, weighted by free space */
+    bool lent;           /* of the disks with the fewest loans */
+    uint32_t shunned;    /* with `lent`: the last node to choose */
 };
 /* NULL: no disk qualifies. */
 struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wish *wish);
@@ -198,6 +212,17 @@ bool migrate_uses(const struct chunk_keeper *k, uint64_t chunk);
 uint64_t migrate_backlog(const struct chunk_keeper *k);
 void migrate_give_up(struct chunk_keeper *k);
 void migrate_free(struct chunk_keeper *k);
+
+/* --- loans.c --- */
+
+void loans_asked(struct chunk_keeper *k, uint32_t from, const struct message *message);
+/* Answers those whose chunks are stable. True: one still waits. */
+bool loans_advance(struct chunk_keeper *k);
+void loans_tick(struct chunk_keeper *k);
+void loans_end(struct chunk_keeper *k);
+bool loans_use(const struct chunk_keeper *k, uint64_t chunk);
+/* May this session reference new bytes of the chunk? That extends the loan. */
+bool loans_admit(struct chunk_keeper *k, const struct chunk_record *record, uint64_t session);
 
 /* --- collect.c --- */
 

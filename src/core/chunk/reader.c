@@ -264,11 +264,6 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
 static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
 static void ask_cold(struct part *part, const struct chunk_record *record);
 
-static uint32_t pages_of(const struct part *part)
-{
-    return (part->offset + part->length - 1) / PAGE_BYTES - part->offset / PAGE_BYTES + 1;
-}
-
 static void ask(struct part *part)
 {
     const struct chunk_reader *reader = part->fetch->reader;
@@ -287,7 +282,7 @@ static void ask(struct part *part)
                                    .disk = copy->disk,
                                    .name = {part->chunk, copy->id},
                                    .page = part->offset / PAGE_BYTES,
-                                   .pages = pages_of(part)};
+                                   .pages = chunk_pages_over(part->offset, part->length)};
     INVARIANT(request.pages <= CHUNK_IO_PAGES);
     part->tried |= 1u << part->copy;
     part->asked = *copy;
@@ -336,18 +331,10 @@ static enum err take_frames(const struct part *part, struct bytes frames)
 {
     struct chunk_reader *reader = part->fetch->reader;
     struct chunk_place place = {reader->client->volume, part->chunk, part->offset / PAGE_BYTES};
-    if (frames.len != (size_t)pages_of(part) * CHUNK_FRAME || !chunk_frames_verify(&place, frames))
-        return ERR_CORRUPT;
-    const uint8_t *frame = frames.data;
-    for (uint32_t done = 0; done < part->length; frame += CHUNK_FRAME) {
-        uint32_t in = (part->offset + done) % PAGE_BYTES, left = part->length - done;
-        uint32_t len = PAGE_BYTES - in < left ? PAGE_BYTES - in : left;
-        memcpy(part->into + done, frame + in, len);
-        done += len;
-    }
-    if (part->fetch->keeps)
+    enum err err = chunk_frames_take(&place, frames, part->offset, part->length, part->into);
+    if (err == OK && part->fetch->keeps)
         keep_pages(reader, part);
-    return OK;
+    return err;
 }
 
 static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer)

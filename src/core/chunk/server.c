@@ -9,12 +9,14 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/chunk/client.h"
 #include "core/chunk/copy_file.h"
+#include "core/registry/records.h"
 
 #define HELD_MOST (UINT64_C(64) << 20)
 #define MS        UINT64_C(1000000)
-#define TICK_NS   (50 * MS) /* while a pull waits for its source */
+#define TICK_NS   (50 * MS) /* while another server is waited for */
 
 struct work {
     struct env_job job;
@@ -22,8 +24,11 @@ struct work {
     struct chunk_server *server;
     struct disk *disk; /* NULL: the node has no such disk */
     struct lane *lane;
-    struct chunk_call call; /* of a pull, to its source */
+    struct chunk_call call; /* of a pull, to its source; of an append, to the next copy */
     bool source_failed;
+    bool stored; /* an append's own part is over, and it waits for the next copy */
+    enum err next_err;
+    struct chunk_copy suspect; /* the copy that has given it */
     uint32_t from;
     uint64_t serial, held;
     struct copy_files files;
@@ -46,7 +51,7 @@ struct disk {
     uint32_t number;
     enum chunk_disk_state state;
     struct lane changes, reads;
-    struct works pulling;
+    struct works pulling; /* and appends that are `stored` */
     uint64_t held;
     char path[];
 };
@@ -152,6 +157,7 @@ static void answer(const struct work *work)
                                   .total = work->space.total,
                                   .available = work->space.available,
                                   .source_failed = work->source_failed,
+                                  .source = work->suspect,
                                   .disk_state = work->disk ? work->disk->state : CHUNK_DISK_UNKNOWN,
                                   .incarnation = server->incarnation};
     if (packet.op == CHUNK_SPACE) {
@@ -199,6 +205,18 @@ static void start(struct chunk_server *server, struct lane *lane)
     }
 }
 
+/* S1 */
+static void finish(struct work *work)
+{
+    chunk_call_cancel(&work->server->client, &work->call);
+    if (work->err == OK && work->next_err != OK) {
+        work->err = work->next_err;
+        work->source_failed = true;
+    }
+    answer(work);
+    work_free(work);
+}
+
 static void done(struct env_job *job)
 {
     struct work *work = OWNER(job, struct work, job);
@@ -206,8 +224,11 @@ static void done(struct env_job *job)
     struct lane *lane = work->lane;
     TAILQ_REMOVE(&lane->running, work, link);
     lane->free++;
-    answer(work);
-    work_free(work);
+    work->stored = work->err == OK && work->call.active && !MUTANT(chunk_chain_answers_early);
+    if (work->stored)
+        TAILQ_INSERT_TAIL(&work->disk->pulling, work, link);
+    else
+        finish(work);
     start(server, lane);
 }
 
@@ -228,7 +249,7 @@ static const void *keep(struct work *work, const void *data, size_t len)
     return memcpy(work->memory, data, len);
 }
 
-/* --- pulls --- */
+/* --- pulls and chains --- */
 
 static void tick(struct env_timer *timer)
 {
@@ -236,6 +257,17 @@ static void tick(struct env_timer *timer)
     chunk_client_tick(&server->client);
     if (!TAILQ_EMPTY(&server->client.calls))
         server->env->ops->timer_start(server->env, timer, TICK_NS);
+}
+
+/* work->call has its node and `done`. */
+static void call_other(struct work *work, const struct chunk_packet *request)
+{
+    struct chunk_server *server = work->server;
+    if (TAILQ_EMPTY(&server->client.calls))
+        server->env->ops->timer_start(server->env, &server->tick, TICK_NS);
+    work->call.timeout_ns = work->request.wait_ms * MS;
+    memcpy(server->client.volume, work->files.volume, sizeof server->client.volume);
+    chunk_call(&server->client, &work->call, request);
 }
 
 /* A source whose disk is not there has not said that the copy is bad. */
@@ -257,20 +289,41 @@ static void pulled(struct chunk_call *call, enum err err, const struct chunk_pac
 
 static void pull(struct work *work)
 {
-    struct chunk_server *server = work->server;
     const struct chunk_packet *request = &work->request;
     struct chunk_packet read = {.op = CHUNK_READ,
                                 .disk = request->source.disk,
                                 .name = {request->name.chunk, request->source.id},
                                 .page = request->page,
                                 .pages = request->pages};
-    if (TAILQ_EMPTY(&server->client.calls))
-        server->env->ops->timer_start(server->env, &server->tick, TICK_NS);
     TAILQ_INSERT_TAIL(&work->disk->pulling, work, link);
-    work->call = (struct chunk_call){
-        .node = request->source.node, .timeout_ns = request->wait_ms * MS, .done = pulled};
-    memcpy(server->client.volume, work->files.volume, sizeof server->client.volume);
-    chunk_call(&server->client, &work->call, &read);
+    work->call = (struct chunk_call){.node = request->source.node, .done = pulled};
+    call_other(work, &read);
+}
+
+static void forwarded(struct chunk_call *call, enum err err, const struct chunk_packet *next)
+{
+    struct work *work = OWNER(call, struct work, call);
+    work->next_err = err;
+    if (err == OK || (next && next->source_failed))
+        work->suspect = err == OK ? (struct chunk_copy){0} : next->source;
+    if (!work->stored)
+        return;
+    TAILQ_REMOVE(&work->disk->pulling, work, link);
+    finish(work);
+}
+
+/* The next copy is written while this one is. */
+static void forward(struct work *work)
+{
+    struct chunk_packet next = work->request;
+    INVARIANT(next.op == CHUNK_APPEND && next.chain_count > 0);
+    work->suspect = *next.chain++;
+    next.chain_count--;
+    next.disk = work->suspect.disk;
+    next.name.copy = work->suspect.id;
+    next.wait_ms = chunk_next_wait_ms(next.wait_ms);
+    work->call = (struct chunk_call){.node = work->suspect.node, .done = forwarded};
+    call_other(work, &next);
 }
 
 /* --- requests --- */
@@ -283,16 +336,27 @@ static struct disk *disk_of(const struct chunk_server *server, uint32_t number)
     return disk;
 }
 
-static enum err admit(const struct disk *disk, const struct chunk_packet *request)
+static bool chain_is_sound(const struct chunk_packet *request)
+{
+    for (uint32_t i = 0; i < request->chain_count; i++)
+        if (!request->chain[i].node || request->chain[i].node > RECORD_NODE_LAST)
+            return false;
+    return !request->chain_count || (request->op == CHUNK_APPEND && request->wait_ms);
+}
+
+static enum err admit(const struct disk *disk, uint32_t from, const struct chunk_packet *request)
 {
     uint32_t op = request->op;
     bool has_pages =
         op == CHUNK_APPEND || op == CHUNK_READ || op == CHUNK_PULL || op == CHUNK_VERIFY;
     if (op < CHUNK_SPACE || op > CHUNK_CHECK)
         return ERR_NOTSUP;
+    if (from > RECORD_NODE_LAST && op != CHUNK_READ && op != CHUNK_APPEND)
+        return ERR_PERM; /* S6 */
     if ((has_pages && !request->pages) || (op == CHUNK_APPEND) != (request->payload.len > 0) ||
         (op != CHUNK_DELETE && op != CHUNK_CHECK && request->name_count) ||
-        (op == CHUNK_PULL && (!request->source.node || !request->wait_ms)))
+        (op == CHUNK_PULL && (!request->source.node || !request->wait_ms)) ||
+        !chain_is_sound(request))
         return ERR_INVAL;
     if (!disk)
         return ERR_IO;
@@ -345,13 +409,15 @@ void chunk_server_deliver(struct chunk_server *server, uint32_t from, const stru
         chunk_packet_decode(message->body, message->payload, &server->arena, &work->request);
     work->disk = disk_of(server, work->request.disk);
     if (work->err == OK)
-        work->err = admit(work->disk, &work->request);
+        work->err = admit(work->disk, from, &work->request);
     if (work->err != OK) {
         answer(work);
         work_free(work);
         return;
     }
     keep_request(work);
+    if (work->request.chain_count)
+        forward(work);
     if (work->request.op == CHUNK_PULL)
         pull(work);
     else

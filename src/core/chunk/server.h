@@ -4,12 +4,15 @@
  * disks. It has no index, no view and no lease, and reads nothing at its start.
  *
  * Invariants
- *   S1  An append or a pull is answered OK only when its frames are durable.
+ *   S1  An append or a pull is answered OK only when its frames are durable: here, and on
+ *       the rest of its chain.
  *   S2  The writes and deletions of a disk run one at a time, in the order in which they are ready.
  *   S3  A read is answered with verified frames or with an error.
  *   S4  Requests that wait for a disk hold a bounded amount of memory; beyond it the answer is
  *       AGAIN. They delay no request for another disk.
  *   S5  A disk that is not mounted answers IO and no size, never that a copy is missing.
+ *   S6  A client, which is no node, may only read and append. Which clients reach a server at all
+ *       is for the gate to say (node/cell/gate.h).
  */
 #ifndef PACTFS_CHUNK_SERVER_H
 #define PACTFS_CHUNK_SERVER_H
@@ -34,7 +37,7 @@ void chunk_server_set_workers(struct chunk_server *server,
 
 /* Is it a request to a chunk server, or the answer to one that a chunk server has made? */
 bool chunk_server_takes(const struct message *message);
-/* Such a message, of a node. */
+/* Such a message, of a node or a trusted client. */
 void chunk_server_deliver(struct chunk_server *server, uint32_t from,
                           const struct message *message);
 /* It begins nothing and sends nothing any more, so the net may be closed. */

@@ -9,6 +9,7 @@ core_sources += files(
   'snapshots.c',
 )
 subdir('cache')
+subdir('direct')
 subdir('offline')
 subdir('routing')
 subdir('session')

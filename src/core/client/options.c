@@ -52,6 +52,7 @@ static void set_caching(struct remote_options *client, const struct contract *co
     client->tokens = client->behind && contract_has_tokens(contract);
     client->total = client->tokens && contract_has_total_tokens(contract);
     client->sync = client->tokens ? contract->sync : SYNC_ALWAYS;
+    client->direct = files;
     client->slots = client->behind ? BEHIND_SLOTS : 0;
 }
 

@@ -4,20 +4,16 @@
  *
  *   remote.c     the law; making, ending, what arrives, the turn of the timer
  *   slots.c      requests: waiting for a slot, in one, sent, sent again, finished
- *   syncs.c      syncs: what they wait for
  *   session.c    the session, and the inodes that it holds
  *   locks.c      locks of the programs here
- *   locate.c     views: locate.h
- *   route_*.c    whom to ask: route.h
- *   answer.c     a reply becomes a result
+ *   routing/     views (locate.h), and whom to ask (route.h)
+ *   direct/      data that bypasses the primary
  *   leases.c     reads that are answered without asking, from cache.c
  *   write_back.c changes that are answered before they are made
  *   postponed.c  answers that wait for the machine's copy of the volume
  *   tokens.c     reads beside changes that others do not have yet
  *   acquired.c   what programs see again until they lock something
  *   memo.c       answers of the replica nearby that are given again (promises.c: a mount keeps)
- *   seen.c       what answers rested on, where each replica answers alone
- *   hosts.c      transactions that the replica nearby has
  */
 #ifndef PACTFS_AGENT_REMOTE_PRIVATE_H
 #define PACTFS_AGENT_REMOTE_PRIVATE_H
@@ -67,6 +63,9 @@ struct slot {
     uint32_t asked_of;     /* route_any.c: which candidates, a bit for each */
     uint64_t sent_ns;      /* likewise: when the last of them was */
     struct slot_progress progress;
+    struct direct_read *download; /* direct/direct.h; or NULL */
+    struct direct_write *upload;
+    bool indirect, outdated; /* all its bytes pass the primary; `head` does not say so yet */
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
@@ -132,6 +131,7 @@ struct remote {
     uint64_t on_way;                         /* bytes of payload, sent and not answered */
     uint64_t asked_ns; /* since when something is under way, or data last moved for it */
     struct drain drain;
+    struct direct *direct; /* or NULL */
     void (*room)(void *ctx);
     void *room_ctx;
     struct remote_status status;

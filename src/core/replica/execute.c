@@ -28,6 +28,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/chunk/account.h"
+#include "core/chunk/direct.h"
 #include "core/chunk/reader.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
@@ -391,6 +392,22 @@ static void note_traces(struct request *request, struct stamp stamp)
         replica->traced = stamp.time;
 }
 
+static struct chunk_operation direct_of(struct request *request)
+{
+    INVARIANT(request->direct && !in_past(request) && !request->replica->asks);
+    return (struct chunk_operation){request->direct, &request->op, &request->result,
+                                    &request->ws.arena};
+}
+
+static enum err commit_at(struct request *request, const struct write_set *all, struct stamp stamp,
+                          bool frees)
+{
+    if (!request->direct || request->op.code != FS_WRITE)
+        return replica_commit_at(request->replica, all, stamp, frees);
+    const struct chunk_operation write = direct_of(request);
+    return chunk_direct_commit(replica_chunks(request->replica), &write, all, stamp);
+}
+
 static enum err commit_counted(struct request *request, const struct write_set *writes,
                                struct stamp *stamp)
 {
@@ -400,7 +417,7 @@ static enum err commit_counted(struct request *request, const struct write_set *
     if (err != OK)
         return err;
     *stamp = next_stamp(request);
-    err = replica_commit_at(replica, &all, *stamp, frees_space(&request->op, writes));
+    err = commit_at(request, &all, *stamp, frees_space(&request->op, writes));
     if (err == OK && quotas_added(&replica->quotas, writes))
         reclaim_wake(replica);
     if (err == OK && replica->traces >= TRACES_WANTED)
@@ -612,6 +629,11 @@ static bool gather(struct request *request)
         return true;
     }
     INVARIANT(request->into != NULL && result->length <= request->op.length);
+    if (request->direct) {
+        const struct chunk_operation read = direct_of(request);
+        pieces.pieces = chunk_direct_refer(replica_chunks(request->replica), &read, &pieces.count);
+        pieces.length = request->direct->inline_bytes;
+    }
     request->read.done = gathered;
     request->read.at = in_past(request) ? request->at : STAMP_MAX;
     if (!fetch_gather(&request->ws, request->replica->store, &pieces, request->into,

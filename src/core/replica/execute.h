@@ -55,6 +55,7 @@ enum err replica_commit(struct replica *replica, const struct write_set *writes,
 /* For the keeper of chunks (core/chunk/keeper.h). It hears of commits, and may hold changes back;
  * NULL: there is none. */
 void replica_set_chunks(struct replica *replica, struct chunk_keeper *keeper);
+struct chunk_keeper *replica_chunks(const struct replica *replica);
 /* Commits its write set with nothing added. As store_commit with `frees`. */
 enum err replica_commit_exactly(struct replica *replica, const struct write_set *writes);
 /* The time of a stamp that no commit gets. */

@@ -226,6 +226,11 @@ void replica_set_chunks(struct replica *replica, struct chunk_keeper *keeper)
     replica->starved.chunks = keeper;
 }
 
+struct chunk_keeper *replica_chunks(const struct replica *replica)
+{
+    return replica->starved.chunks;
+}
+
 enum err replica_commit_exactly(struct replica *replica, const struct write_set *writes)
 {
     uint64_t lsn;

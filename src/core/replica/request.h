@@ -14,6 +14,7 @@
 #include "core/replica/starved.h"
 #include "core/store/store.h"
 
+struct chunk_direct;
 struct replica;
 struct edition;
 struct request;
@@ -34,6 +35,7 @@ struct request {
     bool track;      /* `seen` is wanted */
     bool answered;   /* whoever asks for the change has answered it already */
     uint8_t *into;   /* FS_READ: where the data goes, op.length bytes */
+    struct chunk_direct *direct; /* its data bypasses the replica: core/chunk/direct.h; or NULL */
     /* For replica control, before each commit of the request: adds by ws_put what is committed with
      * it, or refuses the commit with an error, which ends the request. Also before the last of
      * several steps, should there be nothing left to change. NULL: nothing to say */

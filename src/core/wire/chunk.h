@@ -8,5 +8,8 @@
 
 #define MESSAGE_CHUNK_REQUEST 114u
 #define MESSAGE_CHUNK_ANSWER  115u
+/* Likewise between a client and the primary, about the chunks that it writes and reads. */
+#define MESSAGE_CHUNK_LOAN 116u
+#define MESSAGE_CHUNK_LENT 117u
 
 #endif

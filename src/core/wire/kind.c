@@ -51,8 +51,10 @@ static const struct wire_kind kinds[] = {
     [MESSAGE_GREETING] = {"greeting", 0, WIRE_CURRENT + 1, SENDER_NODE},
     [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, 2, SENDER_NODE},
     [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, 3, SENDER_NODE},
-    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_NODE},
+    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_MACHINE},
     [MESSAGE_CHUNK_ANSWER] = {"chunk-answer", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_NODE},
+    [MESSAGE_CHUNK_LOAN] = {"chunk-loan", WIRE_BODY, 3, SENDER_MACHINE},
+    [MESSAGE_CHUNK_LENT] = {"chunk-lent", WIRE_BODY, 3, SENDER_NODE},
 };
 
 /* The kinds of a scheme: it numbers and names them; the wire knows only which are its. */

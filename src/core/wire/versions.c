@@ -99,7 +99,7 @@ static bool may_hear(const struct versions *versions, uint32_t node, uint32_t ki
 {
     uint32_t since = message_kind_since(kind);
     if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST || kind == MESSAGE_MIGRATION ||
-        kind == MESSAGE_CHUNK_REQUEST || kind == MESSAGE_CHUNK_ANSWER)
+        (kind >= MESSAGE_CHUNK_REQUEST && kind <= MESSAGE_CHUNK_LENT))
         return speaks(versions, node, since);
     return versions_may(versions, node, since);
 }

@@ -174,6 +174,7 @@ static void begin(struct connection *connection)
     options.nodes = connection->replicas;
     options.node_count = connection->replica_count;
     options.near = connection->file->node;
+    options.direct &= !connection->guest && !connection->judged; /* chunk servers refuse them */
     if (options.lazy)
         options.seen = seen_file_read(connection);
     memcpy(options.volume, connection->uuid, sizeof options.volume);

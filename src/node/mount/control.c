@@ -92,6 +92,9 @@ static void status(struct mounting *mounting, struct control_peer *peer)
         json_number(mount.bytes_read), "bytes_written", json_number(mount.bytes_written), "up_ms",
         json_number((now - mounting->started_ns) / 1000000), "trouble", trouble(mounting));
     json_object_set_new(json, "kernel_requests", json_number(mount.messages));
+    json_object_set_new(json, "direct_bytes_read", json_number(remote.direct_read));
+    json_object_set_new(json, "direct_bytes_written", json_number(remote.direct_written));
+    json_object_set_new(json, "direct_fallbacks", json_number(remote.direct_fallbacks));
     json_t *copy = copy_host_json(mounting);
     if (copy)
         json_object_set_new(json, "copy", copy);
@@ -117,6 +120,15 @@ static const struct figure_member of_remote[] = {
     {{"pactfs_mount_leases_recalled_total", FIGURE_COUNTER,
       "Leases that were taken back, mostly because others changed the files"},
      FIGURE_MEMBER(struct remote_status, recalled)},
+    {{"pactfs_mount_direct_read_bytes_total", FIGURE_COUNTER,
+      "Bytes that the mount read from chunk servers"},
+     FIGURE_MEMBER(struct remote_status, direct_read)},
+    {{"pactfs_mount_direct_written_bytes_total", FIGURE_COUNTER,
+      "Bytes that the mount wrote to chunk servers"},
+     FIGURE_MEMBER(struct remote_status, direct_written)},
+    {{"pactfs_mount_direct_fallbacks_total", FIGURE_COUNTER,
+      "Direct reads and writes that had to go through the primary"},
+     FIGURE_MEMBER(struct remote_status, direct_fallbacks)},
     {{"pactfs_mount_sessions_total", FIGURE_COUNTER,
       "How often the mount introduced itself; more than once: it had been forgotten"},
      FIGURE_MEMBER(struct remote_status, sessions_begun)},

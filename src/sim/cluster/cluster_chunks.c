@@ -14,7 +14,9 @@
 #include "core/chunk/server.h"
 #include "core/contract/traits.h"
 #include "core/replica/primary_backup/chunks.h"
+#include "sim/cluster/append_watch.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_appenders.h"
 #include "sim/cluster/cluster_cold.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_data_nodes.h"
@@ -35,6 +37,9 @@ struct cluster_chunks {
     struct chunk_site sites[SCENARIO_NODES_MAX];
     struct chunk_server *servers[SCENARIO_NODES_MAX];
     struct editor *editor;
+    struct appenders *appenders;
+    struct append_watch watch;
+    struct arena arena;
 };
 
 static uint32_t index_of(const struct cluster_node *node)
@@ -45,6 +50,8 @@ static uint32_t index_of(const struct cluster_node *node)
 const char *cluster_chunks_refuses(const struct scenario *s)
 {
     uint64_t copies = scenario_option_number(s, "chunks", 0);
+    if (scenario_option_number(s, "appenders", 0) > (copies ? APPENDERS_MOST : 0))
+        return "appenders need chunks, and there are at most 64";
     if (!copies)
         return NULL;
     uint64_t data_nodes = scenario_option_number(s, "data-nodes", 0);
@@ -90,13 +97,16 @@ void cluster_chunks_new(struct cluster *cluster)
     chunks->from_ns = scenario_option_number(s, "chunks-after-ms", 0) * MS;
     chunks->site = (struct chunk_site){.servers = list_servers,
                                        .ctx = cluster,
-                                       .limits = {.chunk_pages = 48,
+                                       .limits = {.chunk_pages = SIM_CHUNK_PAGES,
                                                   .append_pages = 12,
                                                   .backlog_bytes = 96u << 10,
                                                   .rest_ns = 150 * MS,
                                                   .inventory_ns = 3000 * MS,
                                                   .scrub_ns = 6000 * MS,
-                                                  .scrub_slices = 3}};
+                                                  .scrub_slices = 3,
+                                                  .direct_bytes = 2 * PAGE_BYTES}};
+    chunks->watch.copies = chunks->copies;
+    arena_init(&chunks->arena);
     chunks->nodes = data_nodes_new(cluster);
     cluster_cold_init(&chunks->cold, s);
 }
@@ -124,8 +134,20 @@ void cluster_chunks_bury(struct cluster_node *node)
     chunks->servers[index_of(node)] = NULL;
 }
 
+void cluster_chunks_watch(struct cluster *cluster, uint32_t to, const struct message *message)
+{
+    struct cluster_chunks *chunks = cluster->chunks;
+    if (!chunks)
+        return;
+    arena_reset(&chunks->arena);
+    const char *fault = append_watch_see(&chunks->watch, to, message, &chunks->arena);
+    if (fault)
+        run_broken(cluster_run(cluster), "chunks", "%s", fault);
+}
+
 bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from, const struct message *message)
 {
+    cluster_chunks_watch(node->cluster, node->number, message);
     if (!chunk_server_takes(message))
         return false;
     cluster_trace(node->cluster, node->number, from, message);
@@ -318,6 +340,7 @@ bool cluster_chunks_inspect(struct cluster *cluster)
             verify_all(cluster, primary->store).chunks, status.repaired, status.moved);
     if (cluster->chunks->editor)
         editor_inspect(cluster->chunks->editor);
+    appenders_inspect(cluster->chunks->appenders);
     /* The replicas are compared next, so no compaction may begin, and the collector has to end. */
     cluster->chunks->from_ns = UINT64_MAX;
     cluster_wait(cluster, never, 2 * cluster->contract.failover_ns);
@@ -331,20 +354,26 @@ void cluster_chunks_begin(struct cluster *cluster)
     if (cluster->chunks)
         data_nodes_begin_faults(cluster->chunks->nodes);
     if (cluster->chunks && cluster_run(cluster)->scenario->workload != WORKLOAD_TREE &&
-        cluster->contract.share == SHARE_UNIX)
+        cluster->contract.share == SHARE_UNIX) {
         cluster->chunks->editor = editor_new(cluster);
+        cluster->chunks->appenders = appenders_new(cluster);
+    }
 }
 
 void cluster_chunks_end(struct cluster *cluster)
 {
     if (cluster->chunks && cluster->chunks->editor)
         editor_free(cluster->chunks->editor);
+    if (cluster->chunks)
+        appenders_free(cluster->chunks->appenders);
 }
 
 void cluster_chunks_free(struct cluster *cluster)
 {
     if (cluster->chunks) {
         data_nodes_free(cluster->chunks->nodes);
+        append_watch_free(&cluster->chunks->watch);
+        arena_free(&cluster->chunks->arena);
         sim_s3_free(&cluster->chunks->cold.s3);
     }
     free(cluster->chunks);

@@ -5,7 +5,7 @@
  *
  * Options  chunks           copies of a chunk; it gives the volume data = chunks
  *          chunks-after-ms  the volume lives for so long before that is switched on
- *          and those of cluster_data_nodes.h and cluster_cold.h
+ *          and those of cluster_appenders.h, cluster_data_nodes.h and cluster_cold.h
  */
 #ifndef PACTFS_SIM_CLUSTER_CHUNKS_H
 #define PACTFS_SIM_CLUSTER_CHUNKS_H
@@ -27,6 +27,8 @@ void cluster_chunks_free(struct cluster *cluster);  /* after the nodes */
 /* The node's process starts its server; the result is for rm_options. */
 const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct net *net);
 void cluster_chunks_bury(struct cluster_node *node);
+/* A message arrives at any node: see append_watch.h. */
+void cluster_chunks_watch(struct cluster *cluster, uint32_t to, const struct message *message);
 /* False: it is no request to a chunk server. */
 bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from,
                             const struct message *message);

@@ -91,6 +91,8 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     arena_reset(&node->all->arena);
     enum err err = wire_decode(bytes, &node->all->arena, &message);
     INVARIANT(err == OK);
+    cluster_chunks_watch(node->all->cluster, FIRST_NUMBER + (uint32_t)(node - node->all->nodes),
+                         &message);
     if (chunk_server_takes(&message))
         chunk_server_deliver(node->server, from, &message);
 }

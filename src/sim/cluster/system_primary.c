@@ -137,6 +137,7 @@ static const char *const option_keys[] = {
     "cells",
     "moves-ms",
     "step-faults",
+    "appenders",
     "chunks",
     "chunks-after-ms",
     "chunk-faults-ms",

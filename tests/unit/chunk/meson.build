@@ -14,3 +14,9 @@ test('chunk_cold', executable('chunk_cold_test', chunk_cold_sources, dependencie
   suite: ['unit', 'computing'])
 chunk_cold_instrumented = executable('chunk_cold_instrumented', chunk_cold_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+
+chunk_direct_sources = files('direct_test.c', 'world.c')
+test('chunk_direct', executable('chunk_direct_test', chunk_direct_sources, dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+chunk_direct_instrumented = executable('chunk_direct_instrumented', chunk_direct_sources, build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "core/chunk/direct.h"
 #include "core/fs/check.h"
 #include "sim/network.h"
 
@@ -98,7 +99,11 @@ static struct message decode(struct world *w, struct bytes bytes)
 static void to_keeper(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct message message = decode(ctx, bytes);
-    chunk_keeper_answered(((struct world *)ctx)->keeper, from, &message);
+    struct chunk_keeper *keeper = ((struct world *)ctx)->keeper;
+    if ((uint32_t)message.kind == MESSAGE_CHUNK_LOAN)
+        chunk_keeper_asked(keeper, from, &message);
+    else
+        chunk_keeper_answered(keeper, from, &message);
 }
 
 /* --- servers --- */
@@ -173,7 +178,8 @@ void world_new(struct world *w)
                                   .rest_ns = FAILOVER / 4,
                                   .inventory_ns = 2 * FAILOVER,
                                   .scrub_ns = 200 * FAILOVER,
-                                  .scrub_slices = 4};
+                                  .scrub_slices = 4,
+                                  .direct_bytes = 2 * PAGE_BYTES};
     w->keeper = chunk_keeper_new(&(struct chunk_keeper_options){
         w->env,
         net,
@@ -234,6 +240,7 @@ enum err world_do(struct world *w, struct fs_op op, uint8_t *into)
     request->op = op;
     request->op.cred.checked = true;
     request->into = into;
+    request->direct = w->direct;
     request->done = done;
     request->ctx = &over;
     if (op.txn)

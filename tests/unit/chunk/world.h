@@ -49,6 +49,7 @@ struct world {
     struct stamp stable; /* ZERO: every commit is stable at once */
     bool logs;           /* data = log */
     struct request request;
+    struct chunk_direct *direct; /* of the next one */
 };
 
 void world_new(struct world *w);

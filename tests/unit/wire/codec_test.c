@@ -177,7 +177,7 @@ static void the_largest_of_the_rest_fit(void **state)
 }
 
 /* Guests say what agents say; what schemes say, and what nobody knows, is for nodes, but for what a
- * machine says that takes a volume along, or asks replicas that may lie. */
+ * machine says that takes a volume along, asks replicas that may lie, or exchanges chunks. */
 static void each_kind_has_its_senders(void **state)
 {
     (void)state;
@@ -191,7 +191,7 @@ static void each_kind_has_its_senders(void **state)
         machines += sender == SENDER_MACHINE;
     }
     assert_int_equal(guests, 9);
-    assert_int_equal(machines, 7);
+    assert_int_equal(machines, 9);
 }
 
 /* --- what is refused --- */

@@ -32,6 +32,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/cache/leased_reads.h"
+#include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 #include "core/fs/quota.h"
@@ -113,7 +114,9 @@ static bool has_number(const struct write_back *back)
 static bool has_room(const struct remote *remote, const struct fs_op *op)
 {
     const struct write_back *back = &remote->write_back;
-    uint64_t dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
+    uint64_t dirty_most = direct_dirty_limit(remote, op);
+    if (!dirty_most)
+        dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
     return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
            slots_has_room(&remote->executor) && back->bytes + size_of(op) <= dirty_most &&
            (!fs_takes_number(op) || has_number(back));

@@ -41,7 +41,7 @@ static bool take_data(struct request *request, struct bytes payload)
         return true;
     if (payload.len > request->op.length || (payload.len > 0 && !request->into))
         return false;
-    if (payload.len > 0)
+    if (payload.len > 0 && payload.data != request->into) /* a direct read has put it there */
         memcpy(request->into, payload.data, payload.len);
     request->result.length = payload.len;
     return true;

@@ -29,6 +29,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 
@@ -65,7 +66,7 @@ static void reply(struct remote *remote, uint32_t from, const struct message *me
             session_lost(remote);
         return;
     }
-    if (!postpone(remote, slot, from, message))
+    if (!direct_takes_reply(remote, slot, from, message) && !postpone(remote, slot, from, message))
         slots_answered(remote, slot, from, message);
 }
 
@@ -78,6 +79,8 @@ uint64_t *remote_noted(struct remote *remote, uint32_t node)
 
 void remote_deliver(struct remote *remote, uint32_t from, const struct message *message)
 {
+    if (direct_deliver(remote, from, message))
+        return;
     if (remote->postponed)
         postponed_go_on(remote);
     grantor_hear(remote, from, message);
@@ -123,6 +126,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
 
 void remote_lost(struct remote *remote, uint32_t node)
 {
+    direct_lost(remote, node);
     slots_unsend(remote, node);
     remote->route.ops->lost(remote, node);
     slots_send(remote);
@@ -155,6 +159,7 @@ static void fire(struct env_timer *timer)
         postponed_go_on(remote);
     remote->route.ops->tick(remote);
     session_tick(remote, now);
+    direct_tick(remote);
     slots_tick(remote, now);
     leases_tick(remote, now);
     agent_locks_tick(remote, now);
@@ -230,6 +235,7 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
 
 void remote_abandon(struct remote *remote)
 {
+    direct_free(remote);
     remote->env->ops->timer_stop(remote->env, &remote->timer);
     for (uint32_t i = 0; i < remote->slot_count; i++)
         arena_free(&remote->slots[i].arena);
@@ -256,6 +262,7 @@ void remote_free(struct remote *remote)
         return;
     promises_end(remote);
     INVARIANT(remote->busy == 0 && remote->waiting_count == 0 && remote->sync_count == 0);
+    direct_close(remote);
     session_close(remote);
     remote_abandon(remote);
 }

@@ -10,7 +10,8 @@
  *       certainly did not happen, IO otherwise), or when the session ended meanwhile (IO, for what
  *       may have happened; with `stateless` UNSURE, see replica/clients/answers.c).
  *   R2  A slot has one request at a time; its serial grows by one with each new request, and a
- *       request that is sent again is the same, but for the view that it names: the newest known.
+ *       request that is sent again is the same, but for the view that it names, the newest known,
+ *       and for a reference to its bytes (direct/direct.h).
  *   R3  What is known is kept: a view is never exchanged for an older one.
  *   R4  With `read_one`, answers of a later request are never from an older state than those of an
  *       earlier one (requests carry the greatest stamp seen).
@@ -60,6 +61,7 @@ struct remote_options {
     bool delegations;        /* with `caches`: see core/contract/delegation.h */
     bool leased_reads;       /* likewise */
     bool backup_reads;       /* likewise */
+    bool direct;             /* uses chunk servers, if the primary offers that */
     bool behind;             /* answers changes before they are made: see write_back.c */
     bool tokens;             /* with `behind`: and others go on reading meanwhile; see tokens.c */
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
@@ -195,6 +197,8 @@ struct remote_status {
     uint64_t recalled; /* inodes that others changed meanwhile */
     uint32_t cached;   /* inodes of which something is known */
     uint64_t cached_bytes;
+    uint64_t direct_read, direct_written; /* bytes from and to chunk servers */
+    uint64_t direct_fallbacks;            /* requests that went through the primary after all */
 };
 void remote_status(struct remote *remote, struct remote_status *out);
 void remote_check(const struct remote *remote); /* asserts R2; slow; for tests */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 
@@ -113,6 +114,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     remote->space = message->space;
     memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
     write_back_begin(remote, &message->behind);
+    direct_offered(remote, message);
     remote->renewed_ns = now;
     remote->route.probe_ns = 0;
     remote->status.sessions_begun++;
@@ -134,6 +136,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
         return;
     if (message->space.total)
         remote->space = message->space;
+    direct_offered(remote, message);
     agent_locks_renewed(remote, message);
     write_back_take_numbers(remote, &message->behind);
     if (message->err == OK && message->serial <= now && grantor_speaks(remote, from, message))

@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/cache/leased_reads.h"
+#include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 
 static struct remote *remote_of(struct executor *executor)
@@ -73,9 +74,11 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.op = *op;
     if (!slot->asked.sequence)
         message.op.new_ino = 0;
-    slot->payload = op->code == FS_WRITE ? op->value : (struct bytes){NULL, 0};
-    slot->number = message.number;
     arena_reset(&slot->arena);
+    direct_encode(remote, slot, &message);
+    slot->payload = op->code == FS_WRITE ? message.op.value : (struct bytes){NULL, 0};
+    slot->number = message.number;
+    slot->outdated = false;
     slot->head = wire_encode(&message, &slot->arena);
     slot->sum = slots_sum(slot);
 }
@@ -85,7 +88,8 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 {
     INVARIANT(remote->session != 0 && !slot->sent);
     INVARIANT(!slot->head.data || slot->sum == slots_sum(slot)); /* R2 of remote.h */
-    if (!slot->head.data || slot->number != remote->route.view.number || remote->sight)
+    if (!slot->head.data || slot->number != remote->route.view.number || slot->outdated ||
+        remote->sight)
         encode(remote, slot, to); /* what was seen may be forgotten by now: NR4 of route_near.c */
     struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},
                                 {(void *)(uintptr_t)slot->payload.data, slot->payload.len}};
@@ -112,7 +116,7 @@ static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
     tokens_choose(remote, slot);
     uint32_t to = remote->route.ops->whom(remote, slot);
     to = grantor_choose(remote, slot, to);
-    if (to != 0)
+    if (to != 0 && !direct_holds(remote, slot))
         send_to(remote, slot, to, now);
 }
 
@@ -400,6 +404,7 @@ static void finish(struct remote *remote, struct slot *slot)
         remote->status.longest_ns = took;
     waited_end(&request->waited, now);
     slots_take_back(remote, slot);
+    direct_release(remote, slot);
     leases_settle(remote, slot);
     arena_reset(&slot->arena);
     *slot = (struct slot){.serial = slot->serial, .arena = slot->arena, .astray = slot->astray};

@@ -101,6 +101,7 @@ static void call_renew(struct call *call)
     call->delayed = false;
     call->lease = (struct message_lease){0};
     call->ino_count = 0;
+    call->direct.references = (struct bytes){NULL, 0};
 }
 
 void call_park(struct call *call)

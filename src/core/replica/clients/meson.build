@@ -8,6 +8,7 @@ core_sources += files(
   'counting.c',
   'deadlock.c',
   'delegations.c',
+  'direct.c',
   'elsewhere.c',
   'grants.c',
   'guests.c',

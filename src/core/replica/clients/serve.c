@@ -17,6 +17,7 @@
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/backup_reads.h"
+#include "core/replica/clients/direct.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/reconcile/serving/told.h"
 
@@ -93,8 +94,10 @@ static void response(struct call *call)
         if (session->write_back.able)
             m.space.limits = replica_near_limits(c->replica, c->session_count);
     }
+    direct_call_reply(call, &m);
     if (m.err == OK && request->op.code == FS_READ && request->into)
-        payload = (struct env_iov){request->into, request->result.length};
+        payload = (struct env_iov){request->into,
+                                   request->direct ? m.result.length : request->result.length};
     arena_reset(&c->group->arena);
     wire_send(c->group->net, call->from, &m, &payload, payload.len ? 1 : 0, &c->group->arena);
 }
@@ -378,7 +381,8 @@ bool clients_author(struct clients *c, struct author *out)
 static void name_author(const struct call *call)
 {
     const struct fs_op *op = &call->request.op;
-    if (op->code == FS_WRITE && !(op->flags & FS_WRITE_CHANGES) && !call->asker)
+    if (op->code == FS_WRITE && !(op->flags & FS_WRITE_CHANGES) && !call->asker &&
+        !call->request.direct)
         call->clients->author =
             (struct author){call->from, call->slot, call->session, call->serial, op->value};
 }
@@ -501,6 +505,8 @@ void call_executed(struct call *call)
         call_park(call);
         return;
     }
+    if (direct_call_refused(call))
+        return;
     if (err == ERR_FAILED)
         c->group->ops->broke(c->group, err);
     if (cannot_read(call)) {
@@ -702,6 +708,8 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
         slot->call = call;
     }
     take_over(call, &m->op);
+    if (!direct_call_begin(call, m))
+        return;
     if (!has_least(c) || m->op.txn)
         fs_forget_atime(&call->request.op);
     make_room(call);

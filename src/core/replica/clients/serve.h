@@ -8,6 +8,7 @@
 
 #include <bsd/sys/tree.h>
 
+#include "core/chunk/direct.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/write_back.h"
@@ -131,6 +132,7 @@ struct call {
     uint64_t undone;                 /* group_ops.undone, before its change was made */
     struct shared *payload;
     struct path_search search;
+    struct chunk_direct direct; /* direct.c */
 };
 
 enum orphan_step { ORPHANS_REST, ORPHANS_SEEN, ORPHANS_ASKED, ORPHANS_RECLAIM };

@@ -181,6 +181,7 @@ struct message session_answer(struct clients *c, enum message_kind kind, uint64_
     m.view = c->group->view;
     c->group->ops->tell_room(c->group, &m);
     m.space.limits = replica_near_limits(c->replica, c->session_count);
+    m.count = chunk_direct_least(replica_chunks(c->replica));
     return m;
 }
 

@@ -2,6 +2,7 @@
  *
  * chunks.c: see chunks.h.
  */
+#include "core/chunk/direct.h"
 #include "core/replica/clients/prepared.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/primary_backup/private.h"
@@ -141,11 +142,12 @@ bool chunks_busy(const struct primary *p)
 
 bool chunks_deliver(struct primary *p, uint32_t from, const struct message *m)
 {
-    if ((uint32_t)m->kind != MESSAGE_CHUNK_ANSWER)
-        return false;
-    if (p->chunks)
+    uint32_t kind = (uint32_t)m->kind;
+    if (p->chunks && kind == MESSAGE_CHUNK_ANSWER)
         chunk_keeper_answered(p->chunks, from, m);
-    return true;
+    if (p->chunks && kind == MESSAGE_CHUNK_LOAN)
+        chunk_keeper_asked(p->chunks, from, m);
+    return kind == MESSAGE_CHUNK_ANSWER || kind == MESSAGE_CHUNK_LOAN;
 }
 
 struct chunk_keeper *chunks_keeper(struct replica_manager *rm)

@@ -1,0 +1,1 @@
+core_sources += files('direct.c', 'read.c', 'write.c')

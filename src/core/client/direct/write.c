@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * write.c: appends the bytes of writes to chunks that the primary lends; see direct.h.
+ *
+ * Definitions
+ *   stream   one lent chunk, which takes writes to one file. A file has one that is not closed.
+ *
+ * A write is one append, to the head of the chain of copies. The appends of a stream overlap in
+ * time, but only the first makes the copies' files, so the others wait for it.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/client/direct/private.h"
+#include "core/client/routing/locate.h"
+
+#define STREAMS_MOST 64u
+#define IDLE_FOR     2u /* failover times; then the chunk goes back */
+#define SMALL_FILE   8u /* times direct.least: writes that end below it go to the log */
+#define MS           UINT64_C(1000000)
+
+struct stream {
+    LIST_ENTRY(stream) link;
+    struct direct *direct;
+    struct chunk_call loan;
+    uint64_t ino, session, chunk;     /* chunk 0: it is not lent yet */
+    uint32_t capacity, used, durable; /* pages; `durable` is a prefix */
+    uint32_t copy_count;
+    struct chunk_copy copies[CHUNK_COPIES_MAX];
+    TAILQ_HEAD(, direct_write) appending; /* in the order of their pages */
+    uint32_t users;                       /* writes that have pages in it, and have not ended */
+    uint64_t used_ns;
+    bool closed;
+};
+
+enum write_state { UPLOAD_WAITS, UPLOAD_SENT, UPLOAD_STORED, UPLOAD_READY };
+
+struct direct_write {
+    TAILQ_ENTRY(direct_write) link; /* in `waiting`, then in `appending`, until it is READY */
+    struct chunk_call call;
+    struct slot *slot;
+    struct stream *stream;
+    enum write_state state;
+    struct chunk_reference reference;
+    uint32_t head, tail; /* bytes that go to the primary */
+};
+
+static const struct fs_op *op_of(const struct direct_write *write)
+{
+    return &write->slot->asked.request->op;
+}
+
+static uint32_t pages_of(const struct direct_write *write)
+{
+    return chunk_pages_over(0, write->reference.length);
+}
+
+bool direct_write_suits(const struct direct *d, const struct fs_op *op)
+{
+    if (op->code != FS_WRITE || (op->flags & FS_WRITE_CHANGES) || op->value.len < d->least ||
+        op->value.len > FS_IO_MAX || direct_now(d) < d->paused_ns)
+        return false;
+    return (op->flags & FS_WRITE_APPEND) ||
+           op->offset + op->value.len > (uint64_t)SMALL_FILE * d->least;
+}
+
+/* --- ending --- */
+
+static void forget(struct direct *d, struct direct_write *write)
+{
+    struct stream *stream = write->stream;
+    if (write->state == UPLOAD_WAITS)
+        TAILQ_REMOVE(&d->waiting, write, link);
+    else if (write->state != UPLOAD_READY)
+        TAILQ_REMOVE(&stream->appending, write, link);
+    if (write->call.active) {
+        chunk_call_cancel(&d->client, &write->call);
+        window_leave(d, &d->out, write->reference.length, NULL);
+    }
+    if (stream) {
+        INVARIANT(stream->users > 0);
+        stream->users--;
+        stream->used_ns = direct_now(d);
+    }
+    write->slot->upload = NULL;
+    free(write);
+}
+
+static void fall_back(struct direct *d, struct direct_write *write)
+{
+    struct slot *slot = write->slot;
+    forget(d, write);
+    direct_fall_back(d, slot);
+}
+
+/* DI2. The writes that are ready keep their references. */
+static void break_off(struct stream *stream)
+{
+    for (struct direct_write *write = TAILQ_FIRST(&stream->appending), *next; write; write = next) {
+        next = TAILQ_NEXT(write, link);
+        fall_back(stream->direct, write);
+    }
+    if (MUTANT(direct_doubtful_overwritten))
+        stream->used = stream->durable;
+    else
+        stream->closed = true;
+}
+
+/* Writes go through the primary for a while. */
+static void pause_writes(struct direct *d)
+{
+    if (direct_now(d) >= d->paused_ns)
+        d->paused_ns = direct_now(d) + direct_backoff_ns(d, d->strikes++);
+    for (struct direct_write *write = TAILQ_FIRST(&d->waiting), *next; write; write = next) {
+        next = TAILQ_NEXT(write, link);
+        fall_back(d, write);
+    }
+}
+
+void direct_write_end(struct direct *d, struct slot *slot)
+{
+    struct stream *stream = slot->upload->stream;
+    bool leaves_gap = stream && slot->upload->state != UPLOAD_READY;
+    forget(d, slot->upload);
+    if (leaves_gap)
+        break_off(stream);
+    if (stream && stream->closed && !stream->users)
+        remote_wake(d->remote, direct_now(d));
+}
+
+void direct_write_refused(struct direct *d, struct slot *slot)
+{
+    struct stream *stream = slot->upload->stream;
+    if (slot->upload->state != UPLOAD_READY)
+        return;
+    fall_back(d, slot->upload);
+    break_off(stream);
+    stream->closed = true;
+}
+
+static void stream_free(struct stream *stream, bool tells)
+{
+    struct direct *d = stream->direct;
+    INVARIANT(!stream->users && TAILQ_EMPTY(&stream->appending));
+    if (tells && stream->chunk)
+        direct_tell(d, &(struct chunk_packet){.op = CHUNK_RETURN, .name = {stream->chunk, 0}}, OK);
+    chunk_call_cancel(&d->client, &stream->loan);
+    LIST_REMOVE(stream, link);
+    d->stream_count--;
+    free(stream);
+}
+
+void direct_streams_end(struct direct *d, bool tells)
+{
+    for (struct stream *stream = LIST_FIRST(&d->streams), *next; stream; stream = next) {
+        next = LIST_NEXT(stream, link);
+        stream_free(stream, tells);
+    }
+}
+
+/* --- appending --- */
+
+static void go_on(struct direct *d);
+
+/* DI1 */
+static void release_prefix(struct stream *stream)
+{
+    struct remote *remote = stream->direct->remote;
+    for (struct direct_write *write = TAILQ_FIRST(&stream->appending), *next; write; write = next) {
+        next = TAILQ_NEXT(write, link);
+        if (write->state != UPLOAD_STORED && MUTANT(direct_reference_overtakes))
+            continue;
+        if (write->state != UPLOAD_STORED)
+            return;
+        INVARIANT(write->reference.offset == stream->durable * PAGE_BYTES ||
+                  MUTANT(direct_reference_overtakes));
+        TAILQ_REMOVE(&stream->appending, write, link);
+        stream->durable += pages_of(write);
+        write->state = UPLOAD_READY;
+        remote->status.direct_written += write->reference.length;
+        slots_try(remote, write->slot);
+    }
+}
+
+static void appended(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct direct_write *write = OWNER(call, struct direct_write, call);
+    struct stream *stream = write->stream;
+    struct direct *d = stream->direct;
+    INVARIANT(write->state == UPLOAD_SENT);
+    window_leave(d, &d->out, write->reference.length, err == OK ? call : NULL);
+    if (err == OK) {
+        d->strikes = 0;
+        write->state = UPLOAD_STORED;
+        release_prefix(stream);
+    } else {
+        d->suspect = answer && answer->source_failed ? answer->source.node : call->node;
+        break_off(stream);
+        pause_writes(d);
+    }
+    go_on(d);
+}
+
+static void append(struct direct *d, struct direct_write *write, struct stream *stream)
+{
+    const struct chunk_copy *head = &stream->copies[0];
+    uint64_t timeout_ns = window_timeout_ns(d, &d->out);
+    struct chunk_packet request = {.op = CHUNK_APPEND,
+                                   .disk = head->disk,
+                                   .name = {stream->chunk, head->id},
+                                   .ino = stream->ino,
+                                   .page = stream->used,
+                                   .pages = pages_of(write),
+                                   .chain = head + 1,
+                                   .chain_count = stream->copy_count - 1,
+                                   .wait_ms = chunk_next_wait_ms(timeout_ns / MS)};
+    size_t len = write->reference.length, padded = (size_t)request.pages * PAGE_BYTES;
+    uint8_t *frames = allocated(malloc((size_t)request.pages * CHUNK_FRAME));
+    INVARIANT(!stream->closed && request.pages <= stream->capacity - stream->used); /* DI2 */
+    memcpy(frames, op_of(write)->value.data + write->reference.at, len);
+    memset(frames + len, 0, padded - len);
+    chunk_frames_make(&(struct chunk_place){d->client.volume, stream->chunk, request.page}, frames,
+                      request.pages);
+    request.payload = (struct bytes){frames, (size_t)request.pages * CHUNK_FRAME};
+    TAILQ_REMOVE(&d->waiting, write, link);
+    TAILQ_INSERT_TAIL(&stream->appending, write, link);
+    write->state = UPLOAD_SENT;
+    write->stream = stream;
+    write->reference.chunk = stream->chunk;
+    write->reference.offset = stream->used * PAGE_BYTES;
+    write->call =
+        (struct chunk_call){.node = head->node, .timeout_ns = timeout_ns, .done = appended};
+    stream->users++;
+    stream->used += request.pages;
+    stream->closed = (stream->capacity - stream->used) * PAGE_BYTES < d->least;
+    window_enter(d, &d->out, len);
+    chunk_call(&d->client, &write->call, &request);
+    free(frames);
+}
+
+/* --- borrowing --- */
+
+/* A copy on this machine comes first in the chain: the data then leaves the machine once. */
+static void lent(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    struct stream *stream = OWNER(call, struct stream, loan);
+    struct direct *d = stream->direct;
+    if (err == ERR_AGAIN && direct_now(d) - stream->used_ns < call->timeout_ns)
+        return; /* the primary is busy: it is asked again at the next tick */
+    if (err != OK || !answer->name.chunk || !answer->chain_count || !answer->capacity) {
+        stream->closed = true;
+        pause_writes(d);
+        return;
+    }
+    stream->chunk = answer->name.chunk;
+    stream->capacity = answer->capacity;
+    stream->copy_count = answer->chain_count;
+    stream->used_ns = direct_now(d);
+    for (uint32_t i = 0; i < stream->copy_count; i++) {
+        uint32_t at = answer->chain[i].node == d->remote->options.near ? 0 : i;
+        stream->copies[i] = stream->copies[at];
+        stream->copies[at] = answer->chain[i];
+    }
+    go_on(d);
+}
+
+static void ask_for_chunk(struct stream *stream)
+{
+    struct direct *d = stream->direct;
+    d->client.session = stream->session;
+    stream->loan.timeout_ns = window_timeout_ns(d, &d->out);
+    chunk_call(
+        &d->client, &stream->loan,
+        &(struct chunk_packet){.op = CHUNK_LEND, .ino = stream->ino, .source.node = d->suspect});
+    d->suspect = 0;
+}
+
+static void borrow(struct direct *d, uint64_t ino)
+{
+    struct stream *stream = zalloc(sizeof *stream);
+    *stream = (struct stream){.direct = d,
+                              .loan = {.node = locate_primary(d->remote), .done = lent},
+                              .ino = ino,
+                              .session = d->remote->session,
+                              .used_ns = direct_now(d)};
+    TAILQ_INIT(&stream->appending);
+    LIST_INSERT_HEAD(&d->streams, stream, link);
+    d->stream_count++;
+    ask_for_chunk(stream);
+}
+
+/* False: there are too many, and all are in use. */
+static bool make_room(struct direct *d)
+{
+    struct stream *oldest = NULL;
+    if (d->stream_count < STREAMS_MOST)
+        return true;
+    for (struct stream *one = LIST_FIRST(&d->streams); one; one = LIST_NEXT(one, link))
+        if (!one->users && (one->used || one->closed) &&
+            (!oldest || one->used_ns < oldest->used_ns))
+            oldest = one;
+    if (oldest)
+        stream_free(oldest, true);
+    return oldest != NULL;
+}
+
+static struct stream *stream_of(const struct direct *d, uint64_t ino)
+{
+    struct stream *stream = LIST_FIRST(&d->streams);
+    while (stream && (stream->ino != ino || stream->closed))
+        stream = LIST_NEXT(stream, link);
+    return stream;
+}
+
+/* It is appended, waits on, or falls back. */
+static void place(struct direct *d, struct direct_write *write)
+{
+    struct stream *stream = stream_of(d, op_of(write)->ino);
+    if (stream && stream->used && pages_of(write) > stream->capacity - stream->used) {
+        stream->closed = true;
+        stream = NULL;
+    }
+    if (!stream && d->remote->session && d->remote->route.serves && make_room(d))
+        borrow(d, op_of(write)->ino);
+    else if (!stream || (stream->chunk && pages_of(write) > stream->capacity))
+        fall_back(d, write);
+    else if (stream->chunk && (stream->durable || !stream->used) && window_has_room(d, &d->out))
+        append(d, write, stream);
+}
+
+static void go_on(struct direct *d)
+{
+    for (struct direct_write *write = TAILQ_FIRST(&d->waiting), *next; write; write = next) {
+        next = TAILQ_NEXT(write, link);
+        place(d, write);
+    }
+}
+
+/* --- a write --- */
+
+/* The primary chooses the offset of an append, so any bytes of its first and last page may end up
+ * in partial pages. */
+void direct_write_begin(struct direct *d, struct slot *slot)
+{
+    const struct fs_op *op = &slot->asked.request->op;
+    struct direct_write *write = slot->upload = zalloc(sizeof *write);
+    uint32_t length = (uint32_t)op->value.len;
+    INVARIANT(length >= 2 * PAGE_BYTES);
+    write->slot = slot;
+    if (op->flags & FS_WRITE_APPEND) {
+        write->head = write->tail = PAGE_BYTES;
+        write->reference.length = length;
+    } else {
+        write->head = (uint32_t)((PAGE_BYTES - op->offset % PAGE_BYTES) % PAGE_BYTES);
+        write->tail = (uint32_t)((op->offset + length) % PAGE_BYTES);
+        write->reference.at = write->head;
+        write->reference.length = length - write->head - write->tail;
+    }
+    TAILQ_INSERT_TAIL(&d->waiting, write, link);
+    go_on(d);
+}
+
+bool direct_write_is_ready(const struct slot *slot)
+{
+    return slot->upload->state == UPLOAD_READY;
+}
+
+void direct_write_encode(struct slot *slot, struct message *request)
+{
+    const struct direct_write *write = slot->upload;
+    const struct bytes all = request->op.value;
+    const struct chunk_references references = {
+        .length = (uint32_t)all.len, .head = write->head, .count = 1, .items = &write->reference};
+    uint8_t *edges = arena_alloc(&slot->arena, write->head + write->tail);
+    INVARIANT(write->state == UPLOAD_READY); /* DI1 */
+    memcpy(edges, all.data, write->head);
+    memcpy(edges + write->head, all.data + all.len - write->tail, write->tail);
+    request->op.value = (struct bytes){edges, write->head + write->tail};
+    request->body = chunk_references_encode(&references, &slot->arena);
+}
+
+/* --- time --- */
+
+/* A recall waits for it, or a new primary does. */
+static bool is_awaited(struct direct *d, uint64_t sequence)
+{
+    const struct remote *remote = d->remote;
+    if (d->view != remote->route.view.number) {
+        d->view = remote->route.view.number;
+        d->inherited = remote->write_back.last;
+    }
+    for (uint32_t i = 0; i < RECALLS_MAX; i++)
+        if (remote->leases.recalls[i].token && sequence <= remote->leases.recalls[i].after)
+            return true;
+    return sequence <= d->inherited;
+}
+
+/* DI5 */
+static void hurry_owed(struct direct *d)
+{
+    struct remote *remote = d->remote;
+    uint64_t first = slots_first_unmade(remote);
+    bool awaited = is_awaited(d, first);
+    if (first != d->owed || !awaited) {
+        d->owed = awaited ? first : 0;
+        d->owed_ns = direct_now(d);
+    }
+    if (direct_now(d) - d->owed_ns < direct_failover(d))
+        return;
+    for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++) {
+        if (!slot->upload || slot->asked.sequence != first || direct_write_is_ready(slot))
+            continue;
+        if (slot->upload->stream) {
+            d->suspect = slot->upload->call.node;
+            break_off(slot->upload->stream);
+        }
+        pause_writes(d);
+    }
+}
+
+static bool is_waited_for(const struct stream *stream)
+{
+    const struct direct_write *write = TAILQ_FIRST(&stream->direct->waiting);
+    while (write && op_of(write)->ino != stream->ino)
+        write = TAILQ_NEXT(write, link);
+    return write != NULL;
+}
+
+/* A loan ends with the session, and with the primary that gave it. */
+static bool is_void(const struct stream *stream)
+{
+    const struct remote *remote = stream->direct->remote;
+    return stream->session != remote->session || stream->loan.node != remote->route.view.primary;
+}
+
+void direct_writes_tick(struct direct *d)
+{
+    hurry_owed(d);
+    for (struct stream *stream = LIST_FIRST(&d->streams), *next; stream; stream = next) {
+        bool idle = !is_waited_for(stream) && stream->chunk &&
+                    direct_now(d) - stream->used_ns > IDLE_FOR * direct_failover(d);
+        next = LIST_NEXT(stream, link);
+        if (is_void(stream)) {
+            break_off(stream);
+            stream->closed = true;
+        }
+        if (!stream->users && (stream->closed || idle))
+            stream_free(stream, true);
+        else if (!stream->chunk && !stream->loan.active)
+            ask_for_chunk(stream);
+    }
+    go_on(d);
+}

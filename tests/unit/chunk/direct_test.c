@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * direct_test.c: loans, chains and references. The test plays the client, whose own code runs in
+ * the scenarios chunks-direct and chunks-write-back.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "../mutants.h"
+#include "core/chunk/client.h"
+#include "core/chunk/direct.h"
+#include "core/registry/records.h"
+#include "sim/network.h"
+#include "world.h"
+
+#define PAGE    PAGE_BYTES
+#define BYTES   (8 * PAGE) /* of each append */
+#define PRIMARY 300u
+#define SESSION 77u
+
+static struct world world, *const w = &world;
+static uint8_t data[BYTES], got[4 * BYTES];
+static uint64_t ino;
+
+static struct client {
+    struct env *env;
+    struct chunk_client calls;
+    struct chunk_call call;
+    bool over;
+    enum err err;
+    uint32_t suspect;
+    uint64_t chunk;
+    struct chunk_copy copies[COPIES];
+} client;
+
+static void deliver(void *ctx, uint32_t from, struct bytes bytes)
+{
+    struct message message;
+    (void)ctx;
+    arena_reset(&w->arena);
+    assert_int_equal(wire_decode(bytes, &w->arena, &message), OK);
+    chunk_client_answered(&client.calls, from, &message);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof data; i++)
+        data[i] = (uint8_t)(1 + (i / PAGE * 31 + i) % 251);
+    world_new(w);
+    client = (struct client){.env = sim_env_add(w->sim, NULL)};
+    struct net *net = sim_net(client.env, PRIMARY + 1);
+    net->ops->listen(net, deliver, NULL);
+    chunk_client_init(&client.calls, client.env, net, store_identity(w->store)->uuid);
+    client.calls.session = SESSION;
+    ino = world_file(w, "file");
+    sim_advance(w->sim, FAILOVER);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    chunk_client_free(&client.calls);
+    world_free(w);
+    return 0;
+}
+
+/* --- the client's part --- */
+
+static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    (void)call;
+    client.over = true;
+    client.err = err;
+    client.suspect = answer->source_failed ? answer->source.node : 0;
+    if (err != OK || answer->op != CHUNK_LEND)
+        return;
+    assert_int_equal(answer->chain_count, COPIES);
+    client.chunk = answer->name.chunk;
+    memcpy(client.copies, answer->chain, sizeof client.copies);
+}
+
+static bool is_over(void *ctx)
+{
+    (void)ctx;
+    return client.over;
+}
+
+/* AGAIN: no answer within a failover time. */
+static enum err call(uint32_t node, const struct chunk_packet *request)
+{
+    client.call = (struct chunk_call){.node = node, .timeout_ns = FAILOVER, .done = answered};
+    client.over = false;
+    chunk_call(&client.calls, &client.call, request);
+    return sim_run_until(w->sim, is_over, NULL, FAILOVER) ? client.err : ERR_AGAIN;
+}
+
+static enum err borrow(uint32_t shunned)
+{
+    return call(PRIMARY,
+                &(struct chunk_packet){.op = CHUNK_LEND, .ino = ino, .source.node = shunned});
+}
+
+static enum err append(uint32_t offset)
+{
+    static uint8_t frames[BYTES / PAGE * CHUNK_FRAME];
+    memcpy(frames, data, sizeof data);
+    chunk_frames_make(&(struct chunk_place){client.calls.volume, client.chunk, offset / PAGE},
+                      frames, BYTES / PAGE);
+    return call(client.copies[0].node, &(struct chunk_packet){.op = CHUNK_APPEND,
+                                                              .name = {client.chunk, client.chunk},
+                                                              .page = offset / PAGE,
+                                                              .pages = BYTES / PAGE,
+                                                              .chain = client.copies + 1,
+                                                              .chain_count = COPIES - 1,
+                                                              .wait_ms = FAILOVER / MS / 2,
+                                                              .payload = {frames, sizeof frames}});
+}
+
+/* A write of `data`, which lies at `offset` of the chunk; the primary gets only its edges. */
+static enum err refer(struct fs_op op, uint32_t offset, uint64_t session)
+{
+    static uint8_t edges[BYTES];
+    struct chunk_direct direct = {.session = session,
+                                  .reference = {0, BYTES, client.chunk, offset, 0, NULL},
+                                  .head = PAGE,
+                                  .tail = PAGE};
+    memcpy(edges, data, PAGE);
+    memcpy(edges + BYTES - PAGE, data + BYTES - PAGE, PAGE);
+    op.code = FS_WRITE;
+    op.ino = op.ino ? op.ino : ino;
+    op.value = (struct bytes){edges, sizeof edges};
+    w->direct = &direct;
+    enum err err = world_do(w, op, NULL);
+    w->direct = NULL;
+    assert_int_equal(direct.refused, err == ERR_AGAIN);
+    return err;
+}
+
+static enum err refer_at(uint32_t offset)
+{
+    return refer((struct fs_op){.offset = offset}, offset, SESSION);
+}
+
+static void has_data_at(uint64_t offset)
+{
+    struct fs_op op = {.code = FS_READ, .ino = ino, .offset = offset, .length = sizeof data};
+    assert_int_equal(world_do(w, op, got), OK);
+    assert_int_equal(w->request.result.length, sizeof data);
+    assert_true(memcmp(got, data, sizeof data) == 0);
+}
+
+/* --- tests --- */
+
+static void a_stream_becomes_one_extent_and_leaves_nothing_in_the_log(void **state)
+{
+    struct object_version first;
+    (void)state;
+    world_write(w, ino, PAGE, (struct bytes){data, PAGE});
+    assert_int_equal(borrow(0), OK);
+    for (uint32_t offset = 0; offset < 3 * BYTES; offset += BYTES) {
+        assert_int_equal(append(offset), OK);
+        assert_int_equal(refer_at(offset), OK);
+        has_data_at(offset);
+    }
+    assert_int_equal(world_check(w), 0);
+    assert_int_equal(store_get(w->store, key_extent(ino, BYTES / PAGE - 1), STAMP_MAX, &first), OK);
+    assert_false(first.present);
+    assert_int_equal(append(3 * BYTES), OK);
+    assert_int_equal(refer((struct fs_op){.offset = 0}, 3 * BYTES, SESSION), OK);
+    assert_int_equal(world_chunk(w, ino, 0).live, 3 * BYTES / PAGE);
+    world_check(w);
+    world_truncate(w, ino, 0);
+    world_settle(w);
+    world_settle(w);
+    assert_int_equal(world_copies(w, NULL), 0);
+}
+
+static void records_are_appended_at_any_offset_without_padding(void **state)
+{
+    (void)state;
+    world_write(w, ino, 0, (struct bytes){data, 100});
+    assert_int_equal(borrow(0), OK);
+    for (uint32_t offset = 0; offset < 2 * BYTES; offset += BYTES) {
+        assert_int_equal(append(offset), OK);
+        assert_int_equal(refer((struct fs_op){.flags = FS_WRITE_APPEND}, offset, SESSION), OK);
+    }
+    assert_int_equal(w->request.result.attr.size, 100 + 2 * BYTES);
+    has_data_at(100);
+    has_data_at(100 + BYTES);
+    world_check(w);
+}
+
+static void a_chunk_is_lent_when_its_id_is_stable(void **state)
+{
+    (void)state;
+    w->stable = store_last_stamp(w->store);
+    assert_int_equal(borrow(0), ERR_AGAIN);
+    w->stable = STAMP_ZERO;
+    assert_true(sim_run_until(w->sim, is_over, NULL, FAILOVER));
+    assert_int_equal(client.err, OK);
+}
+
+static void an_append_waits_for_the_whole_chain_and_names_the_silent_copy(void **state)
+{
+    (void)state;
+    assert_int_equal(borrow(0), OK);
+    uint32_t last = client.copies[COPIES - 1].node;
+    w->servers[last - 1].deaf = true;
+    assert_int_equal(append(0), ERR_TIMEOUT);
+    assert_int_equal(client.suspect, last);
+    w->servers[last - 1].deaf = false;
+    for (uint32_t round = 0; round < 4; round++) {
+        assert_int_equal(borrow(last), OK);
+        for (uint32_t i = 0; i < COPIES; i++)
+            assert_int_not_equal(client.copies[i].node, last);
+    }
+}
+
+static void a_reference_needs_a_loan(void **state)
+{
+    (void)state;
+    assert_int_equal(borrow(0), OK);
+    assert_int_equal(append(0), OK);
+    assert_int_equal(refer((struct fs_op){0}, 0, SESSION + 1), ERR_AGAIN);
+    assert_int_equal(refer((struct fs_op){.ino = world_file(w, "other")}, 0, SESSION), ERR_AGAIN);
+    assert_int_equal(refer_at(0), OK);
+    assert_int_equal(refer((struct fs_op){.offset = BYTES}, 0, SESSION), ERR_AGAIN); /* twice */
+    assert_int_equal(append(BYTES), OK);
+    w->reign++;
+    assert_int_equal(refer_at(BYTES), ERR_AGAIN);
+
+    sim_advance(w->sim, FAILOVER);
+    assert_int_equal(borrow(0), OK);
+    assert_int_equal(append(0), OK);
+    w->servers[client.copies[1].node - 1].leaves = true;
+    sim_advance(w->sim, FAILOVER / 8);
+    assert_int_equal(refer_at(0), ERR_AGAIN);
+    has_data_at(0);
+    world_check(w);
+}
+
+static void a_client_can_delete_nothing(void **state)
+{
+    (void)state;
+    assert_int_equal(borrow(0), OK);
+    assert_int_equal(append(0), OK);
+    struct chunk_packet request = {.op = CHUNK_DELETE,
+                                   .names = &(struct chunk_name){client.chunk, client.chunk},
+                                   .name_count = 1};
+    struct message message = {.kind = (enum message_kind)MESSAGE_CHUNK_REQUEST};
+    memcpy(message.volume, client.calls.volume, sizeof message.volume);
+    for (uint32_t from = RECORD_NODE_LAST + 1; from >= RECORD_NODE_LAST; from--) {
+        message.body = chunk_packet_encode(&request, &w->arena);
+        chunk_server_deliver(w->servers[client.copies[0].node - 1].server, from, &message);
+        sim_advance(w->sim, FAILOVER / 2);
+        assert_int_equal(world_copies(w, NULL), from > RECORD_NODE_LAST ? COPIES : COPIES - 1);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_stream_becomes_one_extent_and_leaves_nothing_in_the_log),
+        TEST(records_are_appended_at_any_offset_without_padding),
+        TEST(a_chunk_is_lent_when_its_id_is_stable),
+        TEST(an_append_waits_for_the_whole_chain_and_names_the_silent_copy),
+        TEST(a_reference_needs_a_loan),
+        TEST(a_client_can_delete_nothing),
+    };
+    return mutant_options(argc, argv) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
+}
