@@ -153,6 +153,11 @@ class Machine:
         if received:
             run('tc', '-n', self.machines.switch, 'qdisc', 'replace', 'dev', self.port, 'root', 'blackhole')
 
+    def limit(self, rate):
+        """The bandwidth of its link, in both directions."""
+        for space, device in ((self.space, 'eth0'), (self.machines.switch, self.port)):
+            run('tc', '-n', space, 'qdisc', 'replace', 'dev', device, 'root', 'tbf', 'rate', rate, 'burst', '128kb', 'latency', '10ms')
+
     def cut_from(self, other):
         """The two do not hear one another; all others hear both."""
         run('ip', '-n', self.space, 'route', 'add', 'blackhole', other.address + '/32')

@@ -21,12 +21,6 @@ MIB = 1 << 20
 BLOCK = os.urandom(MIB)
 
 
-def shape(machine, rate):
-    """Limits both directions of the machine's link."""
-    for space, device in ((machine.space, 'eth0'), (machine.machines.switch, machine.port)):
-        mm.run('tc', '-n', space, 'qdisc', 'replace', 'dev', device, 'root', 'tbf', 'rate', rate, 'burst', '128kb', 'latency', '10ms')
-
-
 def sent_bytes(machine):
     words = mm.run('tc', '-s', '-n', machine.space, 'qdisc', 'show', 'dev', 'eth0').split()
     return int(words[words.index('Sent') + 1])
@@ -99,7 +93,7 @@ class SlowLinks(unittest.TestCase):
             with self.subTest(preset):
                 dirs = self.begin(preset, 4)
                 for machine in self.nodes + self.clients:
-                    shape(machine, '100mbit')
+                    machine.limit('100mbit')
                 began = time.monotonic()
                 with ThreadPoolExecutor(16) as pool:
                     for writer in [pool.submit(write, f'{dirs[i % 4]}/{i}', blocks) for i in range(16)]:
@@ -115,7 +109,7 @@ class SlowLinks(unittest.TestCase):
         """One machine writes a file, and another reads it again and again."""
         here, there = self.begin(preset, 2)
         for machine in slow:
-            shape(machine, '5mbit')
+            machine.limit('5mbit')
         began, reads = time.monotonic(), 0
         with ThreadPoolExecutor(1) as pool:
             writer = pool.submit(write, f'{here}/file', blocks)
@@ -154,7 +148,7 @@ class SlowLinks(unittest.TestCase):
         write(f'{there}/file', blocks)
         os.mkdir(f'{here}/own')
         with open(f'{here}/own/note', 'wb', buffering=0) as note, ThreadPoolExecutor(1) as pool:
-            shape(slow, '5mbit')
+            slow.limit('5mbit')
             began = time.monotonic()
             reader = pool.submit(self.check, here, 'file', blocks)
 
@@ -179,7 +173,7 @@ class SlowLinks(unittest.TestCase):
         lines = [os.urandom(499000).hex().encode() + b'\n' for _ in range(2 if SOAK else 1)]
         for order in ('fifo', 'causal', 'sequencer', 'agreed') if SOAK else ('agreed',):
             for machine in self.nodes:
-                shape(machine, '5mbit')
+                machine.limit('5mbit')
             words = [mm.BINARY, 'group', order, '--order', order, '--members', '3', '--home']
             pipes = {'stdin': subprocess.PIPE, 'stdout': subprocess.PIPE, 'stderr': subprocess.STDOUT}
             *readers, sender = members = [node.popen(*words, node.home, **pipes) for node in self.nodes[:3]]
@@ -205,7 +199,7 @@ class SlowLinks(unittest.TestCase):
         blocks = 8 if SOAK else 2
         write(f'{where}/file', blocks)
         for machine in self.nodes:
-            shape(machine, '5mbit')
+            machine.limit('5mbit')
         first, began = self.nodes[0], time.monotonic()
         first.run('volume', 'set', self.volume, 'replicas=3', '--home', first.home)
         mm.until('the third replica has joined', lambda: len(self.show()['view']['members']) == 3)
@@ -221,7 +215,7 @@ class SlowLinks(unittest.TestCase):
         blocks = 48 if SOAK else 6
         backup = next(node for node in self.nodes[1:] if node.number != self.view['primary'])
         for machine in self.nodes:
-            shape(machine, '100mbit' if SOAK else '20mbit')
+            machine.limit('100mbit' if SOAK else '20mbit')
         with ThreadPoolExecutor(1) as pool:
             writer = pool.submit(write, f'{where}/file', blocks)
             mm.until('records are sent', lambda: max(map(sent_bytes, self.nodes)) > 2 * MIB)
