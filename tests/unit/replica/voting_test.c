@@ -179,6 +179,20 @@ static void old_voters_agree_on_new_ones(void **state)
     assert_int_equal(poll.before.count, 3);
 }
 
+/* Its old store may say that it votes, and then it never asks to join. */
+static void assigned_replica_is_told_that_it_is_no_member(void **state)
+{
+    static const struct rm_place places[] = {
+        {.node = 1, .votes = 1}, {.node = 2, .votes = 1}, {.node = 4, .votes = 1}};
+    struct manager *m = *state;
+    rm_assigned(m->manager, places, 3);
+    manager_forget(m);
+    manager_pass(m, FAILOVER / 2);
+    const struct message *heartbeat = manager_got(m, 4, MESSAGE_HEARTBEAT);
+    assert_non_null(heartbeat);
+    assert_false(view_has(&heartbeat->view, 4));
+}
+
 /* --- VE1: promises --- */
 
 /* Node 2 has been elected, and its log is as the one here. */
@@ -586,6 +600,7 @@ int voting_run(void)
         TEST(new_disk_is_not_the_old_one),
         TEST(read_waits_for_a_word_of_another),
         TEST(old_voters_agree_on_new_ones),
+        TEST(assigned_replica_is_told_that_it_is_no_member),
         TEST(vote_waits_for_the_disk),
         TEST(no_vote_before_the_view_it_follows),
         TEST(primary_cut_off_is_as_quick_as_before),

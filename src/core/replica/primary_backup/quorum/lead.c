@@ -58,10 +58,19 @@ static bool is_quiet(struct primary *p, uint64_t now)
     return now - v->busy_at > QUIET_AFTER * p->timing.failover;
 }
 
+/* A replica that was given up while it was away, and is assigned again, takes itself for a voter
+ * and does not ask to join. Only a heartbeat tells it otherwise. */
+static void include_assigned(struct primary *p)
+{
+    for (uint32_t i = 0; i < p->group.wanted; i++)
+        (void)peer_need(p, p->assigned[i].node); /* without a free place: the next time */
+}
+
 void lead_heartbeat(struct primary *p)
 {
     struct votes *v = p->votes;
     uint64_t now = now_ns(p);
+    include_assigned(p);
     p->quiet = is_quiet(p, now);
     if (!v->measures)
         v->measured_from = now;
