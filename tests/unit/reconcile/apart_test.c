@@ -188,6 +188,12 @@ static size_t count_names(struct fixture *f, const char *dir)
     return f->result.entry_count;
 }
 
+static int64_t mtime_of(struct fixture *f, const char *name)
+{
+    assert_int_equal(do_lookup(f, FS_ROOT_INO, name), OK);
+    return f->result.attr.mtime;
+}
+
 /* Its removal is too much for one change; it stays whole all the same. */
 static void large_directory_moves(void **state)
 {
@@ -206,8 +212,11 @@ static void large_directory_moves(void **state)
         play(&world, 1, "mv d e");
         play(&world, 2, "rmr d");
         machine_return_folded(&world, b_first ? 2 : 1);
+        int64_t moved = b_first ? 0 : mtime_of(&world.volume, "e");
         machine_return_folded(&world, b_first ? 1 : 2);
         assert_int_equal(count_names(&world.volume, "e"), names);
+        /* No entry was removed and put back: programs would have missed it meanwhile. */
+        assert_true(b_first || mtime_of(&world.volume, "e") == moved);
         world_end(&world);
     }
 }
