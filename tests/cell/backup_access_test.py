@@ -125,6 +125,8 @@ class Access(Mounting):
         # While the first replica runs, it answers for one that is still opening.
         self.wait_for('the others have the file', lambda: 'safe to unplug: ' in self.pactfs('volume', 'show', 'v', '--home', self.home))
         self.nodes[0].end(signal.SIGKILL)
+        there = self.mount(self.nodes[1]).where  # perhaps only the third node had the change
+        self.wait_for('the second node has it', lambda: os.path.exists(f'{there}/file') and read(f'{there}/file') == b'second')
         self.assertIn('everything', self.pactfs('backup', 'v', self.target, '--home', self.nodes[1].home))
         self.pactfs('backup', '--restore', self.target, f'{self.top}/restored')
         self.assertEqual(read(f'{self.top}/restored/file'), b'second')

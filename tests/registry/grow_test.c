@@ -191,6 +191,16 @@ static enum err ask_members(struct growing *g, struct etcd_members *call)
     return call->err;
 }
 
+/* etcd refuses while the learner lags, and while it elects a leader. */
+static void promote(struct growing *g, uint64_t id)
+{
+    struct etcd_members call = {.what = ETCD_MEMBERS_PROMOTE, .id = id};
+    uint64_t until = uv_hrtime() + PATIENCE_NS;
+    while (ask_members(g, &call) != OK && uv_hrtime() < until)
+        run_for(&g->c->w, 20);
+    assert_int_equal(call.err, OK);
+}
+
 static void add_member(struct growing *g, unsigned i)
 {
     struct world *w = &g->c->w;
@@ -211,11 +221,8 @@ static void add_member(struct growing *g, unsigned i)
     char *cluster = etcd_cluster(call.members, call.count, g->c->members[i].name);
     member_start(g->c, i, cluster, true);
     free(cluster);
-    call = (struct etcd_members){.what = ETCD_MEMBERS_PROMOTE, .id = id};
-    for (until = uv_hrtime() + PATIENCE_NS; (err = ask_members(g, &call)) && uv_hrtime() < until;)
-        run_for(w, 20);
-    assert_int_equal(err, OK);
-    assert_int_equal(ask_members(g, &call), OK); /* again: it votes already */
+    promote(g, id);
+    promote(g, id); /* again: it votes already */
 }
 
 static void from_one_member_to_three_and_back(void **state)
