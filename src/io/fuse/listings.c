@@ -18,7 +18,8 @@
  *   LI5  A listing is read anew when the names that came with it have timed out. One READDIRPLUS
  *        renews many of them, which is cheaper than a LOOKUP for each.
  *   LI6  With options.forks an equal version proves nothing: a late update, or another replica, can
- *        give the same time to other entries. A listing then ends with its first promise.
+ *        give the same time to other entries. A listing then ends with its first promise. An empty
+ *        one needs none: opendir(3) asks for the attributes before the first READDIR.
  */
 #include "io/fuse/listings.h"
 
@@ -35,6 +36,7 @@ struct listing {
     int64_t version;
     uint64_t until; /* LI5 */
     uint32_t opens; /* caching descriptors */
+    bool filled;    /* a READDIR has put entries into it */
     enum state state;
 };
 static const struct hash_shape shape = {sizeof(uint64_t), sizeof(struct listing)};
@@ -133,7 +135,8 @@ static bool is_stale(const struct mount *mount, const struct fs_attr *attr)
     struct listing *listing = S_ISDIR(attr->mode) ? find(mount, attr->ino) : NULL;
     if (!listing)
         return false;
-    const bool unproven = mount->options.forks && now_ns(mount) >= listing->until; /* LI6 */
+    const bool unproven = /* LI6 */
+        mount->options.forks && listing->filled && now_ns(mount) >= listing->until;
     return listing->version != attr->ctime || unproven ? outdate(listing) : listing->state == STALE;
 }
 
@@ -182,12 +185,15 @@ static bool read_on(const struct call *call)
 bool listings_hold(struct call *call)
 {
     const struct request *request = &call->request;
+    const bool fills = request->op.code == FS_READDIR && (call->file & OPENED_CACHED);
+    struct listing *listing = fills ? find(call->mount, request->op.ino) : NULL;
+    if (listing)
+        listing->filled = true;
     if (request->err != OK || call->syncs || call->mount->severed)
         return false;
-    const bool waits = request->op.code == FS_READDIR
-                           ? (call->file & OPENED_CACHED) && read_on(call)
-                           : request->op.code == FS_GETATTR &&
-                                 is_stale(call->mount, &request->result.attr); /* LI3 */
+    const bool waits = fills ? read_on(call)
+                             : request->op.code == FS_GETATTR &&
+                                   is_stale(call->mount, &request->result.attr); /* LI3 */
     if (waits)
         wire_write_back(call, dropped);
     return waits;
