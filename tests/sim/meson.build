@@ -35,7 +35,7 @@ by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrument
   '--manager', departure_instrumented] : []
 if is_variable('chunk_instrumented')
   by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented,
-    '--manager', chunk_direct_instrumented]
+    '--manager', chunk_direct_instrumented, '--manager', agent_direct_instrumented]
 endif
 if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]

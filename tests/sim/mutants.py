@@ -39,9 +39,6 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
-    'direct_reference_overtakes',
-    'direct_doubtful_overwritten',
-    'direct_missing_is_zeros',
     'move_thaws_in_doubt',
     'move_serves_on_vote',
     'move_without_votes',
@@ -158,6 +155,9 @@ BY_HAND = (
     'chunk_lent_early',
     'chunk_closed_referenced',
     'chunk_chain_answers_early',
+    'direct_reference_overtakes',
+    'direct_doubtful_overwritten',
+    'direct_missing_is_zeros',
     'move_ignores_view',
     'move_ignores_cancel',
     'memo_of_changed',

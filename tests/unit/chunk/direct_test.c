@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * direct_test.c: loans, chains and references. The test plays the client, whose own code runs in
- * the scenarios chunks-direct and chunks-write-back.
+ * client/direct_test.c, and in the scenarios chunks-direct and chunks-write-back.
  */
 #include <setjmp.h>
 #include <stdarg.h>

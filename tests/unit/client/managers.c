@@ -51,6 +51,7 @@ static void opened(struct manager *node, const struct message *message)
         return;
     }
     answer.err = node->opens;
+    answer.count = node->all->direct_bytes;
     if (answer.err == OK)
         answer.session = 100 + (node->all->any ? 1 : ++node->all->sessions);
     if (message->behind.able)
@@ -256,7 +257,8 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     arena_init(&arena);
     assert_int_equal(wire_decode(bytes, &arena, &message), OK);
     node->heard[message.kind]++;
-    took(node, &message, bytes);
+    if (!node->all->takes || !node->all->takes(node, &message))
+        took(node, &message, bytes);
     arena_free(&arena);
 }
 

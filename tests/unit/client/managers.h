@@ -84,6 +84,9 @@ struct managers {
     uint32_t durable;       /* requests that asked for the disks */
     uint64_t clock;         /* stamps of changes */
     struct sim_disk *disk;
+    uint32_t direct_bytes; /* direct I/O is offered from this size on; 0: it is not */
+    /* May be NULL. True: the test deals with this message itself. */
+    bool (*takes)(struct manager *node, const struct message *message);
 };
 
 struct managers *managers_new(uint64_t seed, uint32_t count);

@@ -12,6 +12,10 @@ agent_leases_sources = files('leases_test.c', 'managers.c')
 test('agent leases', executable('agent_leases_test', agent_leases_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 agent_leases_instrumented = executable('agent_leases_instrumented', agent_leases_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+agent_direct_sources = files('direct_test.c', 'managers.c')
+test('agent direct', executable('agent_direct_test', agent_direct_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
+agent_direct_instrumented = executable('agent_direct_instrumented', agent_direct_sources, build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])
 test('agent moment', executable('agent_moment_test', 'moment_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent any', executable('agent_any_test', 'any_test.c', 'managers.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
