@@ -25,7 +25,8 @@
 #include "core/client/snapshots.h"
 #include "io/nofollow.h"
 
-#define PLACE_MAX (HOME_PATH_MAX + 300)
+#define PLACE_MAX   (HOME_PATH_MAX + 300)
+#define VIEW_WAIT_S 60u /* programs on the mount would wait for a view change, too */
 
 struct restoring {
     const char *at;           /* as it was given */
@@ -292,7 +293,7 @@ static void follow_directory(struct restoring *r, const struct cell_home *home,
 static int from_cell(const struct arguments *arguments, struct restoring *r,
                      const struct mount_entry *entry)
 {
-    struct mount_start start = {.home = r->home, .volume = entry->volume};
+    struct mount_start start = {.home = r->home, .volume = entry->volume, .wait_s = VIEW_WAIT_S};
     struct cell_home *home = cell_home_at(r->home);
     r->mount = entry->dir;
     int code = home ? snapshot_or_moment(home, r->at, &start)
