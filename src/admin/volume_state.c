@@ -87,13 +87,26 @@ static bool votes_lack(const json_t *volume, const struct contract *c, char *buf
     return true;
 }
 
+/* The name of a replica that is being repaired, or NULL. It may have stayed in the view. */
+static const char *joining_replica(const json_t *volume)
+{
+    const json_t *replicas = json_object_get(volume, "replicas"), *one;
+    size_t i;
+    json_array_foreach(replicas, i, one)
+    {
+        if (strcmp(answer_text(one, "part"), "joining") == 0)
+            return answer_text(one, "name");
+    }
+    return NULL;
+}
+
 bool volume_whole(const json_t *volume)
 {
     struct contract contract;
     return volume_contract(volume, &contract) && volume_members(volume) >= contract.replicas &&
            json_get_true(volume, "serves") && json_get_true(volume, "writes") &&
            !json_object_get(volume, "no_space") && !json_object_get(volume, "move") &&
-           !chunks_lack(volume);
+           !chunks_lack(volume) && !joining_replica(volume);
 }
 
 /* False: no replica is out for lack of space. */
@@ -149,6 +162,8 @@ static void how_it_works(const json_t *volume, const struct contract *c, char *b
         snprintf(buf, size, "moving to %s", answer_text(json_object_get(volume, "move"), "to"));
     else if (json_object_get(volume, "migration"))
         snprintf(buf, size, "%s", answer_text(json_object_get(volume, "migration"), "text"));
+    else if (joining_replica(volume))
+        snprintf(buf, size, "works while the replica on %.40s catches up", joining_replica(volume));
     else if (!chunks_health(volume, buf, size))
         snprintf(buf, size, "healthy");
 }

@@ -14,25 +14,13 @@
 
 #define FEW 6u /* volumes whose promise is told at once */
 
-static bool is_repaired(const json_t *volume)
-{
-    const json_t *replicas = json_object_get(volume, "replicas"), *one;
-    size_t i;
-    json_array_foreach(replicas, i, one)
-    {
-        if (strcmp(answer_text(one, "part"), "joining") == 0)
-            return true;
-    }
-    return false;
-}
-
 static enum level volume_level(const json_t *volume)
 {
     if (!json_get_true(volume, "serves") || !json_get_true(volume, "writes") ||
         json_get_true(volume, "full") || json_get_true(volume, "failed") ||
         answer_number(json_object_get(volume, "chunks"), "unreadable"))
         return LEVEL_WAITS;
-    return volume_whole(volume) && !is_repaired(volume) && !answer_number(volume, "problems") &&
+    return volume_whole(volume) && !answer_number(volume, "problems") &&
                    !json_object_get(volume, "troubles")
                ? LEVEL_WELL
                : LEVEL_LESS;

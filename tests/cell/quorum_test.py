@@ -6,8 +6,10 @@ What was answered while {1,2} were there, then {1,W}, then {2,W}, is there in th
 """
 import fcntl
 import glob
+import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import threading
@@ -116,6 +118,22 @@ class Quorum(mount_test.Mounting):
         self.wait_for('it is put aside', lambda: glob.glob(os.path.join(node.home, 'volumes', '*', 'store.damaged')))
         self.wait_for('it is copied anew', self.whole)
         self.read()
+
+    def test_not_healthy_during_a_repair(self):
+        """A replica that has lost its disk stays in the view. Whoever restarts the next node too early stops the volume."""
+        self.wait_for('all are there', self.whole)
+        with open(os.path.join(self.where, 'large'), 'wb') as file:
+            file.write(os.urandom(40 << 20))
+            os.fsync(file.fileno())
+        node = next(node for node in self.nodes if self.parts().get(node.name) == 'backup')
+        node.end(signal.SIGKILL)
+        for replica in glob.glob(os.path.join(node.home, 'volumes', '*')):
+            shutil.rmtree(replica)
+        self.wait_for('it is missed', lambda: self.parts()[node.name] == 'away')
+        node.start()
+        self.wait_for('it is back', lambda: self.parts()[node.name] != 'away')
+        said = subprocess.check_output([PACTFS, 'volume', 'show', 'v', '--watch', '--json', '--home', self.nodes[3].home], timeout=cell.PATIENCE_S)
+        self.assertEqual(sorted(row['part'] for row in json.loads(said)['replicas']), ['backup', 'primary', 'witness'])
 
     def test_witness(self):
         """It is called what it is, keeps next to nothing, and is never the primary."""
