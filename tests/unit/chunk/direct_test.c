@@ -19,7 +19,7 @@
 #include "world.h"
 
 #define PAGE    PAGE_BYTES
-#define BYTES   (8 * PAGE) /* of each append */
+#define BYTES   32768u /* of each append: 8 pages */
 #define PRIMARY 300u
 #define SESSION 77u
 
