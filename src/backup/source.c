@@ -70,6 +70,7 @@ enum err source_await(struct ask *ask)
 void source_done(struct ask *ask)
 {
     source_await(ask);
+    INVARIANT(ask != ask->source->free);
     request_end(&ask->request);
     ask->next = ask->source->free;
     ask->source->free = ask;
@@ -292,9 +293,10 @@ void source_let_go(struct source *source)
     if (!source->held)
         return;
     source->held = source->reads = false;
-    if (source->pulse)
-        source_done(source->pulse);
-    source->pulse = NULL;
+    struct ask *last_pulse = source->pulse;
+    source->pulse = NULL; /* else a tick during the wait would end it, too */
+    if (last_pulse)
+        source_done(last_pulse);
     source->answered = false;
     moment_end(&source->moment, answered, source);
     await_answer(source);
