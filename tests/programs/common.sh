@@ -7,6 +7,7 @@ OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
 LONG=${PACTFS_SOAK:-}
 export HOME="$OUT" LC_ALL=C GIT_CONFIG_NOSYSTEM=1
+unset GIT_CONFIG_GLOBAL XDG_CONFIG_HOME # git config --global would replace the file that they name
 
 say() { echo "== $*"; }
 fail() { echo "FAILED: $*"; exit 1; }
