@@ -10,6 +10,7 @@ import collections
 import itertools
 import os
 import random
+import shlex
 import shutil
 import sys
 import time
@@ -35,6 +36,7 @@ def parse():
     add('--pactfs', default=mm.BINARY, help='the program to test (default: $PACTFS, or build/pactfs)')
     add('--seed', type=int, default=random.randrange(1 << 30), help='default: a random one')
     add('--presets', type=lambda text: text.split(','), help='with commas (default: all that the program has)')
+    add('--contract', action='append', default=[], metavar='KEY=VALUE', help='a key on top of each preset, as data=chunks (then the default preset is strong)')
     add('--faults', type=lambda text: text.split(','), default=list(faults.FAULTS), help='FAULT or FAULT:TARGET, with commas (default: all)')
     add('--duration', type=float, metavar='S', help='share so many seconds among the presets, with faults in random order (default: each fault once)')
     add('--hold', type=float, default=4, metavar='S', help='a fault lasts at least so long (default: 4)')
@@ -50,7 +52,12 @@ def parse():
         parser.error(f'{options.pactfs} is no program; run make, or give --pactfs')
     mm.BINARY = os.path.abspath(options.pactfs)
     known = presets.names(mm.BINARY)
-    options.presets = options.presets or known
+    options.presets = options.presets or (['strong'] if options.contract else known)
+    if options.contract and presets.LOCAL in options.presets:
+        parser.error(f'the preset {presets.LOCAL} takes no --contract')
+    for key in options.contract:
+        if '=' not in key:
+            parser.error(f'--contract takes KEY=VALUE; for a preset use --presets {key}')
     for preset in set(options.presets) - set(known):
         parser.error(f'there is no preset {preset}; there are: {", ".join(known)}')
     for chore in set(options.without) - set(ALL_CHORES):
@@ -100,7 +107,8 @@ class Campaign:
               f'{f"{len(round_.findings)} FINDINGS" if round_.findings else "clean"}', flush=True)
         self.report(preset, label, round_.findings)
         if round_.findings:
-            print(f'    again: {sys.argv[0]} --pactfs {self.options.pactfs} --no-table --seed {seed} --presets {preset} --faults {label}', flush=True)
+            keys = ''.join(f' --contract {shlex.quote(key)}' for key in self.options.contract)
+            print(f'    again: {sys.argv[0]} --pactfs {self.options.pactfs} --no-table --seed {seed} --presets {preset}{keys} --faults {label}', flush=True)
             if self.options.logs:
                 deployment.save_logs(os.path.join(self.options.logs, f'{preset}-{name}-{target}-{seed}'))
         return round_
@@ -116,7 +124,8 @@ class Campaign:
 
     def run_cell(self, preset, turns):
         """Rounds share a cell until one has findings, so that damage is blamed on the fault that did it."""
-        with deployments.running(preset, self.options.recovery, disks=any(name == 'full-disk' for name, _ in self.options.plan)) as deployment:
+        disks = any(name == 'full-disk' for name, _ in self.options.plan)
+        with deployments.running(preset, self.options.recovery, disks, self.options.contract) as deployment:
             if preset not in self.chores:
                 self.chores[preset] = [name for name in features.usable(deployment) if name not in self.options.without]
             known, clean = {'barriers'}, []
@@ -138,7 +147,7 @@ class Campaign:
     def table(self):
         rows = {}
         for preset in self.options.presets:
-            with deployments.running(preset, self.options.recovery) as deployment:
+            with deployments.running(preset, self.options.recovery, keys=self.options.contract) as deployment:
                 rows[preset] = features.row(deployment)
             for name in CHORES:
                 if rows[preset][name][0] in features.BAD:

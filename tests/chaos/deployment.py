@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """One volume of one preset on real nodes, with two users who have mounted it."""
+import collections
 import contextlib
 import dataclasses
 import glob
@@ -58,6 +59,21 @@ class Deployment:
         if not shell.within(self.recovery_s, condition):
             raise Unsettled(f'not within {self.recovery_s} s: {what}')
 
+    def chunk_copies(self):
+        """For each chunk, the nodes that have a file of it on their disks."""
+        found = collections.defaultdict(set)
+        for node in self.nodes:
+            for path in glob.glob(f'{node.home}/chunks/*/*/*'):
+                found[os.path.basename(path).split('-')[0]].add(node.name)
+        return found
+
+    def wait_chunks_whole(self):
+        """Lost copies are back, and the remains of failed writes are gone."""
+        def lacking():
+            return {chunk: nodes for chunk, nodes in self.chunk_copies().items() if len(nodes) < self.promise.chunk_copies}
+        if not shell.within(self.recovery_s, lambda: not lacking()):
+            raise Unsettled(f'not within {self.recovery_s} s: every chunk is on {self.promise.chunk_copies} nodes; these are not: {lacking()}')
+
     def crashed(self):
         """The nodes that have ended although nobody ended them."""
         return [node for node in (*self.nodes, *self.abroad) if node.pid and node.child and node.child.poll() is not None]
@@ -71,13 +87,13 @@ class Deployment:
 class Cell(Deployment):
     volume = 'v'
 
-    def start(self, preset, disks):
+    def start(self, preset, disks, keys):
         self.preset = preset
         self.nodes, clients = self.machines.cell(NODES, 2, disk=disks)
         first = self.nodes[0]
         self.expect('the registry has three members', self.registry_is_whole)
-        self.command(first, 'volume', 'create', self.volume, '--contract', preset)
-        self.promise = presets.promise(self.ask(first, 'explain', self.volume), self.show()['contract'])
+        self.command(first, 'volume', 'create', self.volume, '--contract', preset, *keys)
+        self.read_promise()
         self.wait_healthy()
         for key in glob.glob(f'{first.home}/tls/owner.key'):
             for client in clients:
@@ -86,6 +102,9 @@ class Cell(Deployment):
             self.users.append(User(machine.name, machine, machine.mount(self.volume, f'mount-{machine.name}')))
         if self.promise.offline:
             self.command(self.users[0].machine, 'take', self.volume)
+
+    def read_promise(self):
+        self.promise = presets.promise(self.ask(self.nodes[0], 'explain', self.volume), self.show()['contract'])
 
     def add_node(self):
         node = self.machines.add('e')
@@ -175,7 +194,7 @@ class Cell(Deployment):
 class Local(Deployment):
     """`pactfs up`: both users work on the one mount."""
 
-    def start(self, _preset, disks):
+    def start(self, _preset, disks, _keys):
         node = self.machines.add('a', disk=disks)
         self.nodes, self.volume = [node], node.home
         self.users = [User(name, node, os.path.join(self.machines.top, 'mount')) for name in 'xy']
@@ -197,9 +216,9 @@ class Local(Deployment):
 
 
 @contextlib.contextmanager
-def running(preset, recovery_s, disks=False):
-    """disks: each node has a file system of its own, which can be filled."""
+def running(preset, recovery_s, disks=False, keys=()):
+    """disks: each node has a file system of its own, which can be filled. keys: KEY=VALUE words on top of the preset."""
     with mm.Machines() as machines:
         deployment = (Local if preset == presets.LOCAL else Cell)(machines, recovery_s)
-        deployment.start(preset, disks)
+        deployment.start(preset, disks, keys)
         yield deployment

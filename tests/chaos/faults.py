@@ -200,7 +200,7 @@ class FullDisk(Fault):
 
 
 class Wipe(Kill):
-    """a node is killed, and comes back without its replica"""
+    """a node is killed, and comes back without its replica and its chunks"""
     local, forgets = False, True
 
     def prepare(self):
@@ -210,8 +210,8 @@ class Wipe(Kill):
         if self.at_rest:  # the latest changes may be on one disk only, and no promise covers them
             self.deployment.wait_replicated()
         super().strike()
-        for replica in glob.glob(f'{self.victim.home}/volumes/*'):
-            shutil.rmtree(replica)
+        for folder in glob.glob(f'{self.victim.home}/volumes/*') + glob.glob(f'{self.victim.home}/chunks'):
+            shutil.rmtree(folder)
 
 
 class Restore(NetworkFault):

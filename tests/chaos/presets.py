@@ -29,6 +29,7 @@ class Promise:
     tolerates_failure: bool  # changes go on while one replica is away
     tolerates_disk_loss: bool  # at any moment, an acknowledged change is on two disks
     replaces: bool  # a replica that stays away is replaced
+    chunk_copies: int  # of each chunk; 0: the volume keeps its data in the log
 
 
 def promise(explanation, contract):
@@ -40,4 +41,4 @@ def promise(explanation, contract):
     least = int(keys.get('least', 1 if multi_writer or replicas == 1 else replicas - 1))
     return Promise(linearisable=replicas == 1 or (not multi_writer and bool(re.search('lineari[sz]ab', visibility))), multi_writer=multi_writer,
                    offline=keys.get('apart', 'no') != 'no', tolerates_failure=least < replicas, tolerates_disk_loss=least > 1,
-                   replaces=keys.get('replace', 'never') != 'never')
+                   replaces=keys.get('replace', 'never') != 'never', chunk_copies=replicas if keys.get('data') == 'chunks' else 0)

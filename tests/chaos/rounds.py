@@ -191,6 +191,7 @@ class Round:
         for activity in self.activities:
             self.attempt(activity, activity.finish)
         deployment.barrier()
+        deployment.wait_chunks_whole()
 
     # --- verdicts ---
 

@@ -5,12 +5,12 @@ import os
 import content
 import oracle
 import shell
-from activity import Activity
+from activity import Activity, Wrong
 
 
 class LargeFiles(Activity):
     def prepare(self):
-        self.steps_max = self.round.fault.large_files + 1
+        self.steps_max = self.round.fault.large_files + (3 if self.deployment.promise.chunk_copies else 1)  # so that a chunk is being written
         self.expected, self.in_doubt = {}, set()
 
     def step(self):
@@ -20,6 +20,10 @@ class LargeFiles(Activity):
         self.sh(f'dd if={source} of={name} bs=1M conv=fsync status=none')
         self.expected[name], self.in_doubt = version, set()
         os.unlink(source)
+
+    def finish(self):
+        if self.round.calm and self.steps and self.deployment.promise.chunk_copies and not self.deployment.chunk_copies():
+            raise Wrong('no chunks', 'the large files are in no chunk')
 
     def verify(self, copy, strays):
         found = content.tree(copy)

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: MIT
 """A cell of the latest release is upgraded node by node, and then its mounts, under the work and the verdicts of tests/chaos.
 
-Runs with PACTFS_SOAK=1 only. The release is built from git, unless PACTFS_RELEASED names its program. Arguments: presets (default: all).
+Runs with PACTFS_SOAK=1 only. The release is built from git, unless PACTFS_RELEASED names its program. Arguments: presets, or `chunks`
+for a `strong` volume that is switched to data = chunks while the release's mounts still use it (default: all).
 """
 import argparse
 import os
@@ -22,6 +23,7 @@ from rounds import Round  # noqa: E402
 NEW = mm.BINARY
 OPTIONS = argparse.Namespace(hold=2, patience=60)
 RECOVERY_S = 120
+CHUNKS = 'chunks'
 
 
 class Upgrade(faults.Fault):
@@ -44,9 +46,22 @@ class Upgrade(faults.Fault):
             self.deployment.barrier()
 
 
-def upgrade(old, preset):
+class Switch(faults.Fault):
+    """The volume gets data = chunks while programs write."""
+    harmless = False  # so it strikes after they have begun; their calls must still succeed
+    large_files = 5  # enough to start the migration at once
+
+    def strike(self):
+        self.deployment.command(self.victim, 'volume', 'set', self.deployment.volume, 'data=chunks')
+        self.deployment.read_promise()
+
+    def heal(self):
+        self.deployment.expect('data has migrated into chunks', self.deployment.chunk_copies)
+
+
+def upgrade(old, case):
     """Yields (kind, sentence)."""
-    mm.BINARY = old
+    mm.BINARY, preset = old, 'strong' if case == CHUNKS else case
     with deployments.running(preset, RECOVERY_S) as deployment:
         chores, known = features.usable(deployment), {'barriers'}
         during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
@@ -55,6 +70,10 @@ def upgrade(old, preset):
         yield from during.findings
         if during.findings:
             return
+        if case == CHUNKS:
+            switch = Round(deployment, Switch(deployment, 'switch', 'all', OPTIONS), preset)
+            switch.run(chores, known)
+            yield from switch.findings
         for user in deployment.users:
             user.machine.umount(user.mount)
             user.machine.mount(deployment.volume, os.path.basename(user.mount))
@@ -76,7 +95,7 @@ def main():
     failed = False
     with tempfile.TemporaryDirectory() as folder:
         old = os.path.abspath(given) if given else releases.build(releases.LATEST, folder)
-        for preset in sys.argv[1:] or [name for name in presets.names(old) if name != presets.LOCAL]:
+        for preset in sys.argv[1:] or [*(name for name in presets.names(old) if name != presets.LOCAL), CHUNKS]:
             findings = list(upgrade(old, preset))
             print(f'{preset}: {"FAILED" if findings else "upgraded"}', *(f'    {kind}: {sentence}' for kind, sentence in findings), sep='\n', flush=True)
             failed |= bool(findings)
