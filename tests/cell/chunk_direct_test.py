@@ -96,6 +96,7 @@ class Direct(Repairing):
             appenders.append(count, lambda node=victim: node.end(signal.SIGKILL))
             if len(victims) > 1:
                 victim.start()
+                self.wait_for('it has heard from the registry', lambda node=victim: node.ask('volume-show', volume='v')['ok'])
                 self.wait_for('three members', lambda: len(self.members('v')) == 3)
         appenders.end()
         lengths = [run.result(cell.PATIENCE_S) for run in appenders.runs]
@@ -154,7 +155,7 @@ class Direct(Repairing):
 
     @SOAK
     def test_appenders_while_every_node_is_killed(self):
-        self.appenders_under_kills('cache=write-through')
+        self.appenders_under_kills('cache=write-through+invalidate')
 
     @SOAK
     def test_appenders_with_write_back(self):

@@ -2,7 +2,9 @@
  *
  * fsx: random operations on files, each compared with an image in memory.
  *
- *     fsx [--ops N] [--seed S] [--size MAX] [--files N] [--seek-synced] [--quiet] FILE
+ *     fsx [--ops N] [--seed S] [--size MAX] [--files N] [--large] [--seek-synced] [--quiet] FILE
+ *
+ * An operation covers up to 64 KiB; with --large, every fourth one up to 1 MiB.
  *
  * Law
  *   X1  After every operation the size of the file is the size of the image.
@@ -53,7 +55,7 @@ struct fsx {
     unsigned file_count;
     uint64_t ops, seed, max, number;
     uint64_t random;
-    bool quiet;
+    bool quiet, large;
     bool seek_synced; /* SEEK_DATA and SEEK_HOLE only after fsync */
     uint8_t *buffer;
     struct entry log[LOG_ENTRIES];
@@ -211,6 +213,8 @@ static struct span choose(struct fsx *x, uint64_t limit)
 
     if (limit == 0)
         return s;
+    if (x->large && most == longest[3])
+        most = 1u << 20;
     if (style == 0)
         s.offset &= ~(uint64_t)(PAGE - 1);
     s.length = 1 + below(x, most);
@@ -619,13 +623,10 @@ static uint64_t number_or_exit(const char *text, uint64_t most)
 static const char *parse(struct fsx *x, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"ops", required_argument, NULL, 'o'},
-        {"seed", required_argument, NULL, 's'},
-        {"size", required_argument, NULL, 'm'},
-        {"files", required_argument, NULL, 'f'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"seek-synced", no_argument, NULL, 'n'},
-        {NULL, 0, NULL, 0},
+        {"ops", required_argument, NULL, 'o'},   {"seed", required_argument, NULL, 's'},
+        {"size", required_argument, NULL, 'm'},  {"files", required_argument, NULL, 'f'},
+        {"large", no_argument, NULL, 'l'},       {"quiet", no_argument, NULL, 'q'},
+        {"seek-synced", no_argument, NULL, 'n'}, {NULL, 0, NULL, 0},
     };
     int c;
 
@@ -638,6 +639,8 @@ static const char *parse(struct fsx *x, int argc, char **argv)
             x->max = number_or_exit(optarg, UINT64_C(1) << 30);
         else if (c == 'f')
             x->file_count = (unsigned)number_or_exit(optarg, FILES_MAX);
+        else if (c == 'l')
+            x->large = true;
         else if (c == 'q')
             x->quiet = true;
         else if (c == 'n')
@@ -647,7 +650,7 @@ static const char *parse(struct fsx *x, int argc, char **argv)
     }
     if (optind != argc - 1 || x->max < 2 * PAGE || x->file_count == 0) {
         fprintf(stderr, "usage: fsx [--ops N] [--seed S] [--size MAX>=8192] [--files N] "
-                        "[--seek-synced] [--quiet] FILE\n");
+                        "[--large] [--seek-synced] [--quiet] FILE\n");
         exit(2);
     }
     return argv[optind];
