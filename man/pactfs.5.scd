@@ -33,7 +33,7 @@ keys *guarantee* and *locate* only to refuse them with the reason.
 
 # PRESETS
 
-All presets but *local* and *strong* are experimental.
+The presets *vm* and *bft* are experimental.
 ; begin generated presets (scripts/contract_keys.py)
 
 *local*
@@ -417,7 +417,7 @@ For *gossip* and *bayou* only. It changes the messages that replicas send, but n
 
 # KEYS BY SCHEME
 
-The sections above describe *primary*. The other schemes are experimental, and differ as follows.
+The sections above describe *primary*. The other schemes differ as follows.
 
 - *quorum*: caches and transactions are as with *primary*, but *cache* is *write-through+invalidate* unless you choose
   another. Nobody waits for a dead or slow replica while the others have enough votes, unless it was the primary.

@@ -3,9 +3,8 @@ test('chaos_merge_oracle', python, suite: 'chaos', args: files('merge_oracle_tes
 
 if is_variable('pactfs')
   # The part of `make chaos` that has to be clean, with deadlines that a loaded machine keeps. It leaves out:
-  # - the experimental presets offline, edge and calendar;
   # - slow-link and starve, whose verdicts depend on what else runs on the machine;
-  # - local, and the other faults and targets, and moves between cells, for lack of time.
+  # - the other presets, faults and targets, and moves between cells, for lack of time.
   test('chaos_short', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
       '--faults', 'none,kill:primary,partition:primary', '--without', 'emigrate', '--hold', '2', '--patience', '60', '--recovery', '120'])

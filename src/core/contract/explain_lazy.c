@@ -101,8 +101,8 @@ static void say_rest(struct speaker *s, const struct contract *c)
            "repeats it: scenarios gossip-* and bayou-*.");
     say(s, "Known faults: while a replica runs release 0.2, merges can lose or mix versions. See "
            "docs/guides/conflicts.md.");
-    say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
-           "are right to a few seconds.");
+    say(s, "Experimental: real networks and disks of several machines. Choosing the later of two "
+           "versions assumes clocks that are right to a few seconds.");
 }
 
 void explain_lazy(struct speaker *s, const struct contract *contract,

@@ -138,7 +138,9 @@ static void say_partition(struct speaker *s, const struct contract *c,
 static void say_proof(struct speaker *s)
 {
     s->topic = EXPLAIN_PROOF;
-    say(s, "Experimental: quorum consensus is new in PactFS. Keep what matters elsewhere, too.");
+    say(s, "Tested in simulated cells with crashes, partitions and failing disks. pactfs sim "
+           "repeats it: scenarios quorum-* and mirror-*.");
+    say(s, "Experimental: real networks and disks of several machines.");
     say(s, "Histories of real programs can be recorded and checked: pactfs record, pactfs check.");
     say(s, "It assumes that disks and kernels honour fdatasync.");
 }
@@ -188,10 +190,8 @@ void explain_quorum_brief(struct speaker *s, const struct contract *contract,
         n.disks, plural(n.disks, "disk", "disks"));
     s->topic = EXPLAIN_LOSS;
     if (n.spared)
-        say(s,
-            "Any %u of %u replicas may fail, be slow or be partitioned, and calls go on. "
-            "Experimental.",
+        say(s, "Any %u of %u replicas may fail, be slow or be partitioned, and calls go on.",
             n.spared, contract->replicas);
     else
-        say(s, "When a replica fails, calls may wait until it is back. Experimental.");
+        say(s, "When a replica fails, calls may wait until it is back.");
 }
