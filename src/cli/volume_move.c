@@ -17,10 +17,11 @@
 #include "core/contract/traits.h"
 #include "io/json.h"
 
-#define REQUEST_MS 60000
-#define POLL_MS    200
-#define SILENT_S   60u /* without news of the move, the command gives up watching */
-#define BAR        "####################"
+#define REQUEST_MS      60000
+#define HAND_OVER_TRIES 4u
+#define POLL_MS         200
+#define SILENT_S        60u /* without news of the move, the command gives up watching */
+#define BAR             "####################"
 
 /* --- progress --- */
 
@@ -191,12 +192,24 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
 
 /* --- the command --- */
 
+/* The primary gives up after `failover`, because programs wait meanwhile; so it is asked again. */
+static json_t *ask_hand_over(const struct cell_home *home, const char *name, json_t *to)
+{
+    for (uint32_t tries = 1;; tries++) {
+        json_t *request =
+            json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to);
+        json_t *answer = cell_ask(home, request, REQUEST_MS);
+        if (tries == HAND_OVER_TRIES ||
+            strcmp(answer_text(answer, "code"), err_name(ERR_TIMEOUT)) != 0)
+            return answer;
+        json_decref(answer);
+    }
+}
+
 static int hand_over(const struct arguments *arguments, const struct cell_home *home, json_t *to)
 {
     const char *name = arguments->words[1];
-    json_t *answer = cell_ask(
-        home, json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to),
-        REQUEST_MS);
+    json_t *answer = ask_hand_over(home, name, to);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
