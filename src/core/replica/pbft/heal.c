@@ -166,6 +166,13 @@ bool heal_is_over(struct copying *c)
     return over;
 }
 
+/* It is still being verified, and ends without this replica manager. */
+static void abandon_scrub(struct byzantine *b)
+{
+    b->scrub->then = NULL;
+    b->scrub = NULL;
+}
+
 /* The store outlives the replica manager, and so does its part of a scrub. */
 void heal_stop(struct byzantine *b)
 {
@@ -174,7 +181,7 @@ void heal_stop(struct byzantine *b)
     else if (b->healing)
         end(b->healing, ERR_BUSY);
     else if (b->scrub)
-        b->scrub->then = NULL;
+        abandon_scrub(b);
 }
 
 void heal_free(struct byzantine *b, bool died)
