@@ -423,6 +423,38 @@ static void test_outvoted_bytes_are_replaced(void **state)
     scene_free(s);
 }
 
+static enum err unreadable(struct env_index *index, bool (*sound)(struct bytes, struct bytes))
+{
+    (void)index;
+    (void)sound;
+    return ERR_IO;
+}
+
+static void scrub_ended(struct rm_scrub *scrub)
+{
+    scrub->ctx = NULL;
+}
+
+static void test_a_failed_scrub_can_be_repeated(void **state)
+{
+    struct scene *s = scene_new(1, 1);
+    const struct env_ops *sound = s->env->ops;
+    struct env_ops failing = *sound;
+    (void)state;
+    failing.index_verify = unreadable;
+    s->env->ops = &failing;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct rm_scrub scrub = {.done = scrub_ended};
+        rm_scrub(s->rm, &scrub);
+        sim_advance(s->sim, 100 * MS);
+        assert_null(scrub.ctx);
+        assert_int_equal(scrub.err, ERR_IO);
+        assert_false(scrub.compared);
+    }
+    s->env->ops = sound;
+    scene_free(s);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -440,6 +472,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_answers_go),
         cmocka_unit_test(test_wrong_copies_are_not_taken),
         cmocka_unit_test(test_outvoted_bytes_are_replaced),
+        cmocka_unit_test(test_a_failed_scrub_can_be_repeated),
     };
     if (!mutant_options(argc, argv))
         return 2;

@@ -134,9 +134,10 @@ static void verified(struct rm_scrub *scrub)
 {
     struct byzantine *b = scrub->ctx;
     struct copying *c;
-    if (b->copying || b->stopped || !b->head.height) {
+    if (scrub->err || b->copying || b->stopped || !b->head.height) {
         scrub->compare_err = b->head.height ? ERR_BUSY : OK;
-        scrub->compared = !b->head.height && !is_silent(b); /* all begin with the same */
+        /* All begin with the same. */
+        scrub->compared = !scrub->err && !b->head.height && !is_silent(b);
         b->scrub = NULL;
         scrub_finish(b->store, scrub);
         return;

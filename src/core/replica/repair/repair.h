@@ -86,7 +86,8 @@ void repair_copy_stop(struct repair *r);
 /* See rm_ops. */
 void repair_scrub(struct repair *r, struct rm_scrub *scrub);
 /* The same where others mend, or nobody does: it only verifies, and says which objects are damaged.
- * With scrub->then, that goes on; it ends with scrub_finish, which gives up damaged places. */
+ * With scrub->then, that goes on, also after an error; it ends with scrub_finish, which gives up
+ * damaged places. */
 void scrub_verify(struct store *store, struct rm_scrub *scrub);
 void scrub_finish(struct store *store, struct rm_scrub *scrub);
 /* Fetches anew what is damaged here: `keys` that scrub found. done once: OK when all came; TIMEOUT:

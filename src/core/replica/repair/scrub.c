@@ -69,7 +69,7 @@ static void verified(struct store_scrub *store, enum err err)
 {
     struct rm_scrub *s = (struct rm_scrub *)(void *)store; /* its first member */
     s->err = err;
-    if (!s->repair && !err && s->then)
+    if (!s->repair && s->then)
         s->then(s);
     else if (!s->repair || err)
         end(s);
@@ -109,7 +109,7 @@ void scrub_verify(struct store *store, struct rm_scrub *s)
 void scrub_finish(struct store *store, struct rm_scrub *s)
 {
     s->sync.done = discarded;
-    if (s->store.problems)
+    if (s->store.problems && !s->err)
         store_discard_damaged(store, &s->sync);
     else
         end(s);
