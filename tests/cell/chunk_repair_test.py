@@ -148,7 +148,7 @@ class Small(Repairing):
         self.wait_for('two members', lambda: len(self.members('v')) == 2)
         self.pactfs(first, 'volume', 'set', 'v', 'data=chunks', '--on', 'any')
         path = os.path.join(self.mount(first).where, 'file')
-        write(path, 0, 2)
+        write(path, 0, 2, 32768)  # into the log, so that all chunks are newer than the stale replica
         stale.end(signal.SIGTERM)
         self.wait_for('one member', lambda: self.members('v') == {last.number})
         write(path, 2, 32)
