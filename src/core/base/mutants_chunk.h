@@ -17,6 +17,10 @@
     X(chunk_deleted_early, "copies are deleted before the removal of the record is stable")       \
     X(chunk_judges_new_ids, "the inventory deletes copies whose ids it has not issued")           \
     X(chunk_ignores_snapshots, "a dead chunk is collected though an earlier state has it")        \
+    X(chunk_ignores_pins, "the extents and chunks of a pinned state are given up")                \
+    X(chunk_ignores_versions, "extents and chunks are given up within the time of versions")      \
+    X(chunk_gone_is_zeros, "an earlier state whose chunk is collected reads as zeros")            \
+    X(chunk_write_leaves_log_pages, "a direct write leaves older pages in the log")               \
     X(chunk_overwrites_newer, "migration commits pages that were written again meanwhile")        \
     X(chunk_missing_is_zeros, "a copy that is missing reads as zeros")                            \
     X(cold_lost_is_zeros, "a fragment that is missing reads as zeros")                            \
@@ -41,6 +45,7 @@
     X(chunk_closed_referenced, "a reference is taken without a loan to its session")              \
     X(chunk_chain_answers_early, "a chunk server answers an append before its successor")         \
     X(direct_reference_overtakes, "a reference is sent before the earlier pages are durable")     \
+    X(direct_first_piece_suffices, "a reference is sent when one piece of its write is durable")  \
     X(direct_doubtful_overwritten, "a client writes again where an append has failed")            \
     X(direct_missing_is_zeros, "a client reads a missing copy as zeros")                          \
     X(chunk_held_collects, "a rescued volume deletes copies")

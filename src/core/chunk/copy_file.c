@@ -146,45 +146,61 @@ static bool is_first(const struct chunk_packet *request)
     return offset_of(request->page) == COPY_HEADER;
 }
 
+bool copy_continues(const struct chunk_packet *before, const struct chunk_packet *request)
+{
+    return request->name.chunk == before->name.chunk && request->name.copy == before->name.copy &&
+           request->page == before->page + before->pages && !is_first(request);
+}
+
 /* Only the first append makes the file, so a late one does not bring a deleted copy back. */
-static enum err write_frames(const struct copy_files *files, const struct chunk_packet *request)
+static enum err write_frames(const struct copy_files *files, const struct chunk_packet *requests,
+                             uint32_t count)
 {
     const struct env_ops *ops = files->env->ops;
     char path[COPY_PATH_MAX];
     uint8_t header[COPY_HEADER] = {0};
     struct env_file *file;
-    struct env_iov iov[2] = {{header, sizeof header},
-                             {(void *)(uintptr_t)request->payload.data, request->payload.len}};
-    bool first = is_first(request);
-    copy_path(files, request->name, path);
+    struct env_iov iov[1 + COPY_APPENDS_MAX] = {{header, sizeof header}};
+    bool first = is_first(requests);
+    for (uint32_t i = 0; i < count; i++)
+        iov[1 + i] =
+            (struct env_iov){(void *)(uintptr_t)requests[i].payload.data, requests[i].payload.len};
+    copy_path(files, requests->name, path);
     enum err err = ops->file_open(files->env, path, first ? ENV_CREATE_OR_OPEN : ENV_WRITE, &file);
     if (err != OK)
         return err;
-    make_header(files, request, header);
-    err = first ? ops->file_write(file, 0, iov, 2)
-                : ops->file_write(file, offset_of(request->page), &iov[1], 1);
+    make_header(files, requests, header);
+    err = first ? ops->file_write(file, 0, iov, 1 + (int)count)
+                : ops->file_write(file, offset_of(requests->page), &iov[1], (int)count);
     if (err == OK && !MUTANT(chunk_not_synced))
         err = ops->file_sync(file);
     ops->file_close(file);
     return err;
 }
 
-enum err copy_append(const struct copy_files *files, const struct chunk_packet *request)
+enum err copy_append(const struct copy_files *files, const struct chunk_packet *requests,
+                     uint32_t count)
 {
-    struct chunk_place place = {files->volume, request->name.chunk, request->page};
-    uint32_t shard = shard_of(request->name.chunk);
+    uint32_t shard = shard_of(requests->name.chunk);
     struct env_space space;
-    INVARIANT(request->pages > 0 && request->payload.len == (size_t)request->pages * CHUNK_FRAME);
-    if (!chunk_frames_verify(&place, request->payload))
-        return ERR_CORRUPT;
+    uint64_t bytes = 0;
+    INVARIANT(count > 0 && count <= COPY_APPENDS_MAX);
+    for (const struct chunk_packet *one = requests; one < requests + count; one++) {
+        struct chunk_place place = {files->volume, one->name.chunk, one->page};
+        INVARIANT(one->pages > 0 && one->payload.len == (size_t)one->pages * CHUNK_FRAME);
+        INVARIANT(one == requests || copy_continues(one - 1, one));
+        if (!chunk_frames_verify(&place, one->payload))
+            return ERR_CORRUPT;
+        bytes += one->payload.len;
+    }
     enum err err = copy_space(files, &space);
-    if (err == OK && space.available < request->payload.len)
+    if (err == OK && space.available < bytes)
         err = ERR_NOSPC;
-    if (err == OK && is_first(request))
+    if (err == OK && is_first(requests))
         err = make_directories(files, shard);
     if (err == OK)
-        err = write_frames(files, request);
-    if (err == OK && is_first(request) && !MUTANT(chunk_name_not_synced))
+        err = write_frames(files, requests, count);
+    if (err == OK && is_first(requests) && !MUTANT(chunk_name_not_synced))
         err = sync_directories(files, shard);
     return err;
 }

@@ -34,9 +34,14 @@ enum err copy_disk_present(const struct copy_files *files);
 
 /* What the disk has for chunks. They leave a tenth of it free, but at most 2 GiB. */
 enum err copy_space(const struct copy_files *files, struct env_space *out);
-/* OK: the request's frames are durable, and so is the file's name if they are the first. CORRUPT:
- * a frame does not verify, and nothing was written. NOSPC, IO. */
-enum err copy_append(const struct copy_files *files, const struct chunk_packet *request);
+#define COPY_APPENDS_MAX 8u
+/* The request has the pages of the same copy that follow those of `before`. */
+bool copy_continues(const struct chunk_packet *before, const struct chunk_packet *request);
+/* Each request continues the one before; they share one sync. OK: their frames are durable, and so
+ * is the file's name if they are the first. CORRUPT: a frame does not verify, and nothing was
+ * written. NOSPC, IO. */
+enum err copy_append(const struct copy_files *files, const struct chunk_packet *requests,
+                     uint32_t count);
 /* Reads and verifies the request's frames. NOENT, CORRUPT, IO. */
 enum err copy_read(const struct copy_files *files, const struct chunk_packet *request,
                    uint8_t *into);

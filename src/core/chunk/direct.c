@@ -56,10 +56,11 @@ static void punch_out(struct chunk_writes *out, struct write write, const struct
     uint32_t pages = (uint32_t)least(write.pages, extent_end(extent) - first);
     size_t bytes = (size_t)pages * PAGE_BYTES;
     INVARIANT(write.action == WRITE_PAGES && first >= extent->first && write.pages <= pages + 1);
-    chunk_writes_add(out, (struct write){.action = WRITE_PUNCH,
-                                         .key = write.key,
-                                         .first_page = write.first_page,
-                                         .pages = pages});
+    if (!MUTANT(chunk_write_leaves_log_pages))
+        chunk_writes_add(out, (struct write){.action = WRITE_PUNCH,
+                                             .key = write.key,
+                                             .first_page = write.first_page,
+                                             .pages = pages});
     if (pages == write.pages)
         return;
     write.first_page += pages;

@@ -104,8 +104,11 @@ static enum err lend(struct chunk_keeper *k, struct loan *loan, const struct chu
     loan->copy_count = record.copy_count;
     memcpy(loan->copies, record.copies, sizeof loan->copies);
     extend(k, loan);
-    for (uint32_t i = 0; i < loan->copy_count; i++)
-        keeper_disk(k, &loan->copies[i])->loans++;
+    for (uint32_t i = 0; i < loan->copy_count; i++) {
+        struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
+        peer->loans++;
+        peer->last_lent = loan->chunk;
+    }
     all->items = grow(all->items, all->count, &all->room, sizeof *loan);
     all->items[all->count++] = *loan;
     keeper_wake(k);

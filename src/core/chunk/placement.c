@@ -191,7 +191,10 @@ static uint64_t weight_of(const struct chunk_keeper *k, const struct chunk_peer 
 
 static uint64_t load_of(const struct chunk_peer *peer, const struct chunk_wish *wish)
 {
-    return wish->lent ? (uint64_t)(peer->node == wish->shunned) << 32 | peer->loans : 0;
+    bool is_stranger = wish->beside && peer->last_lent != wish->beside;
+    if (!wish->lent)
+        return 0;
+    return (uint64_t)(peer->node == wish->shunned) << 33 | (uint64_t)peer->loans << 1 | is_stranger;
 }
 
 /* The weights make disks of different sizes fill together. */
@@ -236,14 +239,19 @@ bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *
     return add_copy(k, (struct chunk_wish){.bytes = bytes}, record);
 }
 
+/* Disks that are being written together stay together, as a copyset. A chain is as slow as its
+ * busiest link, so chains that overlap in part leave links idle. */
 bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record)
 {
     uint64_t bytes = (uint64_t)k->options.site.limits.chunk_pages * CHUNK_FRAME;
+    struct chunk_wish wish = {.bytes = bytes, .lent = true, .shunned = shunned};
     INVARIANT(k->copies > 0 && record->copy_count == 0);
-    while (record->copy_count < k->copies)
-        if (!add_copy(k, (struct chunk_wish){.bytes = bytes, .lent = true, .shunned = shunned},
-                      record))
+    while (record->copy_count < k->copies) {
+        if (!add_copy(k, wish, record))
             return false;
+        const struct chunk_peer *first = keeper_disk(k, &record->copies[0]);
+        wish.beside = first->loans ? first->last_lent : 0;
+    }
     return true;
 }
 

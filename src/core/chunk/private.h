@@ -181,6 +181,7 @@ struct chunk_wish {
     bool emptiest;       /* else at random, weighted by free space */
     bool lent;           /* of the disks with the fewest loans */
     uint32_t shunned;    /* with `lent`: the last node to choose */
+    uint64_t beside;     /* with `lent`: among equals, disks whose newest loan is this chunk */
 };
 /* NULL: no disk qualifies. */
 struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wish *wish);

@@ -269,6 +269,11 @@ static void ask(struct part *part)
     const struct chunk_reader *reader = part->fetch->reader;
     struct chunk_record record;
     enum err err = next_copy(part, &record);
+    if (err == ERR_SNAPSHOT_GONE && MUTANT(chunk_gone_is_zeros)) {
+        memset(part->into, 0, part->length);
+        part->fetch->running--;
+        return;
+    }
     if (err != OK) {
         fail(part->fetch, err);
         return;

@@ -34,6 +34,7 @@ struct work {
     struct copy_files files;
     struct chunk_packet request; /* its payload or names lie in `memory` */
     uint8_t *memory;             /* of a read: the frames that were read */
+    struct work *joined;         /* the append that continues this one in the same job */
     struct copy_list list;
     struct env_space space;
     enum err err;
@@ -97,13 +98,24 @@ static enum err delete_all(const struct work *work)
     return err;
 }
 
+static enum err append_all(const struct work *work)
+{
+    struct chunk_packet requests[COPY_APPENDS_MAX];
+    uint32_t count = 0;
+    for (const struct work *one = work; one; one = one->joined) {
+        INVARIANT(count < COPY_APPENDS_MAX);
+        requests[count++] = one->request;
+    }
+    return copy_append(&work->files, requests, count);
+}
+
 static enum err perform(struct work *work)
 {
     const struct chunk_packet *request = &work->request;
     switch (request->op) {
     case CHUNK_APPEND:
     case CHUNK_PULL:
-        return copy_append(&work->files, request);
+        return append_all(work);
     case CHUNK_READ:
     case CHUNK_VERIFY:
         work->memory = allocated(malloc((size_t)request->pages * CHUNK_FRAME));
@@ -190,6 +202,23 @@ static void work_free(struct work *work)
     free(work);
 }
 
+/* Group commit: the waiting appends that continue this one share its job and its sync. */
+static void join_appends(struct lane *lane, struct work *last)
+{
+    struct work *work = TAILQ_FIRST(&lane->waiting), *next;
+    for (uint32_t count = 1; work && work->request.op == CHUNK_APPEND && count < COPY_APPENDS_MAX;
+         work = next) {
+        next = TAILQ_NEXT(work, link);
+        if (memcmp(work->files.volume, last->files.volume, sizeof work->files.volume) != 0 ||
+            !copy_continues(&last->request, &work->request))
+            continue;
+        TAILQ_REMOVE(&lane->waiting, work, link);
+        TAILQ_INSERT_TAIL(&lane->running, work, link);
+        last = last->joined = work;
+        count++;
+    }
+}
+
 static void start(struct chunk_server *server, struct lane *lane)
 {
     struct work *work;
@@ -198,6 +227,8 @@ static void start(struct chunk_server *server, struct lane *lane)
         INVARIANT(lane != &work->disk->changes || TAILQ_EMPTY(&lane->running)); /* S2 */
         TAILQ_INSERT_TAIL(&lane->running, work, link);
         lane->free--;
+        if (work->request.op == CHUNK_APPEND)
+            join_appends(lane, work);
         if (server->submit)
             server->submit(server->ctx, work->disk->number, &work->job);
         else
@@ -222,13 +253,20 @@ static void done(struct env_job *job)
     struct work *work = OWNER(job, struct work, job);
     struct chunk_server *server = work->server;
     struct lane *lane = work->lane;
-    TAILQ_REMOVE(&lane->running, work, link);
+    const struct env_space space = work->space;
+    const enum err err = work->err;
+    for (struct work *next; work; work = next) {
+        next = work->joined;
+        TAILQ_REMOVE(&lane->running, work, link);
+        work->space = space;
+        work->err = err;
+        work->stored = err == OK && work->call.active && !MUTANT(chunk_chain_answers_early);
+        if (work->stored)
+            TAILQ_INSERT_TAIL(&work->disk->pulling, work, link);
+        else
+            finish(work);
+    }
     lane->free++;
-    work->stored = work->err == OK && work->call.active && !MUTANT(chunk_chain_answers_early);
-    if (work->stored)
-        TAILQ_INSERT_TAIL(&work->disk->pulling, work, link);
-    else
-        finish(work);
     start(server, lane);
 }
 

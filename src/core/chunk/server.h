@@ -6,7 +6,8 @@
  * Invariants
  *   S1  An append or a pull is answered OK only when its frames are durable: here, and on
  *       the rest of its chain.
- *   S2  The writes and deletions of a disk run one at a time, in the order in which they are ready.
+ *   S2  The writes and deletions of a disk run one job at a time, in the order in which they are
+ *       ready. An append overtakes only appends, to join the job of the one that it continues.
  *   S3  A read is answered with verified frames or with an error.
  *   S4  Requests that wait for a disk hold a bounded amount of memory; beyond it the answer is
  *       AGAIN. They delay no request for another disk.

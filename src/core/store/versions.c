@@ -19,10 +19,12 @@ bool store_keeps(const struct store *store, uint8_t kind, struct stamp stamp, st
     struct version_policy policy = store->policy;
     if (!object_kind_is_tree(kind))
         policy = (struct version_policy){0};
-    if (policy.keep_ns && stamp_wall_ns(next) + policy.keep_ns > now)
+    if (policy.keep_ns && stamp_wall_ns(next) + policy.keep_ns > now &&
+        !MUTANT(chunk_ignores_versions))
         return true;
     for (const struct store_pin *pin = store->pins; pin; pin = pin->next)
-        if (stamp_compare(stamp, pin->at) <= 0 && stamp_compare(pin->at, next) < 0)
+        if (stamp_compare(stamp, pin->at) <= 0 && stamp_compare(pin->at, next) < 0 &&
+            !MUTANT(chunk_ignores_pins))
             return true;
     return snapshots_need(store, kind, stamp, next);
 }

@@ -9,6 +9,7 @@
 #ifndef PACTFS_WIRE_PRIORITY_H
 #define PACTFS_WIRE_PRIORITY_H
 
+#include "core/wire/chunk.h"
 #include "core/wire/message.h"
 
 static inline bool message_kind_is_control(uint32_t kind)
@@ -29,8 +30,9 @@ static inline bool message_kind_is_control(uint32_t kind)
     case MESSAGE_JOIN:
     case MESSAGE_CALL:
     case MESSAGE_ANSWER:
-    case MESSAGE_APART:     /* gossip: the sender's vector clock */
-    case MESSAGE_APART + 6: /* optimistic replication: the heartbeat */
+    case MESSAGE_CHUNK_ANSWER: /* of an append: the next one waits for it */
+    case MESSAGE_APART:        /* gossip: the sender's vector clock */
+    case MESSAGE_APART + 6:    /* optimistic replication: the heartbeat */
         return true;
     default:
         return false;

@@ -457,6 +457,24 @@ static void snapshots_pins_and_versions_hold_chunks(void **state)
     assert_int_equal(world_copies(w, NULL), 0);
 }
 
+/* The primary does not know a backup's pins. Here a snapshot keeps the extents instead. */
+static void a_state_whose_chunk_is_collected_is_refused(void **state)
+{
+    struct fs_op snapshot = {.code = FS_MKDIR, .ino = FS_SNAPSHOTS_INO, .name = bytes_from("s")};
+    struct chunk_writes collection = {.arena = &w->arena};
+    (void)state;
+    world_settle(w);
+    uint64_t chunk = world_chunk(w, ino, 0).id;
+    assert_int_equal(world_do(w, snapshot, NULL), OK);
+    uint64_t earlier = FS_TXN_SNAPSHOT | w->request.stamp.time;
+    world_truncate(w, ino, 0);
+    assert_int_equal(read_at(ino, earlier), OK);
+    chunk_writes_delete(&collection, chunk_key(CHUNK_RECORD_INO, chunk));
+    chunk_writes_delete(&collection, chunk_key(CHUNK_TOMBSTONE_INO, chunk));
+    assert_int_equal(replica_commit_exactly(w->replica, &collection.set), OK);
+    assert_int_equal(read_at(ino, earlier), ERR_SNAPSHOT_GONE);
+}
+
 static void a_sparse_chunk_is_compacted(void **state)
 {
     struct fs_op punch = {
@@ -478,7 +496,7 @@ static void plant(struct chunk_name name)
     struct copy_files files = world_files(w, 1);
     chunk_frames_make(&(struct chunk_place){files.volume, name.chunk, 0}, got, 1);
     struct chunk_packet request = {.name = name, .pages = 1, .payload = {got, CHUNK_FRAME}};
-    assert_int_equal(copy_append(&files, &request), OK);
+    assert_int_equal(copy_append(&files, &request, 1), OK);
 }
 
 static void the_inventory_deletes_strays_and_spares_later_ids(void **state)
@@ -550,6 +568,7 @@ int main(int argc, char **argv)
         TEST(a_partial_write_wins_against_a_busy_writer),
         TEST(copies_go_when_their_removal_is_stable),
         TEST(snapshots_pins_and_versions_hold_chunks),
+        TEST(a_state_whose_chunk_is_collected_is_refused),
         TEST(a_sparse_chunk_is_compacted),
         TEST(the_inventory_deletes_strays_and_spares_later_ids),
         TEST(a_server_that_was_away_loses_its_dead_copies),

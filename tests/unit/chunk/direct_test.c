@@ -223,6 +223,72 @@ static void an_append_waits_for_the_whole_chain_and_names_the_silent_copy(void *
     }
 }
 
+static void busy_disks_stay_in_their_copysets(void **state)
+{
+    uint32_t sets[2] = {0};
+    (void)state;
+    while (w->count < 2 * COPIES)
+        world_add_server(w, 0);
+    sim_advance(w->sim, FAILOVER);
+    for (uint32_t round = 0; round < 12; round++) {
+        uint32_t set = 0;
+        assert_int_equal(borrow(0), OK);
+        for (uint32_t i = 0; i < COPIES; i++)
+            set |= 1u << client.copies[i].node;
+        if (round < 2)
+            sets[round] = set;
+        assert_true(set == sets[0] || set == sets[1]);
+    }
+    assert_int_equal(sets[0] & sets[1], 0);
+}
+
+static const struct env_ops *plain_ops;
+static uint32_t syncs, stored;
+
+static enum err count_sync(struct env_file *file)
+{
+    syncs++;
+    return plain_ops->file_sync(file);
+}
+
+static void count_stored(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
+{
+    (void)call;
+    (void)answer;
+    stored += err == OK;
+}
+
+static void appends_that_wait_share_a_sync(void **state)
+{
+    enum { APPENDS = 4 };
+    static uint8_t frames[APPENDS * CHUNK_FRAME];
+    struct chunk_call calls[APPENDS];
+    struct env *env = w->servers[0].env;
+    struct env_ops counting = *(plain_ops = env->ops);
+    struct copy_files files = world_files(w, 1);
+    struct chunk_packet request = {.op = CHUNK_APPEND, .name = {UINT64_MAX, 1}, .pages = 1};
+    (void)state;
+    counting.file_sync = count_sync;
+    env->ops = &counting;
+    memcpy(frames, data, (size_t)APPENDS * PAGE);
+    chunk_frames_make(&(struct chunk_place){files.volume, request.name.chunk, 0}, frames, APPENDS);
+    sim_disk_stall(env, FAILOVER / 2);
+    for (; request.page < APPENDS; request.page++) {
+        struct chunk_call *one = &calls[request.page];
+        *one = (struct chunk_call){.node = 1, .timeout_ns = FAILOVER, .done = count_stored};
+        request.payload = (struct bytes){frames + (size_t)request.page * CHUNK_FRAME, CHUNK_FRAME};
+        chunk_call(&client.calls, one, &request);
+        sim_advance(w->sim, 10 * MS);
+    }
+    sim_advance(w->sim, FAILOVER);
+    env->ops = plain_ops;
+    assert_int_equal(stored, APPENDS);
+    assert_int_equal(syncs, 2);
+    request = (struct chunk_packet){.name = request.name, .pages = APPENDS};
+    assert_int_equal(copy_read(&files, &request, got), OK);
+    assert_memory_equal(got, frames, sizeof frames);
+}
+
 static void a_reference_needs_a_loan(void **state)
 {
     (void)state;
@@ -273,6 +339,8 @@ int main(int argc, char **argv)
         TEST(records_are_appended_at_any_offset_without_padding),
         TEST(a_chunk_is_lent_when_its_id_is_stable),
         TEST(an_append_waits_for_the_whole_chain_and_names_the_silent_copy),
+        TEST(busy_disks_stay_in_their_copysets),
+        TEST(appends_that_wait_share_a_sync),
         TEST(a_reference_needs_a_loan),
         TEST(a_client_can_delete_nothing),
     };

@@ -17,7 +17,7 @@
 #define FAILOVER  (2 * SECOND)
 #define HELD_MOST 16u
 
-static const struct chunk_copy copies[] = {{.id = 1, .node = 2}, {.id = 1, .node = 3}};
+static const struct chunk_copy copies[] = {{.id = 1, .node = 3}, {.id = 1, .node = 2}};
 static const uint8_t volume[16];
 
 /* A message that waits for the test's answer. */
@@ -222,6 +222,32 @@ static void a_reference_waits_for_the_pages_before_it(void **state)
     }
 }
 
+/* DI1 */
+static void a_large_write_goes_in_pieces_and_waits_for_all(void **state)
+{
+    static const uint8_t large[3 * BYTES];
+    (void)state;
+    ask_op(s->all, &s->asks[0],
+           &(struct fs_op){.code = FS_WRITE,
+                           .cred.checked = true,
+                           .ino = INO,
+                           .offset = FS_IO_MAX,
+                           .value = {large, sizeof large}});
+    settle();
+    assert_int_equal(s->call_count, 1);
+    answer_append(0, OK);
+    assert_int_equal(s->call_count, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        assert_int_equal(s->calls[i].node, 2);
+        assert_int_equal(s->calls[i].packet.page, i * PAGES);
+    }
+    answer_append(2, OK);
+    assert_int_equal(s->request_count, 0);
+    answer_append(1, OK);
+    assert_int_equal(s->requests[0].references.items[0].length, sizeof large);
+    finish(0, &s->asks[0]);
+}
+
 /* DI2, DI4 */
 static void a_failed_append_ends_its_chunk(void **state)
 {
@@ -269,6 +295,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_reference_waits_for_the_pages_before_it),
+        TEST(a_large_write_goes_in_pieces_and_waits_for_all),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),
         TEST(without_a_good_copy_the_primary_reads),

@@ -4,8 +4,10 @@
  *
  * Definitions
  *   stream   one lent chunk, which takes writes to one file. A file has one that is not closed.
+ *   piece    one append, to the head of the chain of copies
  *
- * A write is one append, to the head of the chain of copies. The appends of a stream overlap in
+ * A server forwards an append only when it has all of it. On a slow link a write is therefore sent
+ * in pieces, which keep all links of the chain busy at once. The pieces of a stream overlap in
  * time, but only the first makes the copies' files, so the others wait for it.
  */
 #include <stdlib.h>
@@ -17,6 +19,7 @@
 #define STREAMS_MOST 64u
 #define IDLE_FOR     2u /* failover times; then the chunk goes back */
 #define SMALL_FILE   8u /* times direct.least: writes that end below it go to the log */
+#define PIECES_MOST  8u /* of one write */
 #define MS           UINT64_C(1000000)
 
 struct stream {
@@ -30,14 +33,22 @@ struct stream {
     TAILQ_HEAD(, direct_write) appending; /* in the order of their pages */
     uint32_t users;                       /* writes that have pages in it, and have not ended */
     uint64_t used_ns;
-    bool closed;
+    bool made, closed; /* `made`: the copies' files exist */
 };
 
 enum write_state { UPLOAD_WAITS, UPLOAD_SENT, UPLOAD_STORED, UPLOAD_READY };
 
+struct piece {
+    struct chunk_call call;
+    struct direct_write *write;
+    uint32_t length;
+};
+
 struct direct_write {
     TAILQ_ENTRY(direct_write) link; /* in `waiting`, then in `appending`, until it is READY */
-    struct chunk_call call;
+    struct piece pieces[PIECES_MOST];
+    uint32_t piece_bytes, piece_count;
+    uint32_t sent, stored; /* bytes */
     struct slot *slot;
     struct stream *stream;
     enum write_state state;
@@ -73,10 +84,11 @@ static void forget(struct direct *d, struct direct_write *write)
         TAILQ_REMOVE(&d->waiting, write, link);
     else if (write->state != UPLOAD_READY)
         TAILQ_REMOVE(&stream->appending, write, link);
-    if (write->call.active) {
-        chunk_call_cancel(&d->client, &write->call);
-        window_leave(d, &d->out, write->reference.length, NULL);
-    }
+    for (struct piece *piece = write->pieces; piece < write->pieces + write->piece_count; piece++)
+        if (piece->call.active) {
+            chunk_call_cancel(&d->client, &piece->call);
+            window_leave(d, &d->out, piece->length, NULL);
+        }
     if (stream) {
         INVARIANT(stream->users > 0);
         stream->users--;
@@ -182,16 +194,61 @@ static void release_prefix(struct stream *stream)
     }
 }
 
+static void appended(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
+
+static void send_piece(struct direct *d, struct direct_write *write)
+{
+    const struct stream *stream = write->stream;
+    const struct chunk_copy *head = &stream->copies[0];
+    uint32_t left = write->reference.length - write->sent;
+    uint32_t len = left < write->piece_bytes ? left : write->piece_bytes;
+    uint64_t timeout_ns = window_timeout_ns(d, &d->out);
+    struct chunk_packet request = {.op = CHUNK_APPEND,
+                                   .disk = head->disk,
+                                   .name = {stream->chunk, head->id},
+                                   .ino = stream->ino,
+                                   .page = (write->reference.offset + write->sent) / PAGE_BYTES,
+                                   .pages = chunk_pages_over(0, len),
+                                   .chain = head + 1,
+                                   .chain_count = stream->copy_count - 1,
+                                   .wait_ms = chunk_next_wait_ms(timeout_ns / MS)};
+    uint8_t *frames = allocated(malloc((size_t)request.pages * CHUNK_FRAME));
+    INVARIANT(write->piece_count < PIECES_MOST && write->sent % PAGE_BYTES == 0);
+    memcpy(frames, op_of(write)->value.data + write->reference.at + write->sent, len);
+    memset(frames + len, 0, (size_t)request.pages * PAGE_BYTES - len);
+    chunk_frames_make(&(struct chunk_place){d->client.volume, stream->chunk, request.page}, frames,
+                      request.pages);
+    request.payload = (struct bytes){frames, (size_t)request.pages * CHUNK_FRAME};
+    struct piece *piece = &write->pieces[write->piece_count++];
+    *piece = (struct piece){
+        {.node = head->node, .timeout_ns = timeout_ns, .done = appended}, write, len};
+    write->sent += len;
+    window_enter(d, &d->out, len);
+    chunk_call(&d->client, &piece->call, &request);
+    free(frames);
+}
+
+static void send_pieces(struct direct *d, struct direct_write *write)
+{
+    while (write->sent < write->reference.length && (write->stream->made || !write->sent))
+        send_piece(d, write);
+}
+
 static void appended(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
 {
-    struct direct_write *write = OWNER(call, struct direct_write, call);
+    const struct piece *piece = OWNER(call, struct piece, call);
+    struct direct_write *write = piece->write;
     struct stream *stream = write->stream;
     struct direct *d = stream->direct;
     INVARIANT(write->state == UPLOAD_SENT);
-    window_leave(d, &d->out, write->reference.length, err == OK ? call : NULL);
+    window_leave(d, &d->out, piece->length, err == OK ? call : NULL);
     if (err == OK) {
         d->strikes = 0;
-        write->state = UPLOAD_STORED;
+        stream->made = true;
+        write->stored += piece->length;
+        send_pieces(d, write);
+        if (write->stored == write->reference.length || MUTANT(direct_first_piece_suffices))
+            write->state = UPLOAD_STORED;
         release_prefix(stream);
     } else {
         d->suspect = answer && answer->source_failed ? answer->source.node : call->node;
@@ -201,46 +258,51 @@ static void appended(struct chunk_call *call, enum err err, const struct chunk_p
     go_on(d);
 }
 
+/* So that the window holds about 16 pieces. At its largest, a write is one piece. */
+static uint32_t piece_bytes(const struct direct *d, const struct direct_write *write)
+{
+    uint64_t window = drain_dirty_limit(&d->out.drain, direct_failover(d) / 2);
+    uint64_t wanted = d->least * window / FS_IO_MAX / PAGE_BYTES;
+    uint32_t least = (pages_of(write) + PIECES_MOST - 1) / PIECES_MOST;
+    return (uint32_t)(wanted > least ? wanted : least) * PAGE_BYTES;
+}
+
 static void append(struct direct *d, struct direct_write *write, struct stream *stream)
 {
-    const struct chunk_copy *head = &stream->copies[0];
-    uint64_t timeout_ns = window_timeout_ns(d, &d->out);
-    struct chunk_packet request = {.op = CHUNK_APPEND,
-                                   .disk = head->disk,
-                                   .name = {stream->chunk, head->id},
-                                   .ino = stream->ino,
-                                   .page = stream->used,
-                                   .pages = pages_of(write),
-                                   .chain = head + 1,
-                                   .chain_count = stream->copy_count - 1,
-                                   .wait_ms = chunk_next_wait_ms(timeout_ns / MS)};
-    size_t len = write->reference.length, padded = (size_t)request.pages * PAGE_BYTES;
-    uint8_t *frames = allocated(malloc((size_t)request.pages * CHUNK_FRAME));
-    INVARIANT(!stream->closed && request.pages <= stream->capacity - stream->used); /* DI2 */
-    memcpy(frames, op_of(write)->value.data + write->reference.at, len);
-    memset(frames + len, 0, padded - len);
-    chunk_frames_make(&(struct chunk_place){d->client.volume, stream->chunk, request.page}, frames,
-                      request.pages);
-    request.payload = (struct bytes){frames, (size_t)request.pages * CHUNK_FRAME};
+    INVARIANT(!stream->closed && pages_of(write) <= stream->capacity - stream->used); /* DI2 */
     TAILQ_REMOVE(&d->waiting, write, link);
     TAILQ_INSERT_TAIL(&stream->appending, write, link);
     write->state = UPLOAD_SENT;
     write->stream = stream;
+    write->piece_bytes = piece_bytes(d, write);
     write->reference.chunk = stream->chunk;
     write->reference.offset = stream->used * PAGE_BYTES;
-    write->call =
-        (struct chunk_call){.node = head->node, .timeout_ns = timeout_ns, .done = appended};
     stream->users++;
-    stream->used += request.pages;
+    stream->used += pages_of(write);
     stream->closed = (stream->capacity - stream->used) * PAGE_BYTES < d->least;
-    window_enter(d, &d->out, len);
-    chunk_call(&d->client, &write->call, &request);
-    free(frames);
+    send_pieces(d, write);
 }
 
 /* --- borrowing --- */
 
-/* A copy on this machine comes first in the chain: the data then leaves the machine once. */
+static uint32_t rank_of(const struct direct *d, const struct chunk_copy *copy)
+{
+    return copy->node == d->remote->options.near ? 0 : copy->node;
+}
+
+/* A copy on this machine comes first: the data then leaves the machine once. The others follow by
+ * their nodes' numbers. Chains that cross in both directions would take turns at the links. */
+static void order_chain(struct stream *stream, const struct chunk_copy *copies)
+{
+    const struct direct *d = stream->direct;
+    for (uint32_t i = 0; i < stream->copy_count; i++) {
+        uint32_t at = i;
+        for (; at && rank_of(d, &stream->copies[at - 1]) > rank_of(d, &copies[i]); at--)
+            stream->copies[at] = stream->copies[at - 1];
+        stream->copies[at] = copies[i];
+    }
+}
+
 static void lent(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
 {
     struct stream *stream = OWNER(call, struct stream, loan);
@@ -256,11 +318,7 @@ static void lent(struct chunk_call *call, enum err err, const struct chunk_packe
     stream->capacity = answer->capacity;
     stream->copy_count = answer->chain_count;
     stream->used_ns = direct_now(d);
-    for (uint32_t i = 0; i < stream->copy_count; i++) {
-        uint32_t at = answer->chain[i].node == d->remote->options.near ? 0 : i;
-        stream->copies[i] = stream->copies[at];
-        stream->copies[at] = answer->chain[i];
-    }
+    order_chain(stream, answer->chain);
     go_on(d);
 }
 
@@ -324,7 +382,7 @@ static void place(struct direct *d, struct direct_write *write)
         borrow(d, op_of(write)->ino);
     else if (!stream || (stream->chunk && pages_of(write) > stream->capacity))
         fall_back(d, write);
-    else if (stream->chunk && (stream->durable || !stream->used) && window_has_room(d, &d->out))
+    else if (stream->chunk && (stream->made || !stream->used) && window_has_room(d, &d->out))
         append(d, write, stream);
 }
 
@@ -411,7 +469,7 @@ static void hurry_owed(struct direct *d)
         if (!slot->upload || slot->asked.sequence != first || direct_write_is_ready(slot))
             continue;
         if (slot->upload->stream) {
-            d->suspect = slot->upload->call.node;
+            d->suspect = slot->upload->stream->copies[0].node;
             break_off(slot->upload->stream);
         }
         pause_writes(d);
