@@ -40,6 +40,9 @@ bool chunks_health(const json_t *volume, char *buf, size_t size)
     if (unreadable)
         snprintf(buf, size, "%llu %s NO READABLE COPY", unreadable,
                  unreadable == 1 ? "chunk has" : "chunks have");
+    else if (json_object_get(chunks, "s3_failure"))
+        snprintf(buf, size, "its S3 store FAILS: see pactfs volume show %s",
+                 answer_text(volume, "name"));
     else if (missing)
         snprintf(buf, size, "works; chunks lack %llu %s%s%s", missing,
                  missing == 1 ? "copy" : "copies", left_ms > 0 ? ", back in about " : "",
@@ -49,6 +52,8 @@ bool chunks_health(const json_t *volume, char *buf, size_t size)
     else if (chunks_lack(volume))
         snprintf(buf, size, "works; %llu of its chunks' copies have to move",
                  answer_number(chunks, "misplaced"));
+    else if (json_object_get(chunks, "cold_obstacle"))
+        snprintf(buf, size, "works; old chunks cannot be converted");
     else
         return false;
     return true;
@@ -104,6 +109,10 @@ static void print_cold(const json_t *chunks)
     if (coded || in_s3)
         printf("cold      %s erasure coded, %s in S3\n", print_bytes(coded, first, sizeof first),
                print_bytes(in_s3, second, sizeof second));
+    if (json_object_get(chunks, "s3_failure"))
+        printf("FAILING   %s\n", answer_text(chunks, "s3_failure"));
+    if (json_object_get(chunks, "cold_obstacle"))
+        printf("waiting   %s\n", answer_text(chunks, "cold_obstacle"));
 }
 
 void chunks_print(const json_t *volume)

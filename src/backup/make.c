@@ -119,6 +119,10 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     case ERR_SESSION:
         return complain("the volume '%s' went out of reach; the backup was not made",
                         m->place.volume);
+    case ERR_CHUNK:
+        return complain("a chunk has no readable copy; the backup was not made. To find the file, "
+                        "see pactfs volume show %s; bring its nodes back, or remove it",
+                        m->place.volume);
     case ERR_NOSPC:
         return say_full(m, where);
     case ERR_IO:

@@ -189,6 +189,9 @@ static void print_chunks(const json_t *chunks)
                answer_number(chunks, "damaged"));
     if (answer_number(chunks, "skipped"))
         printf("; %llu are on disks that do not answer", answer_number(chunks, "skipped"));
+    if (answer_number(chunks, "s3_bytes"))
+        printf("; %s in S3 were not read",
+               print_bytes(answer_number(chunks, "s3_bytes"), bytes, sizeof bytes));
     putchar('\n');
 }
 

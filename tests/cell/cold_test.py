@@ -177,7 +177,10 @@ class InS3(Cold):
 
         self.server.secret = 'rotated'
         self.assert_fails(self.uncached())
+        self.pactfs('volume', 'show', 'v', says='FAILING s3(archive): ')
         self.pactfs('s3', 'set', 'archive', '--keys', '-', keys=KEYS.replace(s3_server.SECRET, 'rotated'))
+        self.wait_for('the store works again', lambda: 's3_failure' not in self.counted())
+        self.pactfs('scrub', 'v', says='in S3 were not read')
         self.strays_go_only_after_a_whole_listing()
         self.assert_holds(self.uncached(), 40)
         self.pactfs('s3', 'remove', 'archive', '--force', code=1, says="volume 'v'")

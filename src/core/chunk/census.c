@@ -255,7 +255,9 @@ bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *
                                    .rate = k->repair.rate,
                                    .wait_ns = wait_for_disks(k),
                                    .disks = k->client.peers,
-                                   .disk_count = k->client.peer_count};
+                                   .disk_count = k->client.peer_count,
+                                   .s3_failure = cold_store_failure(k->cold),
+                                   .cold_obstacle = cold_obstacle(k->cold)};
     out->left_ns = time_left(out);
     return true;
 }

@@ -260,6 +260,15 @@ static void report(void *ctx, uint64_t chunk, const struct chunk_copy *copy, enu
         keeper_disk(k, copy)->check_due = true; /* others may be missing, too */
 }
 
+static void store_failed(void *ctx, uint64_t chunk, const char *why)
+{
+    struct chunk_keeper *k = ctx;
+    struct chunk_record record;
+    if (k->reign && chunk_record_get(k->options.store, chunk, &record) == OK &&
+        record.encoding == CHUNK_IN_S3)
+        cold_store_failed(k->cold, record.store, why);
+}
+
 struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options)
 {
     const struct chunk_limits *limits = &options->site.limits;
@@ -279,6 +288,7 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
                                       .leads = leads,
                                       .say = say,
                                       .report = report,
+                                      .store_failed = store_failed,
                                       .ctx = k};
     store_set_chunk_reader(options->store, &k->reader);
     return k;

@@ -34,6 +34,7 @@ struct chunk_overview {
     uint64_t left_ns; /* until no copy is missing or misplaced; UINT64_MAX: not known */
     const struct chunk_peer *disks; /* valid until the loop goes on */
     uint32_t disk_count;
+    const char *s3_failure, *cold_obstacle; /* likewise; NULL: none. See cold/cold.h */
 };
 /* False: this replica does not lead, or the volume has no chunk servers. */
 bool chunk_keeper_overview(const struct chunk_keeper *keeper, struct chunk_overview *out);

@@ -379,6 +379,8 @@ static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, 
     say(reader, part, why);
     if (copy)
         reader->report(reader->ctx, part->chunk, copy, err);
+    else if (err != ERR_NOENT && err != ERR_CORRUPT)
+        reader->store_failed(reader->ctx, part->chunk, why);
 }
 
 /* D3. What was read may have been deleted because the chunk has moved. */

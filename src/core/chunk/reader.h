@@ -27,6 +27,8 @@ struct chunk_reader {
     void (*say)(void *ctx, const char *line); /* for the node's log */
     /* A server has said that this copy is missing or corrupt. */
     void (*report)(void *ctx, uint64_t chunk, const struct chunk_copy *copy, enum err err);
+    /* The S3 store that has this chunk is unreachable, or refuses. */
+    void (*store_failed)(void *ctx, uint64_t chunk, const char *why);
     void *ctx;
     /* private; zero at first */
     LIST_HEAD(, chunk_fetch) fetches;

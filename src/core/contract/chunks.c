@@ -14,7 +14,7 @@ static const char *obstacle(const struct contract *c)
     if (c->server == SERVER_STATELESS)
         return "it is not built for server = stateless";
     if (c->durable == DURABLE_SYNCED)
-        return "it is not built for durable = synced";
+        return "it is built for durable = answered, not for durable = synced";
     if (c->apart)
         return "an offline client (apart = yes) copies the log, and would lack the chunks";
     if (c->access == ACCESS_WHOLE_FILE)

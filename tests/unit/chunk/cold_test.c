@@ -226,14 +226,23 @@ static void any_two_fragments_may_be_away_and_three_give_an_error(void **state)
     assert_int_equal(counts().unreadable, 1);
 }
 
+static struct chunk_overview told(void)
+{
+    struct chunk_overview overview;
+    assert_true(chunk_keeper_overview(w->keeper, &overview));
+    return overview;
+}
+
 static void too_few_nodes_leave_the_replicas(void **state)
 {
     (void)state;
     w->servers[5].leaves = true;
     assert_int_equal(become(coded).encoding, CHUNK_REPLICATED);
+    assert_non_null(told().cold_obstacle);
     w->servers[5].leaves = false;
     sim_advance(w->sim, 16 * FAILOVER);
     is_whole();
+    assert_null(told().cold_obstacle);
 }
 
 static void no_fragment_is_written_before_its_id_is_stable(void **state)
@@ -402,6 +411,19 @@ static void a_failing_store_gives_an_error_and_never_other_bytes(void **state)
     assert_int_equal(read_range(0, PAGE), ERR_CHUNK);
 }
 
+static void a_failing_store_is_reported_until_it_answers_again(void **state)
+{
+    (void)state;
+    become(in_s3);
+    assert_null(told().s3_failure);
+    w->s3.fail_per_mille = 1000;
+    assert_int_equal(read_range(0, SIZE), ERR_CHUNK);
+    assert_non_null(told().s3_failure);
+    w->s3.fail_per_mille = 0;
+    sim_advance(w->sim, 33 * FAILOVER);
+    assert_null(told().s3_failure);
+}
+
 static void the_replicas_stay_until_the_object_can_be_read(void **state)
 {
     (void)state;
@@ -474,6 +496,7 @@ int main(int argc, char **argv)
         TEST(a_fragment_passes_for_no_replica_and_no_other_fragment),
         TEST(chunks_move_between_all_encodings),
         TEST(a_failing_store_gives_an_error_and_never_other_bytes),
+        TEST(a_failing_store_is_reported_until_it_answers_again),
         TEST(the_replicas_stay_until_the_object_can_be_read),
         TEST(an_object_goes_when_its_removal_is_stable),
         TEST(only_a_whole_listing_deletes_strays),

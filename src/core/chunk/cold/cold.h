@@ -54,4 +54,12 @@ enum cold_start cold_rebuild(struct cold *cold, const struct chunk_record *recor
  * stable. */
 void cold_doom(struct cold *cold, const struct chunk_record *record);
 
+/* A request to the store has failed. It counts as failing until a page of a listing arrives, which
+ * is asked for after a pause. */
+void cold_store_failed(struct cold *cold, const char *store, const char *why);
+/* For people; NULL: no store is failing. Valid until the loop goes on. */
+const char *cold_store_failure(const struct cold *cold);
+/* Likewise, why old chunks do not get the contract's encoding. */
+const char *cold_obstacle(const struct cold *cold);
+
 #endif

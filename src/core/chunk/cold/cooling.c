@@ -26,7 +26,7 @@ void cold_back_off(const struct cold *cold, struct backoff *backoff)
 void cold_say(struct cold *cold, const char *format, ...)
 {
     const struct chunk_keeper_options *o = &cold->k->options;
-    char line[480];
+    char line[COLD_LINE_MAX];
     va_list arguments;
     if (cold->said_ns && keeper_now(cold->k) - cold->said_ns < SAY_EVERY * o->failover_ns)
         return;
@@ -37,11 +37,27 @@ void cold_say(struct cold *cold, const char *format, ...)
     o->owner->say(o->ctx, line);
 }
 
+void cooling_obstructed(struct cold *cold, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(cold->cooling.obstacle, sizeof cold->cooling.obstacle, format, arguments);
+    va_end(arguments);
+    cold_say(cold, "%s", cold->cooling.obstacle);
+}
+
+const char *cold_obstacle(const struct cold *cold)
+{
+    const struct cooling *c = &cold->cooling;
+    return c->again && c->obstacle[0] ? c->obstacle : NULL;
+}
+
 void cooling_note(struct cold *cold, uint64_t chunk, enum transcode_end end)
 {
     struct cooling *c = &cold->cooling;
     if (end == TRANSCODE_DONE) {
         c->write.failures = c->retry.failures = 0;
+        c->obstacle[0] = '\0';
         return;
     }
     if (end == TRANSCODE_UNWRITABLE)

@@ -3,6 +3,7 @@
  * objects.c: deletes the volume's objects in S3 stores that no record lists: those that a commit
  * has dropped, and the strays that a listing finds. See CC4 of cold.h.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +50,23 @@ void cold_doom(struct cold *cold, const struct chunk_record *record)
         store_named(o, record->store)->due_ns = 0;
 }
 
+void cold_store_failed(struct cold *cold, const char *name, const char *why)
+{
+    struct listed_store *store = store_named(&cold->objects, name);
+    snprintf(store->failure, sizeof store->failure, "s3(%s): %s", name, why);
+    cold_back_off(cold, &cold->objects.failing);
+    store->due_ns = cold->objects.failing.until_ns;
+}
+
+const char *cold_store_failure(const struct cold *cold)
+{
+    const struct objects *o = &cold->objects;
+    for (uint32_t i = 0; i < o->store_count; i++)
+        if (o->stores[i].failure[0])
+            return o->stores[i].failure;
+    return NULL;
+}
+
 /* The next listing finds what is left, so the store's part of the queue holds no other store up. */
 static void store_failed(struct cold *cold, const struct bucket_call *call, const char *why)
 {
@@ -59,8 +77,7 @@ static void store_failed(struct cold *cold, const struct bucket_call *call, cons
         if (strcmp(o->doomed.items[i].store, call->store) != 0)
             o->doomed.items[kept++] = o->doomed.items[i];
     o->doomed.count = kept;
-    cold_back_off(cold, &o->failing);
-    store_named(o, call->store)->due_ns = o->failing.until_ns;
+    cold_store_failed(cold, call->store, why);
 }
 
 /* --- deleting --- */
@@ -127,6 +144,8 @@ static void doom_strays(struct cold *cold, const char *store)
     if (o->doomed.count == DEAD_MOST)
         store_named(o, store)->due_ns = 0;
     o->strays.count = 0;
+    if (!o->doomed.count) /* else the deletions show whether the store works */
+        o->failing.failures = 0;
 }
 
 static void listed(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
@@ -139,6 +158,7 @@ static void listed(struct bucket_call *call, enum err err, const struct bucket_a
         store_failed(cold, call, answer->why);
         return;
     }
+    store_named(&cold->objects, call->store)->failure[0] = '\0';
     if (!keeper_acts(cold->k)) {
         store_named(&cold->objects, call->store)->due_ns = 0;
         return;

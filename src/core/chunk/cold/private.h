@@ -8,7 +8,8 @@
 #include "core/chunk/cold/cold.h"
 #include "core/chunk/private.h"
 
-#define TRANSCODES 4u
+#define TRANSCODES    4u
+#define COLD_LINE_MAX 480u
 
 enum transcode_state {
     TRANSCODE_FREE,
@@ -48,11 +49,12 @@ struct backoff {
 
 /* The pass over the records. Ids are times, so it goes from old chunks to young ones. */
 struct cooling {
-    uint64_t from;        /* where it goes on */
-    uint64_t again;       /* the first chunk that it has left undone; 0: none */
-    struct backoff retry; /* of going back there */
-    struct backoff write; /* of all jobs, while their targets fail */
-    bool rests;           /* it has reached the young chunks */
+    uint64_t from;                /* where it goes on */
+    uint64_t again;               /* the first chunk that it has left undone; 0: none */
+    struct backoff retry;         /* of going back there */
+    struct backoff write;         /* of all jobs, while their targets fail */
+    bool rests;                   /* it has reached the young chunks */
+    char obstacle[COLD_LINE_MAX]; /* of the last job, if that has failed */
 };
 
 struct dead_object {
@@ -69,6 +71,7 @@ struct dead_objects {
 struct listed_store {
     char name[COLD_STORE_MAX];
     uint64_t due_ns;
+    char failure[COLD_LINE_MAX]; /* empty: it works */
 };
 
 struct objects {
@@ -94,6 +97,9 @@ struct cold {
 void cold_back_off(const struct cold *cold, struct backoff *backoff);
 /* For the node's log; not too often. */
 __attribute__((format(printf, 2, 3))) void cold_say(struct cold *cold, const char *format, ...);
+/* Likewise; status shows it, too, while the chunk waits for another try. */
+__attribute__((format(printf, 2, 3))) void cooling_obstructed(struct cold *cold, const char *format,
+                                                              ...);
 enum transcode_end { TRANSCODE_DONE, TRANSCODE_SKIPPED, TRANSCODE_UNWRITABLE };
 /* A job that changes the chunk's encoding has ended. */
 void cooling_note(struct cold *cold, uint64_t chunk, enum transcode_end end);

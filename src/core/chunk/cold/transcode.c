@@ -195,8 +195,9 @@ static void stored(struct bucket_call *call, enum err err, const struct bucket_a
         written(job);
         return;
     }
-    cold_say(job->cold, "chunk %016" PRIx64 " cannot be written to s3(%s): %s; it stays as it is",
-             job->to.id, call->store, why);
+    cooling_obstructed(job->cold,
+                       "chunk %016" PRIx64 " cannot be written to s3(%s): %s; it stays as it is",
+                       job->to.id, call->store, why);
     job_discard(job, TRANSCODE_UNWRITABLE);
 }
 
@@ -349,9 +350,10 @@ enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *re
     for (uint32_t i = 0; i < plan.to.copy_count; i++) {
         if (place(&plan, i, 0))
             continue;
-        cold_say(cold,
-                 "fewer than %u failure domains answer and have space: old chunks stay as they are",
-                 plan.to.copy_count);
+        cooling_obstructed(
+            cold,
+            "fewer than %u failure domains answer and have space: old chunks stay as they are",
+            plan.to.copy_count);
         return COLD_NO_PLACE;
     }
     return begin(&plan);

@@ -101,6 +101,10 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         json_object_set_new(json, numbers[i].name, json_number(numbers[i].value));
     add_fullness(json, &o);
+    if (o.s3_failure)
+        json_object_set_new(json, "s3_failure", json_string(o.s3_failure));
+    if (o.cold_obstacle)
+        json_object_set_new(json, "cold_obstacle", json_string(o.cold_obstacle));
     json_object_set_new(line, "chunks", json);
 }
 
@@ -144,6 +148,9 @@ static const struct figure repair_left = {
     "pactfs_volume_chunk_repair_left_seconds", FIGURE_GAUGE,
     "Estimated time until no copy is missing or misplaced; absent while unknown"};
 
+static const struct figure s3_failing = {"pactfs_volume_chunk_s3_failing", FIGURE_GAUGE,
+                                         "1 while requests to an S3 store of its chunks fail"};
+
 void chunks_figures(const struct cell_volume *volume, struct figures *figures,
                     const struct figure_label *labels)
 {
@@ -154,6 +161,7 @@ void chunks_figures(const struct cell_volume *volume, struct figures *figures,
     chunk_keeper_status(chunks_keeper_of(volume), &status);
     figures_add_members(figures, labels, of_counts, &overview.counts);
     figures_add_members(figures, labels, of_status, &status);
+    figures_add(figures, &s3_failing, labels, overview.s3_failure != NULL);
     if (overview.left_ns != UINT64_MAX)
         figures_add(figures, &repair_left, labels, (double)overview.left_ns / 1e9);
 }

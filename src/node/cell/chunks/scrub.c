@@ -65,6 +65,8 @@ void chunks_scrub_finish(struct chunks_scrub *scrub, json_t *answer)
                   "damaged", json_get_integer(state, "damaged") + scrub->earlier, "left",
                   json_get_integer(state, "left"), "unreadable",
                   json_get_integer(state, "unreadable"), "skipped", skipped, "complete", complete));
+    json_object_set_new(json_object_get(answer, "chunks"), "s3_bytes",
+                        json_integer(json_get_integer(state, "s3_bytes")));
     if (!complete)
         json_object_set_new(answer, "complete", json_false());
     json_decref(scrub->state);
@@ -87,11 +89,12 @@ void request_chunks_scrub(struct ask *ask)
     }
     struct chunk_scrub s = chunk_keeper_scrubbed(keeper);
     ask_finish(ask,
-               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "ok", 1, "id",
+               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "ok", 1, "id",
                          json_number(s.id >> 1), "running", s.running, "copies",
                          json_number(s.copies), "bytes_done", json_number(s.bytes), "bytes_total",
                          json_number(overview.counts.bytes * volume->contract.replicas), "damaged",
                          json_number(s.damaged), "skipped", json_number(s.skipped), "left",
                          json_number(overview.counts.damaged), "unreadable",
-                         json_number(overview.counts.unreadable)));
+                         json_number(overview.counts.unreadable), "s3_bytes",
+                         json_number(overview.counts.s3_bytes)));
 }
