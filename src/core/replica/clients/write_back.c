@@ -26,12 +26,14 @@
  *   J7  Where the machine has a copy of the volume, that makes what could not be made here, and all
  *       that was answered behind it. So nothing behind it is made here.
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
- *       change that it has answered is made, or waits for the replicas, and, while it owes changes,
- *       when data moves on its connection. That ends: it is promised nothing meanwhile (H4). Moving
- *       data counts as being heard even if it owes nothing: its answer may be queued behind it.
+ *       change that it has answered is made, or waits for the replicas or for chunk servers, and,
+ *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
+ *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may be
+ *       queued behind it.
  */
 #include <inttypes.h>
 
+#include "core/chunk/reader.h"
 #include "core/replica/clients/private.h"
 
 /* --- what is recorded --- */
@@ -199,6 +201,19 @@ static void note_calls(struct clients *c, const struct call_list *list)
     }
 }
 
+/* A write to part of a page needs the rest from its chunk. The reader's patience bounds the wait. */
+static void note_chunk_reads(struct clients *c)
+{
+    const struct chunk_reader *reader = store_chunk_reader(c->store);
+    for (const struct call *call = c->calls; call && store_has_chunks(c->store);
+         call = call->next) {
+        bool waits = call->sequence && chunk_reader_waits(reader, &call->request.read);
+        struct session *session = waits ? lessee_find(c, call->session) : NULL;
+        if (session)
+            session->write_back.progressed = now_ns(c);
+    }
+}
+
 static void note_progress(struct clients *c)
 {
     struct session *session;
@@ -209,6 +224,7 @@ static void note_progress(struct clients *c)
         note_link(c, session);
     note_calls(c, &c->held);
     note_calls(c, &c->waiting);
+    note_chunk_reads(c);
 }
 
 bool write_back_is_stuck(const struct clients *c, const struct session *session, uint64_t since)
