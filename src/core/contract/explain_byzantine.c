@@ -25,7 +25,7 @@ static void say_see(struct speaker *s, const struct contract *c)
         c->least);
     explain_operations(s, c);
     say(s, "Locks (flock, fcntl) hold among the programs of all machines. A machine that reaches "
-           "too few replicas has lost its own after 15 seconds, and its programs get an error; "
+           "too few replicas has lost its own after 30 seconds, and its programs get an error; "
            "others get them three minutes after it was last heard of. There are no transactions "
            "over several operations (pactfs txn), no snapshots and no quotas.");
 }

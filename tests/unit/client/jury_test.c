@@ -445,7 +445,11 @@ static void locks_are_renewed_or_lost(void **state)
     t->count = 0;
     renew(t);
     assert_int_equal(t->last.visit.fence, 1);
-    here->now += 12000 * MS; /* the replicas have not heard of this client for so long */
+    here->now += 25000 * MS; /* the replicas have not heard of this client for so long */
+    renew(t);
+    assert_int_equal(t->last.visit.fence, 1);
+    lock_of(t, 1, 2, &right);
+    here->now += 32000 * MS;
     renew(t);
     assert_int_equal(t->last.visit.fence, 0);
     table_free(t);

@@ -19,7 +19,7 @@
 #define OWN_RENEW (JURY_SLOTS + 2)
 #define QUESTIONS (JURY_SLOTS + 3)
 #define RENEW_NS  UINT64_C(5000000000) /* between two renewals of locks, */
-#define KEPT_NS   (2 * RENEW_NS)       /* and so long after one they are said to be renewed */
+#define KEPT_NS   (6 * RENEW_NS)       /* and so long after one they are said to be renewed */
 #define CLOCK_US  (LETTER_AHEAD / 2)   /* by so much a clock may be wrong */
 #define GRANTS    16u                  /* waits of which somebody says that they are over */
 #define TOUCH_NS  UINT64_C(20000000000)
@@ -28,6 +28,8 @@
 STATIC_ASSERT(QUESTIONS <= LETTER_SLOTS,
               "each question has a slot of the client's at the replicas");
 STATIC_ASSERT(KEPT_NS + JURY_VISIT <= LOCKS_TRUSTED, "J4");
+STATIC_ASSERT(LOCKS_TRUSTED + (LETTER_LIVES + 2 * LETTER_AHEAD) * 1000 < LOCKS_LAST,
+              "a change that rests on a lock is void before the lock is");
 
 struct question {
     bool busy;

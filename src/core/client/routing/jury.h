@@ -28,7 +28,7 @@
 #include "core/replica/pbft/letter.h"
 
 #define JURY_SLOTS 60u                   /* of the agent: remote_options.slots at most */
-#define JURY_VISIT UINT64_C(15000000000) /* the agent's timing.visit, with options.leased */
+#define JURY_VISIT UINT64_C(30000000000) /* the agent's timing.visit, with options.leased */
 
 struct jury;
 

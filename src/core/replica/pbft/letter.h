@@ -115,7 +115,7 @@ static inline bool letter_renews(const struct fs_op *op)
 /* So long after it was last heard of a client has lost its locks, in nanoseconds of the batches'
  * time. It believes in them for at most LOCKS_TRUSTED; then LT4, and clocks that differ. */
 #define LOCKS_LAST    INT64_C(180000000000)
-#define LOCKS_TRUSTED UINT64_C(25000000000)
+#define LOCKS_TRUSTED UINT64_C(60000000000)
 
 /* Which letter of a volume it is: no client writes two that are called the same. */
 struct letter_name {
