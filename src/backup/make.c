@@ -459,11 +459,12 @@ static int open_target(struct making *m)
 }
 
 /* --at: a snapshot, or a time of which versions are kept. */
-static int find_state(const struct making *m, uint64_t *state)
+static int find_state(const struct making *m, uint64_t *state, bool *of_snapshot)
 {
     const char *text = option_value(m->arguments, "--at");
     struct mount_start start = {.volume = m->place.volume};
     *state = 0;
+    *of_snapshot = false;
     if (!text)
         return EXIT_DONE;
     if (!m->place.of_cell) {
@@ -474,6 +475,7 @@ static int find_state(const struct making *m, uint64_t *state)
     struct cell_home *home = cell_home_at(m->place.home);
     int code = home ? snapshot_or_moment(home, text, &start) : EXIT_FAILED;
     *state = start.state ? start.state : stamp_time(start.at_ns);
+    *of_snapshot = start.state != 0;
     free(home);
     return code;
 }
@@ -482,7 +484,8 @@ static int make(struct making *m)
 {
     const struct place *place = &m->place;
     uint64_t state;
-    int found = find_state(m, &state);
+    bool of_snapshot;
+    int found = find_state(m, &state, &of_snapshot);
     if (found != EXIT_DONE)
         return found;
     backup_place_sync(place);
@@ -495,6 +498,7 @@ static int make(struct making *m)
         return complain_error(&m->source.error, err);
     }
     m->source.state = state;
+    m->source.of_snapshot = of_snapshot;
     memcpy(m->begin.volume, place->of_cell ? m->source.connection.uuid : place->uuid, 16);
     int code = m->source.connection.guest
                    ? complain("this machine is a guest, and guests make no backups; copy what you "

@@ -240,7 +240,11 @@ enum err source_hold(struct source *source, uint64_t *at)
     source->held = true;
     source->replica = 0;
     source->switched = false;
-    moment_begin_state(&source->moment, source->state ? source->state : latest, answered, source);
+    if (source->of_snapshot)
+        moment_begin_snapshot(&source->moment, source->state, answered, source);
+    else
+        moment_begin_state(&source->moment, source->state ? source->state : latest, answered,
+                           source);
     enum err err = await_answer(source);
     source->reads = err == OK;
     source->view = view_of(source);

@@ -66,6 +66,7 @@ struct source {
     struct ask *pulse; /* while nothing else is asked, so that the state is not taken for unused */
     uint64_t asked_ns, polled_ns;
     uint64_t state;   /* in, after source_open: an earlier one, as of moment_begin_state; 0: now */
+    bool of_snapshot; /* likewise: `state` is the number of a snapshot */
     struct view view; /* of a cell's volume, when it was held */
     uint32_t replica; /* that has answered since it was held */
     bool switched;    /* another one has, or this one has begun the state anew */

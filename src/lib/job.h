@@ -64,7 +64,7 @@ void token_begin(struct job *job); /* tokens.c */
 
 /* moments.c: a transaction that reads the volume as it was */
 void moment_open(struct job *job);
-void moment_open_state(struct job *job, uint64_t time); /* the one that the time names */
+void moment_open_snapshot(struct job *job, uint64_t number);
 void moment_close(struct job *job);
 /* snapshots.c: a call on the list of them; BEGIN of one, by its name */
 void snapshot_begin(struct job *job);

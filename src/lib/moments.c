@@ -22,17 +22,7 @@ static void begun(void *ctx, enum err err)
     job_finish(job, err == OK ? 0 : -err_errno(err));
 }
 
-void moment_open(struct job *job)
-{
-    struct env *env = job->volume->connection.env;
-    uint64_t ns = job->call->offset;
-    if (ns > env->ops->wall_ns(env))
-        job_finish(job, -EINVAL);
-    else
-        moment_open_state(job, ns ? stamp_time(ns) : 0);
-}
-
-void moment_open_state(struct job *job, uint64_t time)
+static struct moment *new_moment(struct job *job)
 {
     struct pactfs *volume = job->volume;
     struct env *env = volume->connection.env;
@@ -41,7 +31,22 @@ void moment_open_state(struct job *job, uint64_t time)
     moment_init(&txn->moment, remote_executor(volume->connection.remote),
                 env->ops->random(env) | 1);
     job->call->txn = txn;
-    moment_begin_state(&txn->moment, time, begun, job);
+    return &txn->moment;
+}
+
+void moment_open(struct job *job)
+{
+    struct env *env = job->volume->connection.env;
+    uint64_t ns = job->call->offset;
+    if (ns > env->ops->wall_ns(env))
+        job_finish(job, -EINVAL);
+    else
+        moment_begin(new_moment(job), ns, begun, job);
+}
+
+void moment_open_snapshot(struct job *job, uint64_t number)
+{
+    moment_begin_snapshot(new_moment(job), number, begun, job);
 }
 
 static void ended(void *ctx, enum err err)

@@ -38,7 +38,7 @@ static void begins(struct job *job)
         job_report(job);
         return;
     }
-    moment_open_state(job, job->request.result.attr.ino);
+    moment_open_snapshot(job, job->request.result.attr.ino);
 }
 
 void snapshot_open(struct job *job)

@@ -70,6 +70,8 @@ static void begun(struct request *request)
     moment->done = NULL;
     if (err == OK && time == 0)
         err = ERR_NOTSUP; /* a version that knows no earlier states has begun a transaction */
+    if (err == OK && moment->of_snapshot && clock)
+        err = ERR_SNAPSHOT_GONE; /* the replica has taken the number for a time of its own */
     /* M1: what had been committed then is not there, if it is another. */
     if (err == OK && moment->named && (time != moment->time || clock != moment->clock))
         err = ERR_SNAPSHOT_GONE;
@@ -189,6 +191,13 @@ void moment_begin_state(struct moment *moment, uint64_t time, void (*done)(void 
     moment->done = done;
     moment->ctx = ctx;
     ask(moment, FS_BEGIN, begun);
+}
+
+void moment_begin_snapshot(struct moment *moment, uint64_t number,
+                           void (*done)(void *ctx, enum err err), void *ctx)
+{
+    moment->of_snapshot = true;
+    moment_begin_state(moment, number, done, ctx);
 }
 
 void moment_begin(struct moment *moment, uint64_t wall_ns, void (*done)(void *ctx, enum err err),

@@ -22,6 +22,7 @@ struct moment {
     uint64_t time;  /* names the state: see FS_BEGIN_AT */
     uint64_t clock; /* whose stamps those are, where replicas have no common ones; or 0 */
     bool named;     /* it is known which */
+    bool of_snapshot;
     bool begun, asking;
     enum err lost; /* not OK: M2 */
     struct request *waiting, **waiting_end;
@@ -42,9 +43,12 @@ void moment_free(struct moment *moment);
  * LIMIT: too many are read; NOTSUP: the primary is of an earlier version. */
 void moment_begin(struct moment *moment, uint64_t wall_ns, void (*done)(void *ctx, enum err err),
                   void *ctx);
-/* The same of the state that `time` names: a snapshot, by its inode number in their list. */
+/* The same of the state that the time of a stamp names. */
 void moment_begin_state(struct moment *moment, uint64_t time, void (*done)(void *ctx, enum err err),
                         void *ctx);
+/* The same of a snapshot, by its inode number in their list. SNAPSHOT_GONE also from a gossip replica that has not heard of it. */
+void moment_begin_snapshot(struct moment *moment, uint64_t number,
+                           void (*done)(void *ctx, enum err err), void *ctx);
 /* The moment that was asked for; or that of the last change, or of the earliest state, if that is
  * what is read. */
 uint64_t moment_wall_ns(const struct moment *moment);

@@ -33,7 +33,12 @@ static void explained(void *ctx, enum err err)
     time_print(mounting->options->at_ns, then);
     if (mounting->stopping)
         return;
-    if (mounting->options->at_name)
+    if (mounting->options->at_name && contract_is_lazy(&mounting->connection.contract))
+        snprintf(text, size,
+                 "the replica of '%s' that answers has not received the snapshot '%s'. Try again "
+                 "when the replicas have met.",
+                 mounting->connection.volume, mounting->options->at_name);
+    else if (mounting->options->at_name)
         snprintf(text, size,
                  "the replica of '%s' that is the primary does not have all of the snapshot '%s'. "
                  "Make another one the primary: pactfs volume move %s NODE",
@@ -100,7 +105,10 @@ void as_of_begin(struct mounting *mounting)
         mounting_fail(mounting);
         return;
     }
-    moment_begin_state(&as_of->moment, state ? state : stamp_time(at_ns), begun, mounting);
+    if (state)
+        moment_begin_snapshot(&as_of->moment, state, begun, mounting);
+    else
+        moment_begin_state(&as_of->moment, stamp_time(at_ns), begun, mounting);
 }
 
 /* --- the end --- */

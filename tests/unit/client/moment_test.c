@@ -170,6 +170,23 @@ static void asks_an_earlier_version(void **state)
     moment_free(&w.moment);
 }
 
+/* A gossip replica that lacks the snapshot begins one of its own states, and names its clock. */
+static void takes_no_other_state_for_a_snapshot(void **state)
+{
+    struct world w;
+    (void)state;
+    set_up(&w);
+    for (uint64_t clock = 0; clock < 2; clock++) {
+        moment_free(&w.moment);
+        moment_init(&w.moment, &w.executor, 7);
+        moment_begin_snapshot(&w.moment, STATE, note, &w);
+        w.asked[0]->result.length = clock;
+        answer_all(&w);
+        assert_int_equal(w.last, clock ? ERR_SNAPSHOT_GONE : OK);
+    }
+    moment_free(&w.moment);
+}
+
 /* M3 */
 static void changes_nothing(void **state)
 {
@@ -189,6 +206,7 @@ int main(void)
         cmocka_unit_test(goes_on_with_another_primary),
         cmocka_unit_test(ends_with_what_is_kept),
         cmocka_unit_test(asks_an_earlier_version),
+        cmocka_unit_test(takes_no_other_state_for_a_snapshot),
         cmocka_unit_test(changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

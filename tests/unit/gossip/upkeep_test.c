@@ -625,11 +625,12 @@ static void a_snapshot_is_the_same_on_all_replicas(void **state)
     }
 }
 
-/* LS4: by its name, and by the number that another replica has told. */
+/* LS4: by its name, by the number that another replica has told, and as a mount or a backup of it. */
 static void a_snapshot_can_be_read_as_soon_as_it_arrives(void **state)
 {
     (void)state;
-    for (uint32_t named = 0; named < 2; named++) {
+    enum { BY_NUMBER, BY_NAME, HELD, WAYS };
+    for (uint32_t way = 0; way < WAYS; way++) {
         begin(PRESET_EDGE, 0);
         put(a, "file", "old");
         isolate(b, true);
@@ -639,7 +640,12 @@ static void a_snapshot_can_be_read_as_soon_as_it_arrives(void **state)
         isolate(b, false);
         while (!lazy_snapshots_pending(lazy_at(b)))
             assert_true(sim_step(cell.sim));
-        assert_string_equal(files(b, named ? snapshot(b, "s") : number), "file=old");
+        const struct fs_op hold = {
+            .code = FS_BEGIN, .flags = FS_BEGIN_AT, .offset = number & ~FS_TXN_SNAPSHOT, .txn = 9};
+        if (way == HELD)
+            assert_int_equal(ask(b, hold), OK);
+        uint64_t txn = way == HELD ? hold.txn : way == BY_NAME ? snapshot(b, "s") : number;
+        assert_string_equal(files(b, txn), "file=old");
         end();
     }
 }

@@ -153,6 +153,19 @@ static void name_state(struct clients *c, struct request *request, struct stamp 
     request->result.length = c->snapshot_reads.clock; /* A7 */
 }
 
+static bool expects_snapshot(struct clients *c)
+{
+    return c->group->ops->expects_snapshot && c->group->ops->expects_snapshot(c->group);
+}
+
+/* `time` may be the number of a snapshot that this replica is still making. */
+static bool is_early(struct clients *c, uint64_t time)
+{
+    struct stamp at;
+    return time && time != UINT64_MAX && !store_snapshot_at(c->store, time, &at) &&
+           expects_snapshot(c);
+}
+
 /* Asked for twice, it begins once. */
 static enum err begin(struct clients *c, struct call *call)
 {
@@ -162,6 +175,8 @@ static enum err begin(struct clients *c, struct call *call)
     bool alone = !read && !store_readable(c->store, at) && find_file(c, &request->op, &at);
     if (!read && c->snapshot_reads.count >= SNAPSHOT_READS_MAX)
         return ERR_LIMIT;
+    if (!read && is_early(c, request->op.offset))
+        return ERR_MOVED;
     if (!read && !alone &&
         (make_whole(c, &at) != OK || !store_readable(c->store, at) || !has_root(c, at)))
         return ERR_SNAPSHOT_GONE;
@@ -225,7 +240,7 @@ bool snapshot_read_takes(struct call *call)
         return true;
     }
     enum err err = *read ? OK : find_snapshot(c, op->txn, &at);
-    if (err != OK && c->group->ops->expects_snapshot && c->group->ops->expects_snapshot(c->group))
+    if (err != OK && expects_snapshot(c))
         err = ERR_MOVED;
     if (*read && (*read)->only && (*read)->only != op->ino)
         err = ERR_SNAPSHOT_GONE;
