@@ -32,7 +32,8 @@ static struct script {
     struct managers *all;
     struct arena arena, out; /* lasts for the test; of the message that is sent */
     struct held calls[HELD_MOST], requests[HELD_MOST]; /* to chunk servers; to the primary */
-    uint32_t call_count, request_count, loans, reports;
+    uint32_t call_count, request_count, loans, reports, searches;
+    bool silent; /* the primary */
     struct ask asks[3];
     uint8_t data[BYTES], got[BYTES];
 } script, *const s = &script;
@@ -62,6 +63,9 @@ static bool takes(struct manager *node, const struct message *message)
     uint32_t kind = (uint32_t)message->kind;
     struct held held = {.node = node->number, .message = *message};
     assert_true(s->call_count < HELD_MOST && s->request_count < HELD_MOST);
+    s->searches += kind == MESSAGE_WHERE;
+    if (s->silent && node->number == PRIMARY)
+        return true;
     if (kind == MESSAGE_REQUEST) {
         if (message->body.len)
             assert_int_equal(chunk_references_decode(message->body, &s->arena, &held.references),
@@ -124,6 +128,18 @@ static void write_at(uint32_t number)
                            .ino = INO,
                            .offset = FS_IO_MAX + number * BYTES,
                            .value = {s->data, BYTES}});
+    settle();
+}
+
+static void write_pieces(uint32_t count)
+{
+    static const uint8_t large[8 * BYTES];
+    ask_op(s->all, &s->asks[0],
+           &(struct fs_op){.code = FS_WRITE,
+                           .cred.checked = true,
+                           .ino = INO,
+                           .offset = FS_IO_MAX,
+                           .value = {large, count * BYTES}});
     settle();
 }
 
@@ -225,15 +241,8 @@ static void a_reference_waits_for_the_pages_before_it(void **state)
 /* DI1 */
 static void a_large_write_goes_in_pieces_and_waits_for_all(void **state)
 {
-    static const uint8_t large[3 * BYTES];
     (void)state;
-    ask_op(s->all, &s->asks[0],
-           &(struct fs_op){.code = FS_WRITE,
-                           .cred.checked = true,
-                           .ino = INO,
-                           .offset = FS_IO_MAX,
-                           .value = {large, sizeof large}});
-    settle();
+    write_pieces(3);
     assert_int_equal(s->call_count, 1);
     answer_append(0, OK);
     assert_int_equal(s->call_count, 3);
@@ -244,8 +253,21 @@ static void a_large_write_goes_in_pieces_and_waits_for_all(void **state)
     answer_append(2, OK);
     assert_int_equal(s->request_count, 0);
     answer_append(1, OK);
-    assert_int_equal(s->requests[0].references.items[0].length, sizeof large);
+    assert_int_equal(s->requests[0].references.items[0].length, 3 * BYTES);
     finish(0, &s->asks[0]);
+}
+
+static void busy_chunk_servers_do_not_hide_a_silent_primary(void **state)
+{
+    (void)state;
+    write_pieces(8);
+    s->silent = true;
+    s->searches = 0;
+    for (uint32_t i = 0; i < 7; i++) {
+        answer_append(i, OK);
+        sim_advance(s->all->sim, FAILOVER / 12);
+    }
+    assert_int_not_equal(s->searches, 0);
 }
 
 /* DI2, DI4 */
@@ -296,6 +318,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(a_reference_waits_for_the_pages_before_it),
         TEST(a_large_write_goes_in_pieces_and_waits_for_all),
+        TEST(busy_chunk_servers_do_not_hide_a_silent_primary),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),
         TEST(without_a_good_copy_the_primary_reads),

@@ -37,8 +37,10 @@ void window_leave(struct direct *d, struct window *window, uint64_t bytes,
     uint64_t took = direct_now(d) - passed->sent_ns;
     uint64_t faded = window->latency_ns - window->latency_ns / FADES_IN;
     window->latency_ns = took > faded ? took : faded;
-    /* The requests that wait do not wait for the primary. */
-    d->remote->asked_ns = d->remote->drain.moved_ns = direct_now(d);
+    /* The requests that wait do not wait for the primary; but its silence has to be noticed. */
+    if (d->remote->asked_ns < d->remote->route.heard_ns)
+        d->remote->asked_ns = d->remote->route.heard_ns;
+    d->remote->drain.moved_ns = direct_now(d);
 }
 
 uint64_t window_timeout_ns(const struct direct *d, const struct window *window)
