@@ -46,7 +46,8 @@ void moment_begin(struct moment *moment, uint64_t wall_ns, void (*done)(void *ct
 /* The same of the state that the time of a stamp names. */
 void moment_begin_state(struct moment *moment, uint64_t time, void (*done)(void *ctx, enum err err),
                         void *ctx);
-/* The same of a snapshot, by its inode number in their list. SNAPSHOT_GONE also from a gossip replica that has not heard of it. */
+/* The same of a snapshot, by its inode number in their list. SNAPSHOT_GONE also from a gossip
+ * replica that has not heard of it. */
 void moment_begin_snapshot(struct moment *moment, uint64_t number,
                            void (*done)(void *ctx, enum err err), void *ctx);
 /* The moment that was asked for; or that of the last change, or of the earliest state, if that is

@@ -625,7 +625,7 @@ static void a_snapshot_is_the_same_on_all_replicas(void **state)
     }
 }
 
-/* LS4: by its name, by the number that another replica has told, and as a mount or a backup of it. */
+/* LS4: by its name, by the number that another replica has told, and as a mount holds it. */
 static void a_snapshot_can_be_read_as_soon_as_it_arrives(void **state)
 {
     (void)state;

@@ -28,8 +28,8 @@
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
  *       change that it has answered is made, or waits for the replicas or for chunk servers, and,
  *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
- *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may be
- *       queued behind it.
+ *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may
+ *       be queued behind it.
  */
 #include <inttypes.h>
 
@@ -201,7 +201,7 @@ static void note_calls(struct clients *c, const struct call_list *list)
     }
 }
 
-/* A write to part of a page needs the rest from its chunk. The reader's patience bounds the wait. */
+/* A write to part of a page needs the rest from its chunk. The reader's timeout bounds that. */
 static void note_chunk_reads(struct clients *c)
 {
     const struct chunk_reader *reader = store_chunk_reader(c->store);
