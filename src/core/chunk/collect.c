@@ -14,6 +14,7 @@
 
 #define STEP         128u  /* marks of one tick */
 #define DOOMED_AMPLE 4096u /* with so many waiting, no more are looked for */
+#define LATE_FOR     12u   /* failover times */
 #define DELETE_MOST  1024u /* copies of one request */
 
 void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
@@ -73,12 +74,30 @@ static struct stamp born(const struct chunk_record *record)
 
 /* --- garbage collection --- */
 
+/* A client's first append makes the copies' files. If it arrived after their deletion, they would
+ * stay until the next inventory. It may be on a slow link, or in a server that is paused. */
+static bool may_be_made_late(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct env *env = k->options.env;
+    uint64_t failover_ns = k->options.failover_ns;
+    uint64_t age_ns = env->ops->wall_ns(env) - stamp_wall_ns(born(record));
+    INVARIANT(!record->length);
+    if (!record->session)
+        return false;
+    for (uint32_t i = 0; i < record->copy_count; i++)
+        if (keeper_disk(k, &record->copies[i])->reach == DISK_AWAY)
+            k->collector.settled_ns = keeper_now(k) + 2 * failover_ns;
+    return age_ns < LATE_FOR * failover_ns || keeper_now(k) < k->collector.settled_ns;
+}
+
 /* K5. A chunk that was never closed has never had an extent. */
 static bool is_needed(struct chunk_keeper *k, const struct chunk_record *record, struct stamp died)
 {
     if (record->live || keeper_uses(k, record->id) || chunk_reader_uses(&k->reader, record->id))
         return true;
-    return record->length && !MUTANT(chunk_ignores_snapshots) &&
+    if (!record->length)
+        return may_be_made_late(k, record);
+    return !MUTANT(chunk_ignores_snapshots) &&
            store_keeps(k->options.store, key_extent(0, 0).kind, born(record), died);
 }
 

@@ -88,7 +88,8 @@ struct collector {
     struct doomed *doomed; /* in the order of `after` */
     uint32_t count, room;
     struct chunk_call deletion, listing;
-    uint32_t shard; /* of the listing */
+    uint32_t shard;      /* of the listing */
+    uint64_t settled_ns; /* unused loans stay until then: one of their disks was away */
 };
 
 struct loans {

@@ -312,6 +312,23 @@ static void a_reference_needs_a_loan(void **state)
     world_check(w);
 }
 
+static void a_late_first_append_leaves_no_stray(void **state)
+{
+    struct chunk_status status;
+    (void)state;
+    assert_int_equal(borrow(0), OK);
+    struct server *paused = &w->servers[client.copies[0].node - 1];
+    paused->deaf = true;
+    sim_advance(w->sim, 20 * FAILOVER);
+    paused->deaf = false;
+    assert_int_equal(append(0), OK);
+    sim_advance(w->sim, 6 * FAILOVER);
+    chunk_keeper_status(w->keeper, &status);
+    assert_int_equal(status.collected, 1);
+    assert_int_equal(status.strays, 0);
+    assert_int_equal(world_copies(w, NULL), 0);
+}
+
 static void a_client_can_delete_nothing(void **state)
 {
     (void)state;
@@ -342,6 +359,7 @@ int main(int argc, char **argv)
         TEST(busy_disks_stay_in_their_copysets),
         TEST(appends_that_wait_share_a_sync),
         TEST(a_reference_needs_a_loan),
+        TEST(a_late_first_append_leaves_no_stray),
         TEST(a_client_can_delete_nothing),
     };
     return mutant_options(argc, argv) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
