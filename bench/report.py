@@ -26,11 +26,15 @@ SECTIONS = (
     ('Live migration', 'An emulated guest of 8 MiB writes, flushes and verifies its disk in rounds, while it migrates between two mounts of a `vm` volume or on a local\n'
      'image. A killed primary dies within 150 ms of the start of the migration.',
      'tests/guest/migration_test.py -k raw -k qcow2 -k local -k dead'.split()),
+    ('Chunks behind limited links', 'Each node has 100 Mbit/s in both directions, so three replicas allow 11.9 MB/s of writes on three nodes and 23.9 on six,\n'
+     'and 35.8 and 71.7 of reads. Four clients run 16 streams of 32 MiB. The data lies on tmpfs.', 'env TMPDIR=/dev/shm bench/bandwidth.py'.split()),
+    ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in three alternating rounds of their own.', ['bench/chunks.py']),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
            'whole_file.py': 'a large file behind a slow link, from the disk cache and from a hoard',
            'reads.py': 'rereading small files', 'repair.py': 'state transfer, and client latency meanwhile',
+           'many_files.py': 'a replicated volume with [millions of files](../internals/scale.md#many-files)',
            'scale.py': 'memory, disk space and start-up with a million files', 'snapshot.py': 'a snapshot of a million files',
            'starved.py': 'small files when every process gets a fifth of a core', 'group.py': 'sixteen replicas under load',
            'peers_apart.py': 'offline clients beside Unison and Syncthing', 'taken.py': 'hoarding a million files',

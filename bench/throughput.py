@@ -17,7 +17,7 @@ TOP = Path(__file__).resolve().parents[1]
 FILES, LARGE_MIB = 1000, 128
 FIGURES = f'bench/figures.py --files {FILES} --large {LARGE_MIB} --seconds 2'
 EVERYDAY = f'bench/everyday.py --large {LARGE_MIB // 2} --seconds 1.5'
-RELEASE = 'release'
+RELEASE, CHUNKS = 'release', 'strong,data=chunks'
 
 
 class System(NamedTuple):
@@ -31,6 +31,7 @@ SYSTEMS = {'strong': System('PactFS strong', (FIGURES, EVERYDAY)), RELEASE: Syst
            'mirror': System('mirror', (FIGURES,)), 'mirror,cache=write-back': System('mirror, write-back', (FIGURES,)),
            'glusterfs-arbiter': System('GlusterFS, arbiter', (f'{FIGURES} --large 0',)),
            'edge,cache=write-back': System('edge, write-back', (FIGURES,)),
+           CHUNKS: System('strong, chunks', (FIGURES,)),
            'fast-read': System('fast-read', (f'{EVERYDAY} --only tree',)), 'config': System('config', (f'{EVERYDAY} --only tree',))}
 PLOTTED = ('strong', 'glusterfs', 'moosefs')
 WORKLOADS = {'untar': 'unpack, files/s', 'walk_cold': 'stat, entries/s', 'read_small_cold': 'read small files, files/s',
@@ -49,9 +50,8 @@ def run_system(system: str, program: Path) -> list[str]:
         return subprocess.run(words, cwd=TOP, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True).stdout.splitlines()
 
 
-def measure(options: argparse.Namespace) -> Results:
+def measure(options: argparse.Namespace, systems: list[str]) -> Results:
     results: Results = collections.defaultdict(list)
-    systems = [system for system in SYSTEMS if system != RELEASE or options.release]
     for number in range(options.rounds):
         for system in systems[::-1 if number % 2 else 1]:
             for line in run_system(system, options.release if system == RELEASE else options.pactfs):
@@ -112,7 +112,7 @@ def parse(description: str | None) -> argparse.Namespace:
 
 def report(options: argparse.Namespace) -> list[str]:
     """Measures, draws the plot, and returns the paragraphs."""
-    results = measure(options)
+    results = measure(options, [system for system in SYSTEMS if system != CHUNKS and (system != RELEASE or options.release)])
     plot(results, TOP / 'docs/pictures/throughput.svg')
     return sections(results, options.rounds)
 
