@@ -102,10 +102,17 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
     opened_change(call, fi, reply_written);
 }
 
+static void reply_synced(struct call *call)
+{
+    if (losses_tell(call) && call->request.err == OK)
+        call->request.err = ERR_IO;
+    reply_status(call);
+}
+
 static void sync_published(struct call *call)
 {
     if (call->failed == OK) {
-        call_sync(call, reply_status);
+        call_sync(call, reply_synced);
         return;
     }
     call->request.err = call->failed;

@@ -21,6 +21,7 @@
 #include "io/fuse/kept.h"
 #include "io/fuse/listings.h"
 #include "io/fuse/lock.h"
+#include "io/fuse/losses.h"
 #include "io/fuse/making.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/names.h"
@@ -60,8 +61,7 @@ struct call {
     struct request request;
     fuse_req_t req;            /* NULL for opcodes that libfuse does not know: see wire.c */
     uint64_t unique, since_ns; /* when it came */
-    uint32_t who; /* the thread that asks, 0: not known; a worker of the kernel's, at times, for
-                        reading ahead and writing back */
+    uint32_t who; /* the thread that asks, 0: not known; for read-ahead and pages, the kernel's */
     struct mount *mount;
     struct buffer *buffer; /* holds the request's bytes, and the data of a read */
     void (*reply)(struct call *call);
@@ -132,6 +132,7 @@ struct mount {
     struct looked looked[LOSERS];
     struct unapplied unapplied[LOSERS];
     struct session_looked session_looked[LOSERS];
+    struct losses losses;
     struct names names;
     struct dentries dentries;
     struct listings listings;

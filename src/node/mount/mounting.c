@@ -403,7 +403,9 @@ static void forgot(void *ctx)
 
 static void failed(void *ctx, enum err err)
 {
-    (void)ctx;
+    const struct mounting *mounting = ctx;
+    if (err == ERR_IO && mounting->mount)
+        mount_note_loss(mounting->mount);
     /* IO is what programs get for any change that was lost: it does not mean a disk here. */
     journal_error("a change that programs took for made could not be made: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"

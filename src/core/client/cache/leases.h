@@ -51,6 +51,8 @@ struct inode_numbers {
 
 #define WRITE_BACK_HELD 16u
 
+#define LOST_FILES 256u
+
 struct write_back {
     bool able;
     uint64_t last; /* the number of the last change that was answered here */
@@ -67,7 +69,9 @@ struct write_back {
     int64_t time;
     uint32_t count; /* answered, and not made */
     size_t bytes;
-    enum err err; /* write_back.c, D5 */
+    enum err err;                    /* write_back.c, D5 */
+    uint64_t lost_files[LOST_FILES]; /* likewise; a ring, 0: none */
+    uint32_t losses;
     struct owed *free, *all;
 };
 
@@ -105,7 +109,8 @@ bool leases_cannot_tell(const struct remote *remote, enum err err);
 
 /* True: the change has been answered, and is asked for. */
 bool write_back_answer(struct remote *remote, struct request *request);
-enum err write_back_error(struct remote *remote); /* write_back.c, D5; once */
+enum err write_back_error(struct remote *remote);              /* write_back.c, D5; once */
+bool write_back_has_lost(struct remote *remote, uint64_t ino); /* likewise */
 /* The time of a change that is made here: it does not go back. */
 int64_t write_back_time(struct remote *remote);
 /* Somebody waits until all that was answered has been made. */

@@ -13,6 +13,7 @@
  *       nothing that the primary says of it meanwhile replaces it.
  *   D4  A lease is given back when all has been made that was answered before it was asked back.
  *   D5  What could not be made, or was under way when the session ended, is told by the next sync.
+ *       A lost write is also told by the next sync of its file.
  *   D6  What nobody waits for goes out together: HELD_NS behind the first of it at the latest, and
  *       before anything else. Soon after a sync it is SYNCING_NS: the next sync will send it, and
  *       whatever arrives before that costs the replicas a write of its own.
@@ -389,6 +390,22 @@ void write_back_lose(struct remote *remote)
         back->heir.loses(back->heir.ctx);
 }
 
+static uint64_t *find_lost(struct write_back *back, uint64_t ino)
+{
+    for (uint32_t i = 0; i < LOST_FILES && i < back->losses && ino; i++)
+        if (back->lost_files[i] == ino)
+            return &back->lost_files[i];
+    return NULL;
+}
+
+bool write_back_has_lost(struct remote *remote, uint64_t ino)
+{
+    uint64_t *lost = find_lost(&remote->write_back, ino);
+    if (lost)
+        *lost = 0;
+    return lost != NULL;
+}
+
 static void owed_failed(struct remote *remote, struct owed *owed)
 {
     struct write_back *back = &remote->write_back;
@@ -404,6 +421,9 @@ static void owed_failed(struct remote *remote, struct owed *owed)
     if (!lost)
         return;
     back->err = back->err ? back->err : err;
+    const struct fs_op *op = &owed->request.op;
+    if (err == ERR_IO && op->code == FS_WRITE && !find_lost(back, op->ino))
+        back->lost_files[back->losses++ % LOST_FILES] = op->ino;
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, err);
 }

@@ -54,6 +54,8 @@ static bool end_sync(struct remote *remote, struct request *request)
 {
     bool acquires = remote->options.sync != SYNC_ALWAYS; /* AQ1 of acquired.c */
     request->err = remote->given_up ? remote->given_up : write_back_error(remote);
+    if (write_back_has_lost(remote, request->op.ino) && request->err == OK)
+        request->err = ERR_IO;
     if (request->err != OK ||
         (!acquires && (!remote->options.synced || remote->changes == remote->synced)))
         return true;
