@@ -103,7 +103,7 @@ def glusterfs(rig: Rig, _keys: list[str]) -> list[Path]:
         pids.append(rig.start(node, 'unshare', '--mount', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', f'{binds}exec glusterd -N'))
 
     def gluster(*words: object) -> None:
-        retry(lambda: run('nsenter', '-t', pids[0], '--mount', '--net', 'gluster', '--mode=script', *words))
+        retry(lambda: run('nsenter', '-t', pids[0], '--mount', '--net', f'--pid=/proc/{pids[0]}/ns/pid_for_children', 'gluster', '--mode=script', *words))
 
     for node in rig.nodes[1:]:
         gluster('peer', 'probe', node.address)
