@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
@@ -348,11 +349,22 @@ static void mounts_forget(const char *home, const struct mount_entry *entry)
     unlink(path);
 }
 
+/* Also a zombie has: the first process of a container may be slow to reap it. */
+static bool has_exited(pid_t pid)
+{
+    struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
+    if (process.fd < 0)
+        return kill(pid, 0) != 0 && errno == ESRCH;
+    bool exited = poll(&process, 1, 0) == 1;
+    close(process.fd);
+    return exited;
+}
+
 /* Its entry would advise to unmount the directory, where the new mount is now. Its log stays. */
 static void forget_replaced(void *ctx, const struct mount_entry *entry)
 {
     const struct search *search = ctx;
-    bool gone = !entry->runs && kill((pid_t)entry->pid, 0) != 0 && errno == ESRCH;
+    bool gone = !entry->runs && has_exited((pid_t)entry->pid);
     if (gone && strcmp(entry->dir, search->dir) == 0)
         mounts_forget(search->home, entry);
 }
