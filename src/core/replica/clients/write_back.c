@@ -191,27 +191,28 @@ static void note_link(struct clients *c, struct session *session)
     w->moved = flow.arrived + flow.received;
 }
 
-/* The delay is the replicas', not the session's. */
+/* The delay is the cell's, not the session's. */
+static void note_waiting(struct clients *c, const struct call *call)
+{
+    struct session *session = call->sequence ? lessee_find(c, call->session) : NULL;
+    if (session)
+        session->write_back.progressed = now_ns(c);
+}
+
 static void note_calls(struct clients *c, const struct call_list *list)
 {
-    for (const struct call *call = list->first; call; call = call->wait_next) {
-        struct session *session = call->sequence ? lessee_find(c, call->session) : NULL;
-        if (session)
-            session->write_back.progressed = now_ns(c);
-    }
+    for (const struct call *call = list->first; call; call = call->wait_next)
+        note_waiting(c, call);
 }
 
 /* A write to part of a page needs the rest from its chunk. The reader's timeout bounds that. */
 static void note_chunk_reads(struct clients *c)
 {
-    const struct chunk_reader *reader = store_chunk_reader(c->store);
-    for (const struct call *call = c->calls; call && store_has_chunks(c->store);
-         call = call->next) {
-        bool waits = call->sequence && chunk_reader_waits(reader, &call->request.read);
-        struct session *session = waits ? lessee_find(c, call->session) : NULL;
-        if (session)
-            session->write_back.progressed = now_ns(c);
-    }
+    if (!store_has_chunks(c->store))
+        return;
+    for (const struct call *call = c->calls; call; call = call->next)
+        if (chunk_reader_waits(store_chunk_reader(c->store), &call->request.read))
+            note_waiting(c, call);
 }
 
 static void note_progress(struct clients *c)

@@ -60,13 +60,12 @@ void chunks_scrub_finish(struct chunks_scrub *scrub, json_t *answer)
     bool complete = state && !json_get_true(state, "running") && !skipped;
     json_object_set_new(
         answer, "chunks",
-        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "copies",
+        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I}", "copies",
                   json_get_integer(state, "copies"), "bytes", json_get_integer(state, "bytes_done"),
                   "damaged", json_get_integer(state, "damaged") + scrub->earlier, "left",
                   json_get_integer(state, "left"), "unreadable",
-                  json_get_integer(state, "unreadable"), "skipped", skipped, "complete", complete));
-    json_object_set_new(json_object_get(answer, "chunks"), "s3_bytes",
-                        json_integer(json_get_integer(state, "s3_bytes")));
+                  json_get_integer(state, "unreadable"), "skipped", skipped, "complete", complete,
+                  "s3_bytes", json_get_integer(state, "s3_bytes")));
     if (!complete)
         json_object_set_new(answer, "complete", json_false());
     json_decref(scrub->state);
