@@ -6,6 +6,10 @@
  * program that has lost a name, if another one syncs first. It would go on, and build on what is
  * not there. Changes are lost while the primary is out of reach, when programs wait in calls; so
  * each thread that waits then is told by its own next fsync.
+ *
+ * Invariants
+ *   LO1  At most LOSS_THREADS threads are noted, each once. One fsync of a thread ends its note.
+ *   LO2  No note outlives the last loss by more than OWED_FOR_NS.
  */
 #include "core/base/assert.h"
 #include "io/fuse/private.h"
@@ -24,7 +28,7 @@ static struct losses *current(struct mount *mount)
 {
     if (mount->losses.count && mount->env->ops->mono_ns(mount->env) > mount->losses.until_ns)
         mount->losses.count = 0;
-    INVARIANT(mount->losses.count <= LOSS_THREADS);
+    INVARIANT(mount->losses.count <= LOSS_THREADS); /* LO1 */
     return &mount->losses;
 }
 
@@ -43,5 +47,6 @@ bool losses_tell(struct call *call)
     uint32_t *thread = find(losses, call->who);
     if (thread)
         *thread = losses->threads[--losses->count];
+    INVARIANT(!find(losses, call->who)); /* LO1 */
     return thread != NULL;
 }

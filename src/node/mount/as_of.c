@@ -36,7 +36,7 @@ static void explained(void *ctx, enum err err)
     if (mounting->options->at_name && contract_is_lazy(&mounting->connection.contract))
         snprintf(text, size,
                  "the replica of '%s' that answers has not received the snapshot '%s'. Try again "
-                 "when the replicas have met.",
+                 "when the replicas have synchronised.",
                  mounting->connection.volume, mounting->options->at_name);
     else if (mounting->options->at_name)
         snprintf(text, size,
