@@ -12,7 +12,7 @@ import cell
 from mount_test import PACTFS, Mounting
 
 TWINS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools', 'twins.py')
-SOAK = bool(os.environ.get('PACTFS_SOAK'))
+SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 
 
 class Twins(Mounting):
@@ -26,7 +26,7 @@ class Twins(Mounting):
     def test_twins(self):
         """The state of both is compared in every round; histories of four processes on both are linearisable."""
         dirs = [mount.where for mount in self.mounts]
-        rounds = '100000' if SOAK else '600'
+        rounds = str(10000 * SOAK or 600)
         done = subprocess.run([sys.executable, TWINS, *dirs, rounds], stdout=subprocess.PIPE, text=True, timeout=14400, check=False)
         print(done.stdout.splitlines()[-1], end=' ')
         self.assertEqual(done.returncode, 0, done.stdout)

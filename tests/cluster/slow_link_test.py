@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import machines as mm
 
-SOAK = os.environ.get('PACTFS_SOAK') == '1'
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
 PRESETS = os.environ.get('PACTFS_PRESETS', 'strong,mirror,fast-read,config,edge,bft' if SOAK else 'strong,mirror').split(',')
 MIB = 1 << 20
 BLOCK = os.urandom(MIB)

@@ -17,7 +17,7 @@ import unittest
 
 import machines as mm
 
-SOAK = os.environ.get('PACTFS_SOAK') == '1'
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
 MIB = 1 << 20
 DATA = os.urandom(24 * MIB)
 LARGE = DATA[:12 * MIB + 1234]

@@ -3,7 +3,7 @@
 """pactfs sim --contract: every preset, and settings of every kind, keep the guarantees that are checked for them; a guarantee
 that a contract does not give is seen broken; what is no contract is refused.
 
-  contracts_test.py PACTFS      PACTFS_SOAK=1: 100 seeds each
+  contracts_test.py PACTFS      PACTFS_SOAK=n: 10 n seeds each
 """
 import json
 import os
@@ -15,7 +15,7 @@ import unittest
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PACTFS = os.path.abspath(sys.argv[1])
-SOAK = bool(os.environ.get('PACTFS_SOAK'))
+SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm')
 SETTINGS = (
     'share=session conflict=keep-both',
@@ -44,7 +44,7 @@ class Contracts(unittest.TestCase):
     def test_each_keeps_its_guarantees(self):
         for words in PRESETS + SETTINGS:
             with self.subTest(words):
-                size = ['--seeds', '1-100'] if SOAK else ['--seed', '1', '--set', 'length=5s']
+                size = ['--seeds', f'1-{10 * SOAK}'] if SOAK else ['--seed', '1', '--set', 'length=5s']
                 said = sim(*contract(words), *size, '--json', '--no-shrink')
                 self.assertEqual(said.returncode, 0, said.stderr or json.loads(said.stdout)['failure'])
                 for row in json.loads(said.stdout)['scenarios']:

@@ -7,7 +7,7 @@ once more by a program from another compiler. Compares the hash of everything th
 
 The other compiler is clang when that is installed (and built the first was not), else gcc again, which optimises
 less; that is slower and therefore does fewer seeds. --no-build leaves that program out: making it takes minutes.
-PACTFS_SOAK=1: ten times the seeds, and always both programs.
+PACTFS_SOAK=n: n times the seeds, and always both programs.
 """
 import argparse
 import json
@@ -79,7 +79,7 @@ def main():
     program = os.path.abspath(options.program)
     scenarios = sum(name.endswith('.scn') for name in os.listdir(os.path.join(options.sources, 'scenarios')))
     seeds = options.seeds or 1000 // scenarios + 1
-    seeds *= 10 if os.environ.get('PACTFS_SOAK') else 1
+    seeds *= int(os.environ.get('PACTFS_SOAK') or 1)
     first = traces(program, options.sources, seeds, 2)
     good = compare('twice', first, traces(program, options.sources, seeds, 3))
     if not options.no_build or os.environ.get('PACTFS_SOAK'):

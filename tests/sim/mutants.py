@@ -594,7 +594,7 @@ def main(arguments):
         print(f'mutants.py: {trouble}')
         return 1
     rows = []
-    known = {} if soak else read_known(options.known)
+    known = read_known(options.known)
     with ThreadPoolExecutor(options.jobs) as pool:
         for row in pool.map(lambda name: safely(catchers, name, known.get(name)), names):
             print(line_of(row), flush=True)

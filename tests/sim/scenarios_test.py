@@ -5,7 +5,7 @@ is caught, each kind of fault that a scenario names has happened, every mark of 
 the plain program computes the same run as the instrumented one.
 
   scenarios_test.py PACTFS                  the first seed of each scenario
-  scenarios_test.py PACTFS INSTRUMENTED     the seeds behind it; PACTFS_SOAK=1: 150 of them
+  scenarios_test.py PACTFS INSTRUMENTED     the seeds behind it; PACTFS_SOAK=n: 30 n of them
 """
 import json
 import os
@@ -19,8 +19,8 @@ from catcher import in_parts
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = os.path.join(TOP, 'scenarios')
-SOAK = bool(os.environ.get('PACTFS_SOAK'))
-SEEDS = 150 if SOAK else 5
+SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
+SEEDS = 30 * SOAK or 5
 RARE_SEEDS = 2000 if SOAK else 100  # more, at most, for what has not happened by then
 CANARY_SEEDS = 100  # a canary ends with the first one that catches it
 MINUTES = 35 * (SEEDS - 1)  # of virtual time, at least

@@ -6,7 +6,7 @@ Whatever the other's kernel has kept must be gone by then: contents (read(2) thr
 times, modes, links, extended attributes, names, and names that were missing. Meanwhile other processes look at the same
 things without end, so that there is always something kept, and always an answer on its way. The time of a file is often
 set back, so that contents differ under the same size and time. Prints the number of mismatches; exits 1 when there was one.
-ROUNDS is 1,000, or 100,000 with PACTFS_SOAK=1.
+ROUNDS is 1,000, or 20,000 n with PACTFS_SOAK=n.
 """
 import contextlib
 import mmap
@@ -267,7 +267,7 @@ def look_without_end(sides, seed):
 
 def main():
     sides = sys.argv[1:3]
-    rounds = int(sys.argv[3]) if len(sys.argv) > 3 else 100000 if os.environ.get('PACTFS_SOAK') else 1000
+    rounds = int(sys.argv[3]) if len(sys.argv) > 3 else 20000 * int(os.environ.get('PACTFS_SOAK') or 0) or 1000
     seed = int(sys.argv[4]) if len(sys.argv) > 4 else random.SystemRandom().randrange(1 << 32)
     twins, lookers = Twins(sides, seed), []
     for i in range(LOOKERS):

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "../soak.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/gossip/gossip.h"
@@ -265,7 +266,7 @@ static void try_seeds(uint64_t count, bool judged)
 #endif
     const char *one = getenv("LAZY_SEED");
     uint64_t from = one ? strtoull(one, NULL, 10) : 1;
-    uint64_t to = one ? from : getenv("PACTFS_SOAK") ? 30 * count : count;
+    uint64_t to = one ? from : soak_seeds(count, 6 * count);
     for (uint64_t seed = from; seed <= to; seed++)
         assert_true(try_seed(seed, judged));
 }

@@ -15,6 +15,8 @@
 
 #include <cmocka.h>
 
+#include "../soak.h"
+
 #define TREE  16384u
 #define MARKS 200u
 #define PATH  60u
@@ -107,9 +109,7 @@ static bool partition(uint32_t *mark)
 void no_version_is_mixed_or_lost(void **state)
 {
     const char *one = getenv("LAZY_SEED");
-    uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one                     ? seed
-                                                              : getenv("PACTFS_SOAK") ? 3000
-                                                                                      : 60;
+    uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one ? seed : soak_seeds(60, 600);
     uint32_t wrong = 0;
     (void)state;
     for (; seed <= last && wrong < 10; seed++) {

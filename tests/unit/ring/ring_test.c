@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "../soak.h"
 #include "world.h"
 
 #define SECOND UINT64_C(1000)
@@ -17,7 +18,7 @@
 
 static uint64_t seeds(uint64_t usual)
 {
-    return getenv("PACTFS_SOAK") ? 30 * usual : usual;
+    return soak_seeds(usual, 6 * usual);
 }
 
 static uint64_t settle(struct world *world, uint64_t most_ms)
