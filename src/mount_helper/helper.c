@@ -158,13 +158,24 @@ static bool is_held(const char *home)
     return held;
 }
 
-/* What was mounted is being unmounted, or was, and the node still writes back. */
-static bool is_leaving(struct client *client)
+static bool is_listening(const char *home)
+{
+    struct client client;
+    if (!client_open(&client, home))
+        return false;
+    client_close(&client);
+    return true;
+}
+
+/* The node is unmounting, or stopping: then it refuses the request, or ends without an answer. */
+static bool is_leaving(struct client *client, const char *home)
 {
     json_t *status = client_ask(client, "status", ANSWER_MS);
+    if (!status)
+        return !is_listening(home);
     const char *mounted = json_get_string(status, "mount");
-    bool leaving = mounted && (!mount_is_point(mounted) ||
-                               strcmp(answer_text(status, "mount_state"), "ending") == 0);
+    bool leaving = !answer_ok(status) || (mounted && !mount_is_point(mounted)) ||
+                   strcmp(answer_text(status, "mount_state"), "ending") == 0;
     json_decref(status);
     return leaving;
 }
@@ -174,7 +185,7 @@ static bool find_node(struct asked *asked, const char *home, struct client *clie
 {
     for (uint32_t waited = 0; waited <= asked->wait_s * (1000 / LOOK_MS); waited++) {
         bool runs = client_open(client, home);
-        if (runs && !is_leaving(client))
+        if (runs && !is_leaving(client, home))
             return true;
         if (runs)
             client_close(client);

@@ -232,6 +232,18 @@ class Boot(cell.Case):
         self.assertIn('mount --bind', said)
         self.gone()
 
+    def test_home_whose_process_is_stopping(self):
+        """umount(8) returns before the process has closed its store. A mount that follows at once waits for that."""
+        home = os.path.join(self.top, 'home')
+        self.addCleanup(subprocess.run, [PACTFS, 'down', '--force', home], stdout=subprocess.DEVNULL, check=False)
+        subprocess.run([PACTFS, 'up', home, '--mount', self.where], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([PACTFS, 'down', home], stdout=subprocess.DEVNULL, check=True)
+        for turn in range(20):
+            self.assertEqual(self.mount(home, self.where)[0], 0, f'turn {turn}')
+            with open(os.path.join(self.where, 'file'), 'wb') as file:
+                file.write(os.urandom(1 << 20))  # so that there is a checkpoint to write
+            subprocess.run(['umount', '-i', self.where], check=True)
+
     def lookalike(self, user, program):
         """A process that looks like that of a mount, by its words; where it would be asked."""
         home = os.path.join(self.top, f'of-{user}')
