@@ -129,6 +129,17 @@ class Runner(unittest.TestCase):
         build.run([])
         self.assertEqual(calls, [(['b'], os.cpu_count() + 1), (['a'], os.cpu_count())])
 
+    def test_progress_names_failures_only(self):
+        meson = [' 1/30 pactfs:posix+quick / posix open     OK          1.62s\n', '>>> MALLOC_PERTURB_=7 /bin/false\n',
+                 ' 2/30 pactfs:cell / cell_boot             FAIL       11.00s   exit status 1\n', 'Ok:    28\n']
+        self.assertEqual(list(load().progress(meson)), ['ran 1 of 30: posix open, 2 s', 'ran 2 of 30: cell_boot, 11 s, FAIL'])
+
+    def test_the_scale_of_a_soak_is_a_number(self):
+        for scale in ('0', 'yes'):
+            done = subprocess.run([SCRIPT, 'nothing'], env={**os.environ, 'PACTFS_SOAK': scale}, stderr=subprocess.PIPE, text=True, check=False)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn('PACTFS_SOAK must be a whole number', done.stderr)
+
     def test_idle(self):
         probe = 'import os, sys; print(os.sched_getscheduler(0) == os.SCHED_IDLE, os.getsid(0) == os.getpid()); sys.exit(3)'
         for leader in (False, True):

@@ -1,7 +1,9 @@
-/* SPDX-License-Identifier: MIT */
-/* soak.h: how many seeds a random test tries. */
-#ifndef PACTFS_TESTS_SOAK_H
-#define PACTFS_TESTS_SOAK_H
+/* SPDX-License-Identifier: MIT
+ *
+ * soak.h: how many seeds a random test tries.
+ */
+#ifndef PACTFS_TESTS_UNIT_SOAK_H
+#define PACTFS_TESTS_UNIT_SOAK_H
 
 #include <stdint.h>
 #include <stdlib.h>
