@@ -4,7 +4,8 @@
  * (Davidson 1984, "Optimism and consistency in partitioned distributed database systems").
  *
  * Definitions
- *   end      what lists hold in the reads that follow EVENT_CONVERGED
+ *   end      what lists hold in the reads that follow EVENT_CONVERGED. A list without such a read
+ *            has no known end, as those of a long recording's earlier rounds; it is not judged
  *   undone   a transaction of which nothing that it appended is in the end
  *
  * Law
@@ -27,6 +28,7 @@ struct reconciled {
     struct history *history;
     struct written written;
     uint64_t rest; /* the rank from which on all is at rest */
+    bool *has_end; /* of each key */
 };
 
 static bool is_end(const struct reconciled *k, const struct history_txn *txn)
@@ -40,6 +42,8 @@ static void look_at_end(struct reconciled *k)
     for (uint32_t i = 0; i < h->txn_count; i++)
         for (uint32_t j = 0; is_end(k, &h->txns[i]) && j < h->txns[i].count; j++) {
             const struct history_act *act = history_act(h, &h->txns[i], j);
+            if (act->code == ACT_READ)
+                k->has_end[act->key] = true;
             for (uint32_t n = 0; act->code == ACT_READ && act->known && n < act->count; n++) {
                 struct writing *one = written_find(&k->written, act->key, h->pool[act->list + n]);
                 if (one)
@@ -49,7 +53,7 @@ static void look_at_end(struct reconciled *k)
 }
 
 struct appended {
-    uint32_t there, missing, acts;
+    uint32_t there, missing, unjudged, acts;
 };
 
 static struct appended appended_by(const struct reconciled *k, const struct history_txn *txn)
@@ -62,7 +66,10 @@ static struct appended appended_by(const struct reconciled *k, const struct hist
         if (act_synchronises(act) || !act_writes(act, &value))
             continue;
         const struct writing *one = written_find(&k->written, act->key, value);
-        *(one && one->seen ? &a.there : &a.missing) += 1;
+        if (!k->has_end[act->key])
+            a.unjudged++;
+        else
+            *(one && one->seen ? &a.there : &a.missing) += 1;
     }
     return a;
 }
@@ -81,17 +88,28 @@ static void lost(struct reconciled *k, uint32_t txn, const struct appended *a)
     checking_step(k->c, txn, "%u of %u appended values are there", a->there, a->there + a->missing);
 }
 
-/* K1, K2. Does it count for K3? */
-static bool stays(struct reconciled *k, uint32_t i)
+/* K1, K2. Returns the outcome with which it counts for K3: an undone one has failed. */
+static enum outcome judge(struct reconciled *k, uint32_t i)
 {
     const struct history_txn *txn = &k->history->txns[i];
-    if (is_end(k, txn))
-        return true;
+    if (is_end(k, txn) || txn->outcome == OUTCOME_FAILED)
+        return txn->outcome;
     const struct appended a = appended_by(k, txn);
     bool sure = (a.acts == 1 || txn->stays) && txn->outcome == OUTCOME_DONE;
     if (a.missing && (a.there || sure))
         lost(k, i, &a);
-    return a.there > 0;
+    if (a.there)
+        return txn->outcome;
+    return a.unjudged && !a.missing ? OUTCOME_UNKNOWN : OUTCOME_FAILED;
+}
+
+static void swap_outcomes(struct history *h, uint8_t *outcomes)
+{
+    for (uint32_t i = 0; i < h->txn_count; i++) {
+        uint8_t before = h->txns[i].outcome;
+        h->txns[i].outcome = outcomes[i];
+        outcomes[i] = before;
+    }
 }
 
 void check_reconciled(struct checking *c)
@@ -103,18 +121,14 @@ void check_reconciled(struct checking *c)
         if (h->events[i].kind == EVENT_CONVERGED)
             k.rest = h->events[i].rank;
     written_init(&k.written, h);
+    k.has_end = zarray(h->key_count, sizeof *k.has_end);
     look_at_end(&k);
-    for (uint32_t i = 0; i < h->txn_count; i++) {
-        outcomes[i] = h->txns[i].outcome;
-        if (outcomes[i] != OUTCOME_FAILED && !stays(&k, i))
-            outcomes[i] |= 0x80; /* it is taken for one that has failed */
-    }
+    for (uint32_t i = 0; i < h->txn_count; i++)
+        outcomes[i] = (uint8_t)judge(&k, i);
+    free(k.has_end);
     written_free(&k.written);
-    for (uint32_t i = 0; i < h->txn_count; i++)
-        if (outcomes[i] & 0x80)
-            h->txns[i].outcome = OUTCOME_FAILED;
+    swap_outcomes(h, outcomes);
     check_serialisable(c);
-    for (uint32_t i = 0; i < h->txn_count; i++)
-        h->txns[i].outcome = outcomes[i] & 0x7f;
+    swap_outcomes(h, outcomes);
     free(outcomes);
 }

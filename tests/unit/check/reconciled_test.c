@@ -29,6 +29,10 @@ static void judges_what_stays(void **state)
         {"?l+1 | * l:[]", ANOMALY_NONE},
         {"(l+1 m+1) | * l:[] m:[]", ANOMALY_NONE},
         {"^(l+1 m+1) | * l:[] m:[]", ANOMALY_LOST_WRITE},
+        /* nobody reads l at the end */
+        {"l+1 | m+1 | * m:[1]", ANOMALY_NONE},
+        {"l+1 | (l:[1] m+1) | * m:[1]", ANOMALY_NONE},
+        {"l+1 | m+1 | * m:[]", ANOMALY_LOST_WRITE},
         /* each has missed what the other one wrote */
         {"(l:[] m+1) | (m:[] l+1) | * l:[1] m:[1]", ANOMALY_G2},
         /* something came before what was read */
