@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Every fault of trial.py once: no error, nothing lost, no read goes back, nothing hangs, and programs go on in time.
 
-PACTFS_SOAK=1: ten times. bench/failover.py measures.
+PACTFS_SOAK=n: 4 n times. bench/failover.py measures.
 """
 import os
 import sys
@@ -24,7 +24,7 @@ class Failover(unittest.TestCase):
         self.strike([fault for fault in trials.faults_under(contract) if fault.company], contract)
 
     def strike(self, faults, contract=()):
-        rounds = 10 if os.environ.get('PACTFS_SOAK') else 1
+        rounds = 4 * int(os.environ.get('PACTFS_SOAK') or 0) or 1
         with mm.Machines() as machines:
             cell = trials.Cell(machines, contract)
             cell.begin()

@@ -18,6 +18,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "../unit/soak.h"
+
 #define POOL_MAX 256u
 
 struct pool {
@@ -266,7 +268,7 @@ int main(int argc, char **argv)
         return 2;
     }
     p->originals = p->count;
-    runs *= getenv("PACTFS_SOAK") ? 10 : 1;
+    runs = soak_count(runs, 3 * runs);
     run_mutations(p, runs);
     printf("%llu inputs, seed %llu\n", (unsigned long long)(runs + p->count),
            (unsigned long long)seed);

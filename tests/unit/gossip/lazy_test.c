@@ -266,7 +266,7 @@ static void try_seeds(uint64_t count, bool judged)
 #endif
     const char *one = getenv("LAZY_SEED");
     uint64_t from = one ? strtoull(one, NULL, 10) : 1;
-    uint64_t to = one ? from : soak_seeds(count, 6 * count);
+    uint64_t to = one ? from : soak_count(count, 6 * count);
     for (uint64_t seed = from; seed <= to; seed++)
         assert_true(try_seed(seed, judged));
 }

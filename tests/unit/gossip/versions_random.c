@@ -109,7 +109,7 @@ static bool partition(uint32_t *mark)
 void no_version_is_mixed_or_lost(void **state)
 {
     const char *one = getenv("LAZY_SEED");
-    uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one ? seed : soak_seeds(60, 600);
+    uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one ? seed : soak_count(60, 600);
     uint32_t wrong = 0;
     (void)state;
     for (; seed <= last && wrong < 10; seed++) {

@@ -287,7 +287,7 @@ static bool play_game(uint64_t seed, uint32_t first, bool folded, bool hurries, 
 
 void anything_goes(void **state)
 {
-    uint64_t seeds = soak_seeds(400, 2400), from = 1;
+    uint64_t seeds = soak_count(400, 2400), from = 1;
     const char *one = getenv("APART_SEED");
     (void)state;
 #ifdef __SANITIZE_ADDRESS__

@@ -18,7 +18,7 @@
 
 static uint64_t seeds(uint64_t usual)
 {
-    return soak_seeds(usual, 6 * usual);
+    return soak_count(usual, 6 * usual);
 }
 
 static uint64_t settle(struct world *world, uint64_t most_ms)
