@@ -104,7 +104,8 @@ void queue_sweep(struct chunk_keeper *k)
         queue->sweep = (struct object_key){.kind = OBJECT_BLOCK};
         queue->again = false;
     }
-    struct store_walk walk = {.from = queue->sweep, .at = STAMP_MAX, .most = SWEEP_STEP};
+    struct store_walk walk = {
+        .from = queue->sweep, .at = STAMP_MAX, .most = SWEEP_STEP, .brief = true};
     queue->sweeps = true;
     if (store_walk(k->options.store, &walk, sweep_one, &s) != OK)
         return; /* the same step again, when a scrub has repaired the index */

@@ -89,7 +89,7 @@ static enum err look(struct looking *l, struct store *store, struct stamp at)
     const struct fs_op *op = &l->request->op;
     bool inodes = op->mask == OBJECT_INODE;
     struct store_walk walk = {
-        .from = {(uint8_t)op->mask, op->ino, op->offset2}, .at = at, .more = true};
+        .from = {(uint8_t)op->mask, op->ino, op->offset2}, .at = at, .brief = true, .more = true};
     while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
         walk.most = CHANGES_LOOK - l->looked;
         enum err err = store_walk(store, &walk, inodes ? look_at_inode : look_at_block, l);
@@ -137,7 +137,7 @@ static enum err look_through(struct looking *l, struct store *store, struct stam
 {
     const struct fs_op *op = &l->request->op;
     struct fs_result *result = &l->request->result;
-    struct store_walk walk = {.from = key_inode(op->ino), .at = at, .more = true};
+    struct store_walk walk = {.from = key_inode(op->ino), .at = at, .brief = true, .more = true};
     result->length = 0;
     while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
         walk.most = CHANGES_LOOK - l->looked;

@@ -102,8 +102,10 @@ static bool count_some(struct step *step)
 {
     struct store *store = step->replica->store;
     struct quota_head head = step->replica->quotas.head;
-    struct store_walk walk = {
-        .from = {OBJECT_INODE, head.counted + 1, 0}, .at = STAMP_MAX, .most = STEP_INODES};
+    struct store_walk walk = {.from = {OBJECT_INODE, head.counted + 1, 0},
+                              .at = STAMP_MAX,
+                              .most = STEP_INODES,
+                              .brief = true};
     if (!head.last)
         head.last = store_last_ino(store);
     enum err err = store_walk(store, &walk, count_inode, step);

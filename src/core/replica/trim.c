@@ -180,7 +180,7 @@ bool trim_step(struct trim *trim, struct replica *replica, uint64_t away_ns)
         return false;
     }
     struct trim_pass *pass = trim->pass;
-    struct store_walk walk = {.from = pass->at, .at = STAMP_MAX, .most = LOOKED};
+    struct store_walk walk = {.from = pass->at, .at = STAMP_MAX, .most = LOOKED, .brief = true};
     enum err err = store_walk(replica->store, &walk, look_at, pass);
     bool committed = commit(pass, replica);
     if (err != OK || !walk.more || !trace_is_key(&walk.next))

@@ -87,8 +87,10 @@ struct store_walk {
     struct object_key from;
     struct stamp at;
     uint32_t most;
-    bool past;              /* also those that only snapshots have: not present */
-    bool gone;              /* also those of which only the deletion is remembered: likewise */
+    bool past;  /* also those that only snapshots have: not present */
+    bool gone;  /* also those of which only the deletion is remembered: likewise */
+    bool brief; /* may also end after many deleted objects, with `more`, even before the first call.
+                   Where it ends differs between replicas */
     uint64_t history;       /* out, in each call: what snapshots have besides (snapshots.h) */
     bool more;              /* out: there may be others */
     struct object_key next; /* out, with more */

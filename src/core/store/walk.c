@@ -14,7 +14,7 @@
  */
 #include "core/store/store_private.h"
 
-/* Objects that are not present are passed over, but not for ever. */
+/* A brief visit ends after so many objects that are not present. */
 #define PASSED_MOST(most) (UINT64_C(1024) + UINT64_C(8) * (most))
 
 static const struct object_key last_key = {OBJECT_NOTE - 1, UINT64_MAX, UINT64_MAX};
@@ -27,6 +27,7 @@ struct visit {
     void *ctx;
     bool past; /* also what only snapshots have */
     bool gone; /* also what has been deleted */
+    bool brief;
     /* out */
     uint64_t history;       /* of that, during a call of `each` */
     bool stopped;           /* before the end of the range */
@@ -52,7 +53,8 @@ static enum err visit_range(struct visit *visit, struct object_key from, struct 
         bool there = !err && (version_present(&version) || visit->history || visit->gone);
         err = OK;
         visit->next = key;
-        visit->stopped = there ? given == visit->most : passed++ == PASSED_MOST(visit->most);
+        visit->stopped =
+            there ? given == visit->most : visit->brief && passed++ == PASSED_MOST(visit->most);
         if (visit->stopped)
             return OK;
         if (!there)
@@ -96,7 +98,8 @@ enum err store_walk(struct store *store, struct store_walk *walk,
                           .each = tell_object,
                           .ctx = &telling,
                           .past = walk->past,
-                          .gone = walk->gone};
+                          .gone = walk->gone,
+                          .brief = walk->brief};
     telling.visit = &visit;
     enum err err = visit_range(&visit, walk->from, last_key);
     walk->more = visit.stopped;
@@ -200,7 +203,8 @@ enum err store_digest(struct store *store, struct store_digest *digest)
                           .most = walk->most,
                           .each = add_object,
                           .ctx = &adding,
-                          .past = !digest->contents};
+                          .past = !digest->contents,
+                          .brief = true};
     adding.visit = &visit;
     digest->hash = digest->bytes = digest->count = 0;
     digest->last = digest->to;

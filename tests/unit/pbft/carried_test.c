@@ -4,6 +4,8 @@
  */
 #include "scene.h"
 
+#include "../deletions.h"
+
 /* --- what is decided is carried out: once, and at its time --- */
 
 /* One that has lost its disk counts among the f until it has spoken again, however often it is
@@ -423,6 +425,26 @@ static void test_outvoted_bytes_are_replaced(void **state)
     scene_free(s);
 }
 
+/* Replicas forget deletions at different times, and f + 1 of them must give the same page. */
+static void test_pages_pass_deletions(void **state)
+{
+    struct bytes pages[2];
+    struct scene *scenes[2];
+    (void)state;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct scene *s = scenes[i] = scene_new(1, 1);
+        order_one(s, letter(s, &s->pass, mkdir_x(1, 0)), 0);
+        if (i)
+            leave_deletions(s->store, (struct object_key){OBJECT_XATTR, FS_ROOT_INO, 0});
+        tell_of(s, 3, STATE_HOLD, (struct bytes){NULL, 0});
+        pages[i] = ask_of(s, STATE_PAGE, (struct bytes){NULL, 0});
+    }
+    assert_int_equal(pages[1].len, pages[0].len);
+    assert_memory_equal(pages[1].data, pages[0].data, pages[0].len);
+    scene_free(scenes[0]);
+    scene_free(scenes[1]);
+}
+
 static enum err unreadable(struct env_index *index, bool (*sound)(struct bytes, struct bytes))
 {
     (void)index;
@@ -472,6 +494,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_answers_go),
         cmocka_unit_test(test_wrong_copies_are_not_taken),
         cmocka_unit_test(test_outvoted_bytes_are_replaced),
+        cmocka_unit_test(test_pages_pass_deletions),
         cmocka_unit_test(test_a_failed_scrub_can_be_repeated),
     };
     if (!mutant_options(argc, argv))

@@ -12,6 +12,9 @@
 
 #include <cmocka.h>
 
+#include "../deletions.h"
+#include "core/store/replicate.h"
+#include "core/txn/staged.h"
 #include "manager.h"
 
 #define BIT(node) (1u << (node))
@@ -80,6 +83,30 @@ static void a_backup_answers_while_it_was_promised(void **state)
     manager_pass(m, HEARTBEAT);
     assert_true(answers_a_read(m));
     manager_pass(m, HEARTBEAT);
+    assert_false(answers_a_read(m));
+}
+
+static bool note_key(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    (void)version;
+    *(struct object_key *)ctx = *key;
+    return false;
+}
+
+/* The transaction may have committed in another volume, so a read here could be stale. */
+static void a_backup_sees_a_prepared_transaction_behind_many_ended_ones(void **state)
+{
+    struct manager *m = *state;
+    struct object_key head = staged_key(2, STAGED_HEAD), found = {0};
+    struct store_walk walk = {.from = staged_key(0, STAGED_HEAD), .at = STAMP_MAX, .most = 1};
+    struct bytes prepared =
+        staged_encode(&(struct staged){.state = PARTICIPANT_PREPARED}, &m->arena);
+    follow(m);
+    leave_deletions(m->store, staged_key(1, STAGED_HEAD));
+    commit_write(m->store, (struct write){.action = WRITE_PUT, .key = head, .value = prepared});
+    assert_int_equal(store_walk(m->store, &walk, note_key, &found), OK);
+    assert_true(object_key_equal(&found, &head));
+    promise(m, 2 * HEARTBEAT);
     assert_false(answers_a_read(m));
 }
 
@@ -207,6 +234,8 @@ int reader_run(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_backup_answers_while_it_was_promised, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_backup_sees_a_prepared_transaction_behind_many_ended_ones,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_that_may_answer_is_not_left_out, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(readers_of_a_primary_that_resigned_are_waited_for, set_up,

@@ -83,7 +83,7 @@ static void fire(struct env_timer *timer)
 {
     struct name_search *s = OWNER(timer, struct name_search, timer);
     struct apart_agent *a = s->agent;
-    struct store_walk walk = {.from = s->at, .at = a->round.pin.at, .most = LOOKED};
+    struct store_walk walk = {.from = s->at, .at = a->round.pin.at, .most = LOOKED, .brief = true};
     enum err err = a->round.active ? store_walk(a->options.store, &walk, look_at, s) : ERR_STALE;
     arena_reset(&s->arena);
     s->at = walk.next;

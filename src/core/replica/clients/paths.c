@@ -181,7 +181,7 @@ static enum err search(const struct check *k)
     if (s->ino != k->ino || !stamp_equal(s->at, k->at))
         *s = (struct path_search){k->ino, k->at, {.kind = OBJECT_DIRENT}, ERR_STALE};
     struct step step = {.check = k};
-    struct store_walk walk = {.from = s->next, .at = k->at, .most = PATHS_STEP};
+    struct store_walk walk = {.from = s->next, .at = k->at, .most = PATHS_STEP, .brief = true};
     arena_init(&step.arena);
     enum err err = store_walk(k->c->store, &walk, read_bucket, &step);
     arena_free(&step.arena);

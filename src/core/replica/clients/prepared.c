@@ -246,11 +246,13 @@ static bool has_unsettled(struct store *store)
 {
     struct object_key from = staged_key(0, STAGED_HEAD);
     for (uint32_t i = 0; i < HEADS_MOST; i++) {
-        struct store_walk walk = {.from = from, .at = STAMP_MAX, .most = 1};
+        struct store_walk walk = {.from = from, .at = STAMP_MAX, .most = 1, .brief = true};
         struct head_look look = {.key = {.kind = OBJECT_NOTE}};
         uint64_t txn;
         if (store_walk(store, &walk, look_at_head, &look) != OK || look.open)
             return true;
+        if (look.key.kind == OBJECT_NOTE && walk.more && staged_is(&walk.next, &txn))
+            return true; /* one may lie behind all these deleted ones: the primary knows */
         if (!staged_is(&look.key, &txn) || look.key.ino == UINT64_MAX)
             return false;
         from = (struct object_key){look.key.kind, look.key.ino + 1, STAGED_HEAD};

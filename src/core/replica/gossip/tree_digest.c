@@ -94,7 +94,8 @@ static enum err add_object(struct tree_digest *d, const struct found *found)
 /* Adds the next objects, as far as their reads fit into one step. */
 static enum err add_objects(struct tree_digest *d)
 {
-    struct store_walk walk = {.from = d->next, .at = d->pin.at, .most = STEP_OBJECTS};
+    struct store_walk walk = {
+        .from = d->next, .at = d->pin.at, .most = STEP_OBJECTS, .brief = true};
     d->found_count = 0;
     enum err err = store_walk(d->store, &walk, collect, d);
     d->more = walk.more;

@@ -201,7 +201,7 @@ static bool look_at_names(void *ctx, const struct object_key *key,
 
 static enum err look_at_dir(struct kept *k)
 {
-    struct store_walk walk = {.from = k->names, .at = STAMP_MAX, .most = NAMES};
+    struct store_walk walk = {.from = k->names, .at = STAMP_MAX, .most = NAMES, .brief = true};
     enum err err = store_walk(k->options.store, &walk, look_at_names, k);
     if (k->names.kind && walk.more)
         k->names = walk.next;

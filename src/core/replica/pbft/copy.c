@@ -278,6 +278,7 @@ static void compared(struct page *own)
 static void compare(struct copying *c)
 {
     struct page *own = &c->own;
+    own->env = c->b->env;
     own->store = c->b->store;
     own->signer = c->b->options.signer;
     own->at = c->heal ? heal_at(c) : STAMP_MAX;

@@ -32,12 +32,14 @@ void form_free(struct form *form);
 /* Makes the object what the bytes say. DECODE: they are none. */
 enum err form_adopt(struct store *store, struct bytes bytes);
 
-/* Some objects in the order of their keys, each with the digest of its form. */
+/* Some objects in the order of their keys, each with the digest of its form. Replicas with equal
+ * objects make equal pages, whichever deletions they still remember. */
 struct page_entry {
     struct object_key key;
     uint8_t digest[SIGN_DIGEST];
 };
 struct page {
+    struct env *env;
     struct store *store;
     struct signer *signer;
     struct stamp at;
@@ -48,7 +50,9 @@ struct page {
     uint32_t count, room, next;
     bool more; /* there are others behind */
     enum err err;
-    bool busy, entered;
+    bool busy, entered, listed;
+    struct object_key unlisted; /* the keys before it are in `entries` */
+    struct env_timer timer;
     struct form form;
 };
 bool page_begin(struct page *page);

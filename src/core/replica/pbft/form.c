@@ -10,7 +10,8 @@
 #include "core/store/frame.h"
 #include "core/store/replicate.h"
 
-#define HEAD 29u
+#define HEAD      29u
+#define LIST_STEP 1024u /* objects in one turn of the loop */
 
 bool form_begin(struct form *form, struct store *store, const struct object_key *key,
                 struct stamp at)
@@ -133,9 +134,11 @@ enum err form_adopt(struct store *store, struct bytes bytes)
 static bool keep_key(void *ctx, const struct object_key *key, const struct object_version *version)
 {
     struct page *page = ctx;
+    bool inside = object_key_compare(key, &page->to) <= 0;
     (void)version;
-    if (object_key_compare(key, &page->to) > 0) {
-        page->next = 1;
+    if (!inside || page->count == page->most) {
+        page->more = inside;
+        page->listed = true;
         return false;
     }
     if (page->count == page->room) {
@@ -180,22 +183,37 @@ static void page_go_on(struct page *page)
         page->done(page);
 }
 
+static void list_keys(struct env_timer *timer)
+{
+    struct page *page = OWNER(timer, struct page, timer);
+    struct store_walk walk = {
+        .from = page->unlisted, .at = page->at, .most = LIST_STEP, .brief = true};
+    INVARIANT(page->busy && !page->listed);
+    page->err = store_walk(page->store, &walk, keep_key, page);
+    page->unlisted = walk.next;
+    if (page->err || page->listed || !walk.more || object_key_compare(&walk.next, &page->to) > 0)
+        page_go_on(page);
+    else
+        page->env->ops->timer_start(page->env, timer, 0);
+}
+
 bool page_begin(struct page *page)
 {
-    struct store_walk walk = {.from = page->from, .at = page->at, .most = page->most};
     INVARIANT(!page->busy);
     page->count = page->next = 0;
-    page->err = store_walk(page->store, &walk, keep_key, page);
-    page->more = walk.more && !page->next;
-    page->next = 0;
+    page->more = page->listed = false;
+    page->unlisted = page->from;
+    page->timer.fire = list_keys;
     page->busy = page->entered = true;
-    page_go_on(page);
+    list_keys(&page->timer);
     page->entered = false;
     return !page->busy;
 }
 
 void page_free(struct page *page)
 {
+    if (page->env)
+        page->env->ops->timer_stop(page->env, &page->timer);
     free(page->entries);
     form_free(&page->form);
 }

@@ -127,6 +127,7 @@ static void give_page(struct gift *gift, const struct message *m)
     struct page *page = &gift->page;
     if (page->busy)
         return;
+    page->env = gift->b->env;
     page->store = gift->b->store;
     page->signer = gift->b->options.signer;
     page->at = gift->pin.at;
