@@ -20,7 +20,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(TOP, 'tests/docs'))
 from tutorial_test import steps  # noqa: E402
 
-SOAK = bool(os.environ.get('PACTFS_SOAK'))
+SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 ANNA, BEN = 54301, 54302  # users that no machine is likely to have
 JOB_ID = re.compile(r'\b[0-9a-f]{16}\b')
 # A chain of hashes, of which it prints each link. It pauses at link $1 until it is moved, or until the file $2 exists.
@@ -366,7 +366,7 @@ class Faults(Case):
 
     def test_kills(self):
         """Each attempt prints a token of its own. A submitter gets one, and it is that of the job's only result."""
-        count, chance = 1000 if SOAK else 60, random.Random()
+        count, chance = 200 * SOAK or 60, random.Random()
         workers = [self.worker(side, '--slots', '2') for side in (0, 1, 0)]
         kills = {'worker': 0, 'primary': 0}
 

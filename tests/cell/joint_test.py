@@ -17,7 +17,7 @@ PACTFS = os.environ['PACTFS']
 VOLUMES, BALANCE = ['one', 'two', 'three'], 1000
 # Accounts of each volume, clients at once, for how long.
 ACCOUNTS, WORKERS, SECONDS = (34, 16, 120) if os.environ.get('PACTFS_SOAK') else (1, 3, 8)
-RECORDED = 3000 if os.environ.get('PACTFS_SOAK') else 30  # transactions
+RECORDED = 300 * int(os.environ.get('PACTFS_SOAK') or 0) or 30  # transactions
 MOVE = 'a=$(cat "$1") && b=$(cat "$2") && echo $((a - 1)) > "$1" && echo $((b + 1)) > "$2"'
 
 

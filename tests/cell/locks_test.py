@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Locks hold among the programs of several mounts, and outlive the primary; appends, SQLite and git rely on that.
 
-PACTFS_SOAK=1: 100,000 lines, 1,000 rounds.
+PACTFS_SOAK=n: 10,000 n lines, 100 n rounds.
 """
 import fcntl
 import json
@@ -17,7 +17,7 @@ import time
 import cell
 from mount_test import Mounting
 
-SOAK = bool(os.environ.get('PACTFS_SOAK'))
+SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 OFD_GET, OFD_SET, OFD_WAIT = 36, 37, 38  # F_OFD_*: the module has no names for them
 HERE = os.path.dirname(os.path.abspath(__file__))
 APPEND = '''
@@ -210,7 +210,7 @@ class Locks(Mounting):
         """Eight programs on four mounts: every line is there once, and whole."""
         for node in self.nodes[:2]:
             self.mount(node)
-        lines = 12500 if SOAK else 250
+        lines = 1250 * SOAK or 250
         self.run_all(APPEND, [(os.path.join(self.mounts[i % 4].where, 'lines'), i, lines) for i in range(8)])
         with open(os.path.join(self.mounts[0].where, 'lines'), encoding='utf-8') as file:
             found = sorted(file.read().splitlines())
@@ -218,7 +218,7 @@ class Locks(Mounting):
 
     def test_sqlite(self):
         """Two programs on two mounts count in one database (with a rollback journal)."""
-        rounds = 500 if SOAK else 15
+        rounds = 50 * SOAK or 15
         where = [os.path.join(mount.where, 'db') for mount in self.mounts]
         database = sqlite3.connect(where[0])
         database.executescript('CREATE TABLE counter (n); INSERT INTO counter VALUES (0); CREATE TABLE rows (who, n);')
@@ -241,7 +241,7 @@ class Locks(Mounting):
 
     def test_git(self):
         """Commits from two mounts in turn, and at once: git keeps itself apart by lock files, which O_EXCL has to make once."""
-        rounds = 500 if SOAK else 4
+        rounds = 50 * SOAK or 4
         os.mkdir(os.path.join(self.mounts[0].where, 'work'))
         self.git(0, 'init', '-q')
         for i in range(2 * rounds):

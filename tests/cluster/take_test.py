@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """A laptop takes a volume along, is cut off, works on, and comes back; killed in each state; and gives the copy up.
 
-A cell of one node; the laptop; and whoever works on the volume meanwhile, on the node's machine. With PACTFS_SOAK=1 each side copies 10,000 files.
+A cell of one node; the laptop; and whoever works on the volume meanwhile, on the node's machine. With PACTFS_SOAK=n each side copies 2,000 n files.
 """
 import errno
 import os
@@ -16,7 +16,7 @@ import unittest
 
 import machines as mm
 
-FILES = 10000 if os.environ.get('PACTFS_SOAK') else 100
+FILES = 2000 * int(os.environ.get('PACTFS_SOAK') or 0) or 100
 
 
 def write(path, text):
