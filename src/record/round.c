@@ -83,6 +83,13 @@ static void next_part(struct recorder *r, struct worker *worker, uint32_t from)
     }
 }
 
+static void end_early(const struct recorder *r, struct worker *worker, const char *why)
+{
+    if (worker->socket >= 0)
+        fprintf(stderr, "pactfs: client %u ends early: %s\n", (unsigned)(worker - r->workers), why);
+    worker_lost(worker);
+}
+
 static void finish(struct recorder *r, struct worker *worker, uint64_t ended_ns,
                    enum outcome outcome)
 {
@@ -93,12 +100,12 @@ static void finish(struct recorder *r, struct worker *worker, uint64_t ended_ns,
     worker->busy = false;
     worker->unknown = outcome == OUTCOME_UNKNOWN ? worker->unknown + 1 : 0;
     if (worker->unknown == UNKNOWN_MAX)
-        worker_lost(worker);
+        end_early(r, worker, "several outcomes in a row are unknown");
 }
 
 static void lose(struct recorder *r, struct worker *worker)
 {
-    worker_lost(worker);
+    end_early(r, worker, "it has died, or did not reply in time");
     if (!worker->began_ns)
         worker->began_ns = worker->sent_ns;
     finish(r, worker, monotonic_ns(), OUTCOME_UNKNOWN);
