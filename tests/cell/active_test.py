@@ -69,11 +69,20 @@ class Active(Files):
 
     def test_left_out(self):
         """A partitioned node that learns from the registry of a view without it still serves reads."""
+        self.leave_out(mount_learns=False)
+
+    def test_left_out_before_its_mount_is_partitioned(self):
+        self.leave_out(mount_learns=True)
+
+    def leave_out(self, mount_learns):
         here, first = self.where[0], self.nodes[0]
         self.write(self.where[1], 'unread', 'text')
         rested = time.monotonic() + RESTS_S
         self.wait_for('nothing has changed for a while', lambda: time.monotonic() > rested)
         self.good(first, 'isolate', on=True, nodes=True)
+        if mount_learns:
+            self.wait_for('it knows the new view', lambda: str(first.number) not in self.last_view(first))
+            self.wait_for('its mount knows it', lambda: self.mounts[0].status()['view']['number'] == self.nodes[1].ask('volume-show', volume='v')['view']['number'])
         for other in self.nodes[1:]:  # its mount is on its side
             self.good(other, 'isolate', on=False, without=[first.name])
         self.wait_for('it knows the new view', lambda: str(first.number) not in self.last_view(first))

@@ -34,12 +34,17 @@ static bool may_ask_nearby(const struct remote *remote, const struct slot *slot)
 }
 
 /* The view has left out the replica on this machine, which may be on this side of a partition (RL4
- * of reader.c). It may also be down, so every second try goes to a member. */
-static bool tries_outsider(const struct remote *remote, const struct slot *slot)
+ * of reader.c). */
+static bool has_outsider(const struct remote *remote)
 {
     uint32_t near = remote->options.near;
-    return remote->options.alone && !remote->route.serves && near &&
-           !view_has(&remote->route.view, near) && slot->tries % 2 == 0;
+    return remote->options.alone && near && !view_has(&remote->route.view, near);
+}
+
+/* It may also be down, so every second try goes to a member. */
+static bool tries_outsider(const struct remote *remote, const struct slot *slot)
+{
+    return has_outsider(remote) && !remote->route.serves && slot->tries % 2 == 0;
 }
 
 /* One change at a time, as long as none is answered; what has been answered here first: a new
@@ -181,6 +186,9 @@ bool primary_late(struct remote *remote, struct slot *slot)
         slot->primary_now = true;
         if (remote->route.serves || !remote->options.alone)
             remote->route.near_ns = remote_now(remote) + remote->timing.failover;
+    } else if (slot->read && has_outsider(remote)) { /* the partition may have reached us since */
+        remote->route.near_ns = 0;
+        locate_doubt(remote);
     }
     return true;
 }
