@@ -35,6 +35,7 @@ class Liars(demo_test.Shown):
         self.programs()
         self.one_lies()
         self.one_is_killed()
+        self.one_loses_its_disk()
         self.owner()
         self.mended()
         self.refused()
@@ -70,6 +71,16 @@ class Liars(demo_test.Shown):
         self.demo('kill', '3')  # now node 2 is needed
         self.write('after', 'with node 2')
         self.demo('heal')
+
+    def one_loses_its_disk(self):
+        """It is rebuilt, and then both comparisons find it equal to the others."""
+        home = os.path.join(self.dir, 'alpha')
+        self.demo('kill', '4')
+        shutil.rmtree(glob.glob(os.path.join(self.dir, 'delta', 'volumes', '*'))[0])
+        self.demo('heal')
+        self.assertIn('all replicas are the same', self.good('scrub', 'demo', '--home', home))
+        self.write('rebuilt', 'by four again')
+        self.assertIn('4 replicas hold the same', self.good('agree', 'demo', '--home', home))
 
     def owner(self):
         """Another home of the cell gets in with the owner's key only."""

@@ -79,7 +79,7 @@ static void pin(struct lazy *l, void *ctx, enum err err)
     }
     task->outcome.stage = SAYS_PINNED;
     task->outcome.exact = past_covers(&task->clock, journal_past(l->journal));
-    task->digest = tree_digest_new(l->env, l->store);
+    task->digest = tree_digest_new(l->env, l->store, store_last_stamp(l->store));
     tree_digest_start(task->digest);
 }
 

@@ -138,14 +138,14 @@ static void step(struct env_timer *timer)
         end_step(&d->read);
 }
 
-struct tree_digest *tree_digest_new(struct env *env, struct store *store)
+struct tree_digest *tree_digest_new(struct env *env, struct store *store, struct stamp at)
 {
     struct tree_digest *d = zalloc(sizeof *d);
     d->env = env;
     d->store = store;
     d->err = ERR_NEED;
     d->timer.fire = step;
-    store_pin(store, store_last_stamp(store), &d->pin);
+    store_pin(store, at, &d->pin);
     return d;
 }
 

@@ -18,8 +18,8 @@ struct tree_sum {
     uint64_t objects;
 };
 
-/* Of the store as it is now, which is pinned until the end. It rests until tree_digest_start. */
-struct tree_digest *tree_digest_new(struct env *env, struct store *store);
+/* Of the store as it is at `at`, which is pinned until the end. Idle until tree_digest_start. */
+struct tree_digest *tree_digest_new(struct env *env, struct store *store, struct stamp at);
 void tree_digest_start(struct tree_digest *d);
 /* NEED: not finished; otherwise OK and *out, or an error of the store. */
 enum err tree_digest_result(const struct tree_digest *d, struct tree_sum *out);

@@ -48,6 +48,7 @@ struct meeting {
     enum agree_step step;
     uint32_t count, waiting;
     bool lazy;
+    bool by_files;  /* every replica has offered that digest; release 0.2 lacks it */
     uint32_t first; /* the first node that has answered */
     struct part parts[ORAL_MOST];
 };
@@ -196,6 +197,8 @@ static void part_answered(void *ctx, enum err err, json_t *answer)
         give_up(part, "it runs an earlier release");
         return;
     }
+    if (m->step == AGREE_HOLD && !json_get_true(answer, "by_files"))
+        m->by_files = false;
     m->first = m->first ? m->first : part->node;
     part->ready = json_get_true(answer, "ready");
     if (json_object_get(answer, "objects"))
@@ -217,6 +220,7 @@ static json_t *question(const struct meeting *m)
     if (m->step == AGREE_COUNT) {
         json_object_set_new(json, "last", report_stamp(m->last));
         json_object_set_new(json, "first", json_number(m->first));
+        json_object_set_new(json, "by_files", json_boolean(m->by_files));
     }
     return json;
 }
@@ -312,6 +316,7 @@ void request_agree(struct ask *ask)
     struct meeting *m = zalloc(sizeof *m);
     m->ask = ask;
     m->lazy = volume->sound && contract_is_lazy(&volume->contract);
+    m->by_files = true;
     find_members(m, volume);
     if (m->count < 2 || m->count > ORAL_MOST) {
         uint32_t count = m->count;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/agreement/oral.h"
+#include "core/contract/traits.h"
 #include "core/replica/gossip/lazy.h"
 #include "core/replica/gossip/tree_digest.h"
 #include "core/store/replicate.h"
@@ -46,11 +47,16 @@ struct agreement {
     struct object_key next; /* COUNTS */
     uint64_t hash, objects;
     bool lazy;
-    const char *trouble; /* why a lazy replica has no digest */
+    bool by_files; /* PBFT's state transfer pads pages, so the index's checksums may differ */
+    struct tree_digest *files;
+    void (*then)(struct host *host); /* when `files` has stopped reading */
+    const char *trouble;             /* why a lazy replica has no digest */
 };
 
 static void unpin(struct agreement *a)
 {
+    tree_digest_free(a->files, false);
+    a->files = NULL;
     if (a->pinned)
         store_unpin(a->host->store, &a->pin);
     a->pinned = false;
@@ -72,6 +78,23 @@ static void start_timer(struct agreement *a, void (*fire)(struct env_timer *time
     struct env *env = a->host->cell->env;
     a->timer.fire = fire;
     env->ops->timer_start(env, &a->timer, ns);
+}
+
+static void has_waited(struct env_timer *timer)
+{
+    struct agreement *a = OWNER(timer, struct agreement, timer);
+    a->then(a->host);
+}
+
+bool host_agreement_reads(struct host *host, void (*then)(struct host *host))
+{
+    struct agreement *a = host->agreement;
+    if (!a || !tree_digest_busy(a->files))
+        return false;
+    tree_digest_stop(a->files);
+    a->then = then;
+    start_timer(a, has_waited, PIECE_NS);
+    return true;
 }
 
 static void forgotten(struct env_timer *timer)
@@ -126,6 +149,24 @@ static void count_on(struct env_timer *timer)
     start_timer(a, count_on, PIECE_NS);
 }
 
+static void count_files(struct env_timer *timer)
+{
+    struct agreement *a = OWNER(timer, struct agreement, timer);
+    struct tree_sum sum;
+    if (!a->files)
+        a->files = tree_digest_new(a->host->cell->env, a->host->store, a->at);
+    tree_digest_start(a->files);
+    enum err err = tree_digest_result(a->files, &sum);
+    a->hash = sum.hash;
+    a->objects = sum.objects;
+    if (err == ERR_NEED)
+        start_timer(a, count_files, 10 * CELL_MS);
+    else if (err == OK)
+        counted(a);
+    else
+        failed(a, err);
+}
+
 static void catch_up(struct env_timer *timer)
 {
     struct agreement *a = OWNER(timer, struct agreement, timer);
@@ -134,7 +175,7 @@ static void catch_up(struct env_timer *timer)
     if (stamp_compare(status.committed, a->last) >= 0 ||
         cell_now(a->host->cell) - a->since_ns > CATCH_UP_NS) {
         a->stage = COUNTS;
-        count_on(timer);
+        (a->by_files ? count_files : count_on)(timer);
     } else {
         start_timer(a, catch_up, 10 * CELL_MS);
     }
@@ -305,7 +346,8 @@ static void hold(struct ask *ask, struct host *host)
     if (a->pinned)
         store_pin(host->store, at, &a->pin);
     start_timer(a, forgotten, IDLE_NS);
-    ask_finish(ask, json_pack("{s:b, s:b, s:b}", "ok", 1, "ready", 1, "lazy", a->lazy));
+    ask_finish(ask, json_pack("{s:b, s:b, s:b, s:b}", "ok", 1, "ready", 1, "lazy", a->lazy,
+                              "by_files", contract_traits(&host->contract)->byzantine));
 }
 
 static bool has_passed(const struct agreement *a)
@@ -327,6 +369,7 @@ static json_t *take_step(struct agreement *a, enum agree_step step, const json_t
         if (a->stage == HOLDS) {
             a->stage = CATCHES_UP;
             a->last = report_stamp_read(json_object_get(json, "last"));
+            a->by_files = json_get_true(json, "by_files");
             a->since_ns = cell_now(a->host->cell);
             if (a->lazy && json_get_integer(json, "first") == a->host->cell->file.node)
                 lazy_compare(a->host->manager, a->run);

@@ -25,7 +25,9 @@ struct host;
 enum agree_step { AGREE_HOLD, AGREE_PASS, AGREE_COUNT, AGREE_SPEAK, AGREE_REPORT, AGREE_STEPS };
 extern const char *const agree_steps[AGREE_STEPS]; /* as the requests name them */
 
-/* The replica is about to close: an agreement under way goes on without it. */
+/* True: the store reads for an agreement, and must not close yet. `then` runs soon, to retry. */
+bool host_agreement_reads(struct host *host, void (*then)(struct host *host));
+/* The replica is about to close, and reads no more: an agreement under way goes on without it. */
 void host_agreement_end(struct host *host);
 
 #define AGREE_ROUND_MS 1000u /* who has not spoken by then has said nothing */

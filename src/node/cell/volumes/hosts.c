@@ -114,6 +114,10 @@ static void store_closed(void *ctx, enum err err)
 
 static void close_store(struct host *host)
 {
+    if (host_agreement_reads(host, close_store)) {
+        host->state = HOST_STOPPING;
+        return;
+    }
     host_agreement_end(host);
     rm_free(host->manager);
     liar_free(host->liar);
