@@ -134,6 +134,15 @@ static void print_verdict(const struct task *task)
         printf("  NOT BROKEN, but it must be: it is a canary, and no seed was caught\n");
 }
 
+/* The user did not write the scenarios of a contract, and cannot know their checks. */
+static void print_checked(const struct task *task)
+{
+    struct text checks = {0};
+    print_checks(&task->asked, &checks);
+    printf("  checked: %s\n", text_string(&checks));
+    text_free(&checks);
+}
+
 static void report_task(const struct task *task, const struct sim_options *options)
 {
     char time[32];
@@ -149,6 +158,8 @@ static void report_task(const struct task *task, const struct sim_options *optio
     if (options->trace)
         printf(" trace %016llx", (unsigned long long)s->trace);
     printf("\n");
+    if (options->contract)
+        print_checked(task);
     print_verdict(task);
 }
 

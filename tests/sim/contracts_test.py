@@ -69,6 +69,11 @@ class Contracts(unittest.TestCase):
             self.assertIn(f'{check}: holds', said)
             self.assertNotIn(f'{lacks}: ', said)
 
+    def test_the_output_names_the_checks(self):
+        said = sim(*contract('edge'), 'contract-registers', '--seed', '1', '--set', 'length=1s', '--set', 'check=convergence, scrub')
+        self.assertEqual(said.returncode, 0, said.stdout)
+        self.assertIn('\n  checked: convergence, scrub\n', said.stdout)
+
     def test_a_guarantee_that_is_not_given_breaks_and_replays(self):
         """With conflict = ignore the later close replaces what others have appended."""
         words = ['share-session', '--seeds', '1-10', '--set', 'length=3s', '--json', '--no-shrink']

@@ -303,7 +303,7 @@ void cluster_inspect(struct system *system)
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
         !rest(cluster) || !compare(cluster, &digest))
         return;
-    if ((inspect & INSPECT_SCRUB) &&
+    if ((inspect & INSPECT_SCRUB) && !cluster_is_lazy(cluster) &&
         (!cluster_differ(cluster) || !rest(cluster) || !compare(cluster, &digest)))
         return;
     for (uint32_t i = 0; i < cluster->node_count && (inspect & INSPECT_SCRUB); i++)

@@ -136,6 +136,8 @@ enum err scenario_set(struct scenario *scenario, const char *key, const char *va
                       struct scenario_error *error);
 /* As text that scenario_parse reads back to the same. */
 void scenario_print(const struct scenario *scenario, struct text *text);
+/* The value of its key `check`. */
+void print_checks(const struct scenario *scenario, struct text *text);
 /* Keys and values, as for scenario_set, that lead from one scenario to the other. */
 void scenario_differences(const struct scenario *from, const struct scenario *to,
                           void (*each)(void *ctx, const char *key, const char *value), void *ctx);

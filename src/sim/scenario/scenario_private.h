@@ -60,7 +60,6 @@ enum err read_checks(struct reading *r, struct word value);
 void print_duration(uint64_t ns, struct text *text);
 /* What read_fault reads. */
 void print_fault(const struct scenario_fault *fault, struct text *text);
-void print_checks(const struct scenario *scenario, struct text *text);
 
 /* --- scenario_keys.c: the keys --- */
 
