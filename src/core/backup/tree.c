@@ -106,7 +106,7 @@ enum err bt_add(struct tree *tree, const struct backup_record *record)
         return ERR_DECODE;
     if (!node)
         return OK;
-    if (record->kind == BACKUP_NAMES ? !bt_is_dir(node) : !node->item.mapped)
+    if (record->kind == BACKUP_NAMES ? !bt_is_dir(node) : bt_is_dir(node) || !node->item.mapped)
         return ERR_DECODE;
     if (record->kind == BACKUP_NAMES)
         add_names(tree, record);

@@ -178,6 +178,9 @@ static void test_map(void **state)
     assert_int_equal(spans.list[0].to, 3 * BACKUP_UNIT);
     assert_int_equal(spans.list[1].from, 6 * BACKUP_UNIT);
     assert_int_equal(spans.list[1].to, 7 * BACKUP_UNIT);
+    add_item(&tree, 1, DIR, 0, true);
+    record.ino = 1;
+    assert_int_equal(bt_add(&tree, &record), ERR_DECODE); /* its numbers are no names */
     spans_free(&spans);
     bt_free(&tree);
 }
