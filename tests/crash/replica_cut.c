@@ -333,6 +333,8 @@ static void go_own_way(struct life *l)
         enum err err = world_commit(w);
         if (dead(l))
             return;
+        if (err == ERR_LIMIT) /* several whole blocks can exceed this world's small segments */
+            continue;
         if (err)
             cut_fail("a commit failed: %s", err_name(err));
         add_state(l, CHANGE_COMMIT, OWN, true);

@@ -68,6 +68,7 @@ PATIENCE = 10  # seconds of real time for one seed; a checker may search for lon
 class Sim(Catcher):
     """exit 0: all seeds clean; 5: a promise was broken. --json: one object."""
     name = 'sim'
+    patience = PATIENCE
 
     def __init__(self, program, scenarios, timeout=600, jobs=1):
         super().__init__(program, timeout)
@@ -75,7 +76,7 @@ class Sim(Catcher):
 
     def command(self, first, last):
         return [self.program, 'sim', *self.scenarios, '--seeds', f'{first}-{last}', '--jobs', str(self.jobs),
-                '--json', '--no-shrink', '--patience', str(PATIENCE)]
+                '--json', '--no-shrink', '--patience', str(self.patience)]
 
     def at(self, where):
         one = copy.copy(self)

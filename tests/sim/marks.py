@@ -18,6 +18,7 @@ from catcher import Trouble, catchers_of
 
 SOAK_SEEDS = {'cut': 10000, 'replica': 10000, 'sim': 1000}
 BATCH = 50
+PATIENCE = 120  # seconds for one seed: a checker may search until it gives up, which is no failure
 # Too rare for a test of some seconds: name, and how often they were hit in 10,000 seeds of cut and 3,000 of scenarios.
 RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 7, 'log_waits_for_spare': 40,
         'checkpoint_not_at_close': 50, 'recovery_gap': 150, 'spare_refused': 5,
@@ -206,6 +207,8 @@ def main(arguments):
     if not catchers:
         print('marks.py: nothing to run: give --sim, --cut or --replica')
         return 2
+    for catcher in catchers:
+        catcher.patience = PATIENCE
     try:
         table = {name: text for c in catchers for name, text in c.table('--list-marks').items()}
         quick = {'cut': options.seeds, 'replica': options.seeds, 'sim': options.sim_seeds or options.seeds}

@@ -67,6 +67,7 @@ struct cluster_node {
     bool witness;         /* it votes, and has no data */
     bool torn;            /* as its last life ended, or is: it copies the volume */
     struct view proposed; /* by its last life, when that ended */
+    uint64_t restarted;   /* when its latest process began; 0: it is the first */
 };
 
 /* An agent's process: never dies. */

@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
@@ -51,6 +52,13 @@ void cluster_lazy_restore(struct cluster_node *node)
     node_start(node);
 }
 
+/* A restarted replica cannot recall the leases that it has forgotten (lessees.c, LE1). */
+static bool has_old_leases(const struct cluster_node *node)
+{
+    uint64_t since = sim_now(cluster_run(node->cluster)->sim) - node->restarted;
+    return node->restarted && since < contract_session_timing(&node->cluster->contract).lease;
+}
+
 const char *cluster_lazy_unrest(struct cluster *cluster)
 {
     const struct cluster_node *first = &cluster->nodes[0];
@@ -71,6 +79,8 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
             return "a replica has records in memory alone";
         if (status.waiting)
             return "requests wait";
+        if (has_old_leases(node))
+            return "leases from before a restart may last";
     }
     for (uint32_t i = 1; i < cluster->node_count; i++)
         if (!past_covers(past_of(first), past_of(&cluster->nodes[i])) ||

@@ -319,6 +319,7 @@ void node_start(struct cluster_node *node)
         return;
     }
     node->up = true;
+    node->restarted = sim_now(run_of(node)->sim);
     places_tell(node);
     tend_later(node);
     say(node, "is up");

@@ -294,6 +294,18 @@ static bool is_at_rest(struct cluster *cluster)
     return cluster_unrest(cluster) == NULL;
 }
 
+/* One lost registry call can delay the first full view for longer than a client waits. */
+static enum err make_file(void *ctx, struct request *request)
+{
+    struct cluster *cluster = ctx;
+    enum err err = cluster_do(cluster, request);
+    if (err != ERR_IO || is_at_rest(cluster) ||
+        !cluster_wait(cluster, is_at_rest, cluster_run(cluster)->scenario->heal_ns))
+        return err;
+    request_again(request);
+    return cluster_do(cluster, request);
+}
+
 /* All nodes start; the first makes the volume, the others join. */
 static bool begin(struct cluster *cluster)
 {
@@ -308,7 +320,7 @@ static bool begin(struct cluster *cluster)
     bool good = cluster_wait(cluster, is_founded, run->scenario->heal_ns);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
         agent_begin(cluster, i);
-    good = good && acts_make_files(&cluster->acts, cluster_do, cluster) &&
+    good = good && acts_make_files(&cluster->acts, make_file, cluster) &&
            cluster_wait(cluster, is_at_rest, run->scenario->heal_ns);
     const char *why = cluster_unrest(cluster);
     if (!good)

@@ -101,6 +101,29 @@ static void scrub_problem(struct look_scrub *look, const char *file, uint64_t of
                    what);
 }
 
+struct checkpointing {
+    struct store_sync sync; /* comes first */
+    bool over;
+};
+
+static void checkpointed(struct store_sync *sync, enum err err)
+{
+    (void)err;
+    ((struct checkpointing *)sync)->over = true;
+}
+
+/* Scrub skips a cleaned segment, whose file stays until the next checkpoint. */
+static uint32_t rot_in_use(struct volume *v)
+{
+    struct checkpointing waiting = {.sync.done = checkpointed};
+    if (!volume_rot_left(v))
+        return 0;
+    store_checkpoint(v->store, &waiting.sync);
+    if (!look_wait(v->system.run, &waiting.over))
+        volume_bury(v); /* the store would tell a variable that is gone */
+    return volume_rot_left(v);
+}
+
 static void scrub(struct volume *v)
 {
     struct run *run = v->system.run;
@@ -111,7 +134,7 @@ static void scrub(struct volume *v)
         volume_bury(v);
     } else if (err && !v->ever_rotted) {
         run_broken(run, "scrub", "it fails: %s", err_name(err));
-    } else if (volume_rot_left(v) && !look.scrub.problems) {
+    } else if (!look.scrub.problems && rot_in_use(v)) {
         run_broken(run, "scrub", "%u flipped bits were not found", volume_rot_left(v));
     }
 }

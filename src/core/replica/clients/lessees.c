@@ -5,7 +5,8 @@
  * in core/client/cache/grantor.c.
  *
  * A client's cache equals this replica's state for as long as its promise lasts. So a cached answer
- * is one that the replica would give at that moment, and has the same guarantees.
+ * is one that the replica would give at that moment, and has the same guarantees. After a restart
+ * of the replica, the cache keeps the last state before it until the promise ends.
  *
  * Definitions
  *   lessee     a client that caches, as this replica has it in memory
