@@ -21,6 +21,9 @@
 #define MARKS 200u
 #define PATH  60u
 
+/* A rare seed: a move meets the other side's save while its file is empty; later that is removed. */
+#define REMOVED_SAVE 539u
+
 static struct world w;
 
 /* A random file or directory of the tree, not a conflict copy; false: there is none. */
@@ -106,26 +109,30 @@ static bool partition(uint32_t *mark)
     return good;
 }
 
+static bool seed_holds(uint64_t seed)
+{
+    uint32_t mark = 0;
+    scripted_begin(&w, seed, 2 + (seed % 8 < 2));
+    while (mark < 6)
+        act(1, mark++);
+    scripted_meet(&w);
+    bool good = partition(&mark);
+    if (draw(&w, 2))
+        world_tidy(&w);
+    good = good && partition(&mark);
+    if (!good)
+        print_error("seed %llu\n", (unsigned long long)seed);
+    world_end(&w);
+    return good;
+}
+
 void no_version_is_mixed_or_lost(void **state)
 {
     const char *one = getenv("LAZY_SEED");
     uint64_t seed = one ? strtoull(one, NULL, 10) : 1, last = one ? seed : soak_count(60, 600);
-    uint32_t wrong = 0;
+    uint32_t wrong = one ? 0 : !seed_holds(REMOVED_SAVE);
     (void)state;
-    for (; seed <= last && wrong < 10; seed++) {
-        uint32_t mark = 0;
-        scripted_begin(&w, seed, 2 + (seed % 8 < 2));
-        while (mark < 6)
-            act(1, mark++);
-        scripted_meet(&w);
-        bool good = partition(&mark);
-        if (draw(&w, 2))
-            world_tidy(&w);
-        if (!good || !partition(&mark)) {
-            print_error("seed %llu\n", (unsigned long long)seed);
-            wrong++;
-        }
-        world_end(&w);
-    }
+    for (; seed <= last && wrong < 10; seed++)
+        wrong += !seed_holds(seed);
     assert_int_equal(wrong, 0);
 }

@@ -264,6 +264,13 @@ static enum err trace_before(struct looking *l, struct object_key key, struct tr
     return err == OK && value.len ? trace_decode(value, out) : err;
 }
 
+static bool only_author_knows(const struct looking *l, const struct update *keeper,
+                              const struct trace *trace)
+{
+    return trace_is(trace) && past_has(l->past, trace->other) &&
+           !past_has(&keeper->past, trace->other);
+}
+
 /* The state before l->from may be the middle of a write that the others know nothing of. Then the
  * view becomes the present state, and nothing is withdrawn. */
 static enum err refuse_partial(struct looking *l, uint64_t ino)
@@ -271,7 +278,7 @@ static enum err refuse_partial(struct looking *l, uint64_t ino)
     static const uint64_t parts[] = {TRACE_CONTENTS, TRACE_APPENDED};
     struct update keeper;
     struct blob blob;
-    bool whole = true;
+    bool whole = true, written = false;
     INVARIANT(l->from > 0 && l->from < l->at);
     enum err err =
         blob_get(l->j, l->ws, blob_key(BLOB_UPDATE, l->j->records[l->from - 1]->seq), &blob);
@@ -280,9 +287,17 @@ static enum err refuse_partial(struct looking *l, uint64_t ino)
     for (uint32_t i = 0; err == OK && i < 2; i++) {
         struct trace last;
         err = trace_before(l, trace_key(ino, parts[i]), &last);
-        bool only_author =
-            trace_is(&last) && past_has(l->past, last.other) && !past_has(&keeper.past, last.other);
-        whole &= !only_author && !last.fate; /* fate: appends of several are interleaved */
+        /* fate: appends of several are interleaved */
+        whole &= !only_author_knows(l, &keeper, &last) && !last.fate;
+        written |= trace_is(&last);
+    }
+    if (err == OK && !written) { /* a save begins with an empty file, which is no version */
+        struct object_version now = {0};
+        struct trace save = {0};
+        err = get_now(l, trace_key(ino, TRACE_HEIR_OF), &now);
+        if (err == OK && now.value.len)
+            err = trace_decode(now.value, &save);
+        whole &= !only_author_knows(l, &keeper, &save);
     }
     if (err == OK && !whole)
         l->from = l->at;
