@@ -318,7 +318,7 @@ bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name)
     /* A recall may have come since the target was fetched. */
     INVARIANT(entry.attr_timeout == 0 && entry.entry_timeout == 0);
     if (KERNEL_MUTANT(size_with_timeout))
-        entry.attr_timeout = (double)round_of(job)->request.keep_ns / 1e9;
+        entry.attr_timeout = 1; /* not keep_ns: a file that has just changed may get no lease */
     agent_ref(mount->agent, target->ino);
     pages_told(mount, target);
     if (fuse_reply_entry(req, &entry) != 0)
