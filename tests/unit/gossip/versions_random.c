@@ -21,7 +21,7 @@
 #define MARKS 200u
 #define PATH  60u
 
-/* A rare seed: a move meets the other side's save while its file is empty; later that is removed. */
+/* A rare seed: a move meets the other side's save of a still empty file, which is later removed. */
 #define REMOVED_SAVE 539u
 
 static struct world w;
