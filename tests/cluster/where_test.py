@@ -193,6 +193,7 @@ class Node(unittest.TestCase):
                 services.multicast(machine)
             first.init()
             away.join(first)
+            names.wait_for_neighbours(away, first.address)  # avahi never ends its start if the address changes meanwhile
             away.down()
             first.move('10.47.0.101')
             names.wait_for_neighbours(away, first.address)
