@@ -48,7 +48,10 @@ class Appender(Activity):
 
     def verify(self, copy, strays):
         lines = shell.sh(copy, 'cat ../log || :').decode(errors='replace').splitlines()
-        return oracle.appended(self.acknowledged, self.attempted, lines)
+        aside = set()
+        if self.round.fault.splits_appends:
+            aside = set(shell.sh(copy, 'cat ../log.* || :').decode(errors='replace').splitlines()) - set(lines)
+        return oracle.appended([line for line in self.acknowledged if line not in aside], self.attempted, lines)
 
 
 class Browser(Activity):
