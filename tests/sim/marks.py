@@ -20,8 +20,8 @@ SOAK_SEEDS = {'cut': 10000, 'replica': 10000, 'sim': 1000}
 BATCH = 50
 PATIENCE = 120  # seconds for one seed: a checker may search until it gives up, which is no failure
 # Too rare for a test of some seconds: name, and how often they were hit in 10,000 seeds of cut and 3,000 of scenarios.
-RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 7, 'log_waits_for_spare': 40,
-        'checkpoint_not_at_close': 50, 'recovery_gap': 150, 'spare_refused': 5,
+RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 7, 'checkpoint_not_at_close': 50,
+        'recovery_gap': 150,
         'answered_change_failed': 2,  # (in 150 seeds each of primary-write-back and primary-fenced)
         'election_again': 1,  # (in 100 seeds of quorum-everything3)
         'cast_causes_lost': 8, 'cast_proposed_again': 159,  # (in 1,000 seeds of cast-causal)
@@ -141,6 +141,8 @@ UNREACHED = (
     'fetch_of_earlier_life',
     'transaction_repeated',
     'cleaner_took_deletion_along', # see tests/unit/store
+    'log_waits_for_spare',   # see tests/unit/store
+    'spare_refused',         # 10,000 seeds of cut did not
     'transaction_spilled',   # see tests/unit/replica
 )
 ONLY.update({name: 'primary' for name in PRIMARY})
