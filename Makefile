@@ -27,7 +27,7 @@ test: ## the quick tests, in minutes; ends with "N passed, N failed"
 	@scripts/deps build test
 	@scripts/test --quick
 
-test-all: ## every test, also under the sanitizers, in about 35 minutes
+test-all: ## every test, also under the sanitizers, in 20 to 40 minutes
 	@scripts/deps build test all
 	@scripts/test
 
@@ -65,7 +65,7 @@ determinism: ## the same seeds give the same runs, from both compilers
 	@scripts/build $(BUILD)
 	@tests/sim/determinism.py $(PACTFS) .
 
-soak: ## the long versions of all tests; with HOURS=n the scenarios for so long, and every mark
+soak: ## the long versions of all tests, for hours; with HOURS=n the scenarios for so long, and every mark
 	@scripts/deps build test all
 	@if [ -n "$(HOURS)" ]; then scripts/soak $(HOURS); else scripts/test --soak; fi
 
