@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/leaving.h"
 #include "admin/mounts.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
@@ -106,6 +107,8 @@ int mount_local(const struct arguments *arguments)
     struct store_error error = {""};
     struct client client;
     bool made = false;
+    if (resolve_home(arguments->words[1], home, &error) == OK)
+        leaving_await(home);
     int code = find_running(arguments->words[1], home, &client);
     if (code != EXIT_DONE)
         return code;

@@ -15,6 +15,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/leaving.h"
 #include "admin/mounts.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
@@ -114,6 +115,10 @@ static int join_running(struct up *up, struct client *client)
     int code = EXIT_DONE;
     if (!answer_ok(status)) {
         code = complain_answer(status);
+    } else if (mount && leaving_unmounts(status)) {
+        code = complain("%s was unmounted, but programs still use it, or it is still writing back. "
+                        "End those programs, or run: pactfs down --force %s",
+                        mount, shell_word(up->home));
     } else if (mount && option_value(up->arguments, "--mount") && strcmp(mount, up->mount) != 0) {
         code = complain("the volume in %s is mounted at %s already, and a volume has one mount in "
                         "this version. To see it at %s too: mount --bind %s %s",
@@ -247,6 +252,7 @@ static int start_up(struct up *up)
                         up->home);
     if (!arguments->words[0])
         make_default_parents(up->home);
+    leaving_await(up->home);
     if (!client_open(&client, up->home))
         return start_new(up);
     if (option_value(arguments, "--cache"))

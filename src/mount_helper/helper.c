@@ -18,6 +18,7 @@
 
 #include "admin/caches.h"
 #include "admin/hint.h"
+#include "admin/leaving.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
 #include "io/fuse/mount.h"
@@ -158,34 +159,12 @@ static bool is_held(const char *home)
     return held;
 }
 
-static bool is_listening(const char *home)
-{
-    struct client client;
-    if (!client_open(&client, home))
-        return false;
-    client_close(&client);
-    return true;
-}
-
-/* The node is unmounting, or stopping: then it refuses the request, or ends without an answer. */
-static bool is_leaving(struct client *client, const char *home)
-{
-    json_t *status = client_ask(client, "status", ANSWER_MS);
-    if (!status)
-        return !is_listening(home);
-    const char *mounted = json_get_string(status, "mount");
-    bool leaving = !answer_ok(status) || (mounted && !mount_is_point(mounted)) ||
-                   strcmp(answer_text(status, "mount_state"), "ending") == 0;
-    json_decref(status);
-    return leaving;
-}
-
 /* The node of the home, once it answers and can mount; false: none runs. */
 static bool find_node(struct asked *asked, const char *home, struct client *client)
 {
     for (uint32_t waited = 0; waited <= asked->wait_s * (1000 / LOOK_MS); waited++) {
         bool runs = client_open(client, home);
-        if (runs && !is_leaving(client, home))
+        if (runs && !leaving_now(client, home, true))
             return true;
         if (runs)
             client_close(client);

@@ -86,6 +86,27 @@ class Round(volume.Case):
         self.assertIn('mounted again', self.up())
         self.assertEqual(self.read(), b'hello')
 
+    def test_mounting_waits_for_the_end_of_the_old_mount(self):
+        """An open file delays the moment at which the process learns of an unmount."""
+        if os.geteuid() != 0:
+            self.skipTest('needs root')
+        self.up()
+        path = self.write()
+        for words in (('up', self.home, '--mount', self.mount), ('mount', self.mount, self.home)):
+            with open(path, 'rb'):
+                subprocess.run(['umount', '-l', self.mount], check=True)
+                child = subprocess.Popen([volume.BINARY, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+                self.children.append(child)
+                self.assertIn('waiting', child.stdout.readline())
+            said, _ = child.communicate(timeout=volume.TIMEOUT)
+            self.assertEqual(child.returncode, 0, said)
+            self.assertEqual(self.read(), b'hello')
+        with open(path, 'rb'):
+            subprocess.run(['umount', '-l', self.mount], check=True)
+            done = self.run_pactfs('up', self.home, '--mount', self.mount)
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertIn('programs still use it', done.stderr)
+
     def test_killed_node_leaves_nothing_in_the_way(self):
         self.up()
         self.write()
