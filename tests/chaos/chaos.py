@@ -155,7 +155,7 @@ class Campaign:
         print(features.markdown(rows), flush=True)
 
     def summarise(self):
-        print(f'\n{self.rounds} rounds, {sum(sum(counts.values()) for counts in self.tally.values())} findings')
+        print(f'\n{self.rounds} round{"" if self.rounds == 1 else "s"}, {sum(sum(counts.values()) for counts in self.tally.values())} findings')
         for (preset, kind), counts in self.tally.items():
             print(f'  {preset:10} {kind}: {", ".join(f"{fault} ({count})" for fault, count in counts.items())}')
 

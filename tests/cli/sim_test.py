@@ -55,6 +55,10 @@ class Sim(unittest.TestCase):
             self.write(GOOD + text)
             self.refused('bad.scn', says=says)
 
+    def test_contract_file_in_a_scenario(self):
+        self.write(GOOD + 'contract = ./mine\n')
+        self.refused('bad.scn', says=['names no file', '--contract ./mine'])
+
     def test_what_is_missing(self):
         self.write('system = memory\nworkload = register\n')
         self.refused('bad.scn', says="no line 'check = ...'")

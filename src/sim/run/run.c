@@ -326,6 +326,8 @@ static bool refuse_contract(const struct scenario *s, struct text *why)
         return false;
     if (scenario_contract(s, &contract, &fault) != OK) {
         text_add(why, "its contract is refused: %s", fault.text);
+        if (strchr(s->contract, '/') && !strchr(s->contract, '='))
+            text_add(why, ". A scenario names no file; use --contract %s", s->contract);
         return true;
     }
     const char *system = scenario_system_for(s, &contract), *share = share_refuses(s, &contract);
