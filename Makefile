@@ -27,7 +27,7 @@ test: ## the quick tests, in minutes; ends with "N passed, N failed"
 	@scripts/deps build test
 	@scripts/test --quick
 
-test-all: ## every test, also under the sanitizers, in 20 to 40 minutes
+test-all: ## every test, also under the sanitizers
 	@scripts/deps build test all
 	@scripts/test
 
