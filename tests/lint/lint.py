@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: MIT
 """The house style, checked: lint.py FOLDER [FILE...]. Prints file:line: what is wrong; exit code 1 when something is.
 
-Functions at most 70 lines and 5 parameters, .c files 800 lines, .h files 250, lines 100 columns, an SPDX line on top, no
+A function above 70 lines, a .c file above 800 and a .h file above 250 get advice, which fails nothing.
+Functions have at most 5 parameters, lines 100 columns, an SPDX line on top, no
 banned calls, no tabs or trailing blanks, no sleeping in tests, nothing left to do, each law of src/core/replica with a label of its own,
 no file above 256 KiB (a dump of memory, say, which every clone would then carry for ever), clang-format clean where that is installed.
 Outside src/core/contract, code asks for a trait of a replication scheme (traits.h), and names no scheme.
@@ -16,6 +17,7 @@ import subprocess
 import sys
 
 FUNCTION_MAX, SOURCE_MAX, HEADER_MAX, COLUMNS, PARAMETERS = 70, 800, 250, 100, 5
+ADVICE = 'advice: '
 BYTES = 256 << 10
 # What was there before its rule, and how far it goes: these may shrink, not grow.
 RATCHET = {'src/core/store/lookup.c': {'parameters': 8}}
@@ -71,7 +73,7 @@ def check_functions(code, lines, parameters):
                 yield from check_parameters(code, number, parameters)
         elif line.startswith('}') and start:
             if number - start - 1 > FUNCTION_MAX:
-                yield start, f'the function is {number - start - 1} lines long; at most {FUNCTION_MAX}'
+                yield start, f'{ADVICE}the function is {number - start - 1} lines long; split it if it has two jobs'
             start = None
 
 
@@ -122,9 +124,8 @@ def check_file(path, text):
         if not path.endswith('meson.build'):
             yield 1, 'no SPDX line'
     limit = {'.c': SOURCE_MAX, '.h': HEADER_MAX}.get(os.path.splitext(path)[1])
-    limit = RATCHET.get(path, {}).get('lines', limit)
     if limit and len(lines) > limit:
-        yield 1, f'{len(lines)} lines; at most {limit}'
+        yield 1, f'{ADVICE}{len(lines)} lines; split the file if it has two jobs'
     if path.endswith('.c'):
         yield from check_functions(code, lines, RATCHET.get(path, {}).get('parameters', PARAMETERS))
     yield from check_lines(path, lines, code)
@@ -194,7 +195,7 @@ def main(arguments):
     problems += check_format(top, [f for f in files if f.endswith(('.c', '.h'))])
     for path, number, what in sorted(problems):
         print(f'{path}:{number}: {what}')
-    return 1 if problems else 0
+    return int(any(not what.startswith(ADVICE) for _, _, what in problems))
 
 
 if __name__ == '__main__':

@@ -57,6 +57,13 @@ def main():
     if got != ['core']:
         print(f'sizes: expected a complaint about core, got {got}')
         failed += 1
+    for last_line, code in (('/* long */\n', 0), ('/* long */ \n', 1)):
+        with tempfile.TemporaryDirectory() as top:
+            with open(os.path.join(top, 'a.h'), 'w', encoding='utf-8') as file:
+                file.write(HEAD + '/* long */\n' * lint.HEADER_MAX + last_line)
+            if lint.main([top, 'a.h']) != code:
+                print(f'advice: expected exit code {code}')
+                failed += 1
     return 1 if failed else 0
 
 
