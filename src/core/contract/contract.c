@@ -115,26 +115,6 @@ struct timing contract_timing(const struct contract *contract)
                                                    : timing_of(contract->failover_ns);
 }
 
-uint32_t contract_since(const struct contract *contract)
-{
-    bool new = contract->preset >= PRESET_MIRROR || contract->replicate >= REPLICATE_QUORUM ||
-               contract->size_bytes || contract->mount != MOUNT_EXPLICIT ||
-               contract->guests != GUESTS_NONE || kept_any(contract->snapshots) ||
-               contract->apart || contract->versions == VERSIONS_CLOSE ||
-               contract->conflict == CONFLICT_SERIAL;
-    if (contract->access == ACCESS_WHOLE_FILE || contract->preset == PRESET_VM)
-        return 3;
-    if (contract->page_cache || contract->by_rack || contract->data == DATA_CHUNKS ||
-        contract->lease_ns)
-        return 3;
-    if (contract->replicate == REPLICATE_QUORUM &&
-        (contract->server == SERVER_STATEFUL || contract->share != SHARE_UNIX))
-        return 3;
-    if (contract_is_lazy(contract) && contract->cache == CACHE_WRITE_BACK)
-        return 3;
-    return new ? 2 : 1;
-}
-
 uint32_t contract_default_least(uint32_t replicas)
 {
     return (replicas + 1) / 2;

@@ -216,8 +216,6 @@ static inline bool contract_ends_with_view(const struct contract *contract)
 {
     return contract->replicate == REPLICATE_AVAILABLE || contract->replicate == REPLICATE_PARTITION;
 }
-/* The version of the protocol whose nodes can read such a contract: 1 to 3. */
-uint32_t contract_since(const struct contract *contract);
 /* REPLICATE_QUORUM: the votes of the replica on that node, and of all replicas. */
 uint32_t contract_votes_of(const struct contract *contract, const char *node);
 uint32_t contract_votes(const struct contract *contract);

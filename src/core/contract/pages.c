@@ -21,13 +21,6 @@ size_t contract_print_portable(const struct contract *contract, char *buf, size_
     return used + (size_t)snprintf(buf + used, size - used, "%s\n", PAGES_LINE);
 }
 
-uint32_t contract_portable_since(const struct contract *contract)
-{
-    struct contract plain = *contract;
-    plain.page_cache = false;
-    return contract_since(&plain);
-}
-
 /* All programs of a machine share its pages, so they must all see the newest version of a file. */
 const char *contract_pages_obstacle(const struct contract *c)
 {

@@ -17,8 +17,6 @@ const char *contract_pages_obstacle(const struct contract *contract);
 
 /* As contract_print, for other programs: with PAGES_LINE in the place of the key. */
 size_t contract_print_portable(const struct contract *contract, char *buf, size_t size);
-/* As contract_since, of that text. */
-uint32_t contract_portable_since(const struct contract *contract);
 
 /* parse.c: as contract_compose_for, for a volume that is yet to be made: as if the text had
  * PAGES_LINE. */

@@ -157,17 +157,12 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
     contract->durable = DURABLE_ANSWERED;
 }
 
-bool contract_for_old_mount(struct contract *contract)
+void contract_as_primary(struct contract *contract)
 {
-    const bool long_leases = contract->lease_ns > 0;
-    contract->lease_ns = 0; /* each reply tells the client how long its lease lasts */
-    if (!contract_traits(contract)->quorum || contract_since(contract) <= 2)
-        return long_leases;
     contract->preset = PRESET_STRONG;
     contract->replicate = REPLICATE_PRIMARY;
     contract->read = READ_PRIMARY;
     contract->write = WRITE_PRIMARY;
     contract->read_votes = contract->write_votes = 0;
     contract->page_cache = false;
-    return true;
 }

@@ -46,6 +46,12 @@ struct traits {
 /* Static. */
 const struct traits *contract_traits(const struct contract *contract);
 
+/* The first release had the scheme. */
+static inline bool contract_scheme_is_original(const struct contract *contract)
+{
+    return contract->replicate < REPLICATE_QUORUM;
+}
+
 /* OK, or NOTSUP with a sentence in `why` (which may be NULL) that names the volume, the cause and
  * the way out. OK says nothing about nodes of earlier versions. */
 enum err contract_offers(const struct contract *contract, enum feature feature, const char *volume,
@@ -55,9 +61,7 @@ enum err contract_offers(const struct contract *contract, enum feature feature, 
  * for `expire_ns`, so it needs no lease and no session. */
 void contract_for_guest(struct contract *contract, uint64_t expire_ns);
 
-/* Release 0.2 cannot read the contract of stateful replicas that vote, but its mounts can use them
- * like any other primary. Nor does it know `lease`, which its mounts follow all the same. True: the
- * contract was such, and is now what such a mount is told. */
-bool contract_for_old_mount(struct contract *contract);
+/* Changes a contract with votes into the primary-backup one that looks the same to a mount. */
+void contract_as_primary(struct contract *contract);
 
 #endif

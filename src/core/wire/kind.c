@@ -9,52 +9,56 @@
 #include "core/wire/private.h"
 
 static const struct wire_kind kinds[] = {
-    [MESSAGE_WHERE] = {"where", 0, 1, SENDER_GUEST},
-    [MESSAGE_MOVED] = {"moved", 0, 1, SENDER_NODE},
-    [MESSAGE_OPEN] = {"open", 0, 1, SENDER_GUEST},
-    [MESSAGE_OPENED] = {"opened", 0, 1, SENDER_NODE},
-    [MESSAGE_CLOSE] = {"close", 0, 1, SENDER_GUEST},
-    [MESSAGE_RENEW] = {"renew", 0, 1, SENDER_GUEST},
-    [MESSAGE_RENEWED] = {"renewed", 0, 1, SENDER_NODE},
-    [MESSAGE_REQUEST] = {"request", WIRE_OP | WIRE_PAYLOAD | WIRE_BODY, 1, SENDER_GUEST},
-    [MESSAGE_REPLY] = {"reply", WIRE_RESULT | WIRE_PAYLOAD | WIRE_INOS | WIRE_SUPPLY | WIRE_BODY, 1,
-                       SENDER_NODE},
-    [MESSAGE_HOLDS] = {"holds", WIRE_INOS, 1, SENDER_NODE},
-    [MESSAGE_HELD] = {"held", WIRE_INOS, 1, SENDER_GUEST},
-    [MESSAGE_RECALL] = {"recall", WIRE_INOS, 1, SENDER_NODE},
-    [MESSAGE_RECALLED] = {"recalled", WIRE_INOS, 1, SENDER_GUEST},
-    [MESSAGE_CLAIM] = {"claim", 0, 1, SENDER_NODE},
-    [MESSAGE_CLAIMED] = {"claimed", WIRE_LOCKS, 1, SENDER_GUEST},
-    [MESSAGE_GRANTED] = {"granted", 0, 1, SENDER_NODE},
-    [MESSAGE_HEARTBEAT] = {"heartbeat", 0, 1, SENDER_NODE},
-    [MESSAGE_HEARD] = {"heard", 0, 1, SENDER_MACHINE},
-    [MESSAGE_RECORD] = {"record", WIRE_HEAD | WIRE_PAYLOAD, 1, SENDER_NODE},
-    [MESSAGE_ACK] = {"ack", 0, 1, SENDER_MACHINE},
-    [MESSAGE_FLUSH] = {"flush", 0, 1, SENDER_NODE},
-    [MESSAGE_FLUSHED] = {"flushed", 0, 1, SENDER_NODE},
-    [MESSAGE_RESIGN] = {"resign", 0, 1, SENDER_NODE},
-    [MESSAGE_JOIN] = {"join", 0, 1, SENDER_MACHINE},
-    [MESSAGE_SNAPSHOT] = {"snapshot", 0, 1, SENDER_NODE},
-    [MESSAGE_DIGEST] = {"digest", 0, 1, SENDER_MACHINE},
-    [MESSAGE_LEAVES] = {"leaves", WIRE_LEAVES, 1, SENDER_NODE},
-    [MESSAGE_KEYS] = {"keys", WIRE_NAMES, 1, SENDER_MACHINE},
-    [MESSAGE_NAMES] = {"names", WIRE_NAMES, 1, SENDER_NODE},
-    [MESSAGE_FETCH] = {"fetch", WIRE_NAMES, 1, SENDER_MACHINE},
-    [MESSAGE_OBJECTS] = {"objects", WIRE_NAMES | WIRE_HEAD | WIRE_PAYLOAD, 1, SENDER_NODE},
-    [MESSAGE_TAKE_OVER] = {"take-over", 0, 1, SENDER_NODE},
-    [MESSAGE_SYNC] = {"sync", 0, 1, SENDER_GUEST},
-    [MESSAGE_INQUIRE] = {"inquire", WIRE_TEXT, 1, SENDER_NODE},
-    [MESSAGE_INFORM] = {"inform", WIRE_TEXT, 1, SENDER_NODE},
-    [MESSAGE_PROBE] = {"probe", 0, 1, SENDER_NODE},
-    [MESSAGE_CALL] = {"call", WIRE_TEXT, 1, SENDER_ANYBODY},
-    [MESSAGE_ANSWER] = {"answer", WIRE_TEXT, 1, SENDER_NODE},
-    [MESSAGE_GREETING] = {"greeting", 0, WIRE_CURRENT + 1, SENDER_NODE},
-    [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, 2, SENDER_NODE},
-    [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, 3, SENDER_NODE},
-    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_MACHINE},
-    [MESSAGE_CHUNK_ANSWER] = {"chunk-answer", WIRE_BODY | WIRE_PAYLOAD, 3, SENDER_NODE},
-    [MESSAGE_CHUNK_LOAN] = {"chunk-loan", WIRE_BODY, 3, SENDER_MACHINE},
-    [MESSAGE_CHUNK_LENT] = {"chunk-lent", WIRE_BODY, 3, SENDER_NODE},
+    [MESSAGE_WHERE] = {"where", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_MOVED] = {"moved", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_OPEN] = {"open", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_OPENED] = {"opened", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_CLOSE] = {"close", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_RENEW] = {"renew", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_RENEWED] = {"renewed", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_REQUEST] = {"request", WIRE_OP | WIRE_PAYLOAD | WIRE_BODY, WIRE_FEATURE_BASE,
+                         SENDER_GUEST},
+    [MESSAGE_REPLY] = {"reply", WIRE_RESULT | WIRE_PAYLOAD | WIRE_INOS | WIRE_SUPPLY | WIRE_BODY,
+                       WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_HOLDS] = {"holds", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_HELD] = {"held", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_RECALL] = {"recall", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_RECALLED] = {"recalled", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_CLAIM] = {"claim", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_CLAIMED] = {"claimed", WIRE_LOCKS, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_GRANTED] = {"granted", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_HEARTBEAT] = {"heartbeat", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_HEARD] = {"heard", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_RECORD] = {"record", WIRE_HEAD | WIRE_PAYLOAD, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_ACK] = {"ack", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_FLUSH] = {"flush", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_FLUSHED] = {"flushed", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_RESIGN] = {"resign", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_JOIN] = {"join", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_SNAPSHOT] = {"snapshot", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_DIGEST] = {"digest", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_LEAVES] = {"leaves", WIRE_LEAVES, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_KEYS] = {"keys", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_NAMES] = {"names", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_FETCH] = {"fetch", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_MACHINE},
+    [MESSAGE_OBJECTS] = {"objects", WIRE_NAMES | WIRE_HEAD | WIRE_PAYLOAD, WIRE_FEATURE_BASE,
+                         SENDER_NODE},
+    [MESSAGE_TAKE_OVER] = {"take-over", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_SYNC] = {"sync", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
+    [MESSAGE_INQUIRE] = {"inquire", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_INFORM] = {"inform", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_PROBE] = {"probe", 0, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_CALL] = {"call", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_ANYBODY},
+    [MESSAGE_ANSWER] = {"answer", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
+    [MESSAGE_GREETING] = {"greeting", 0, WIRE_FEATURE_NEXT, SENDER_NODE},
+    [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, WIRE_FEATURE_GROUPS, SENDER_NODE},
+    [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, WIRE_FEATURE_MIGRATION, SENDER_NODE},
+    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, WIRE_FEATURE_CHUNKS,
+                               SENDER_MACHINE},
+    [MESSAGE_CHUNK_ANSWER] = {"chunk-answer", WIRE_BODY | WIRE_PAYLOAD, WIRE_FEATURE_CHUNKS,
+                              SENDER_NODE},
+    [MESSAGE_CHUNK_LOAN] = {"chunk-loan", WIRE_BODY, WIRE_FEATURE_CHUNKS, SENDER_MACHINE},
+    [MESSAGE_CHUNK_LENT] = {"chunk-lent", WIRE_BODY, WIRE_FEATURE_CHUNKS, SENDER_NODE},
 };
 
 /* The kinds of a scheme: it numbers and names them; the wire knows only which are its. */
@@ -65,20 +69,24 @@ static const struct scheme {
     const char *names[16];
     uint32_t open; /* the first so many may come from a client's machine, too */
 } schemes[] = {
-    {MESSAGE_VOTING, 8, {"voting", SCHEME_PARTS, 2, SENDER_NODE}, {"witness"}, 0},
+    {MESSAGE_VOTING,
+     8,
+     {"voting", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
+     {"witness"},
+     0},
     {MESSAGE_VOTING + 8,
      8,
-     {"hosted", SCHEME_PARTS, 2, SENDER_NODE},
+     {"hosted", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
      {"numbers", "numbered", "work", "wanted"},
      0},
     {MESSAGE_ORDERED,
      8,
-     {"ordered", SCHEME_PARTS, 2, SENDER_NODE},
+     {"ordered", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
      {"ask", "answer", "propose", "vote", "change", "decided", "want", "state"},
      1},
     {MESSAGE_APART,
      8,
-     {"apart", SCHEME_PARTS, 2, SENDER_NODE},
+     {"apart", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
      {"have", "updates", "decides", "compares"},
      0},
 };
@@ -103,7 +111,7 @@ static const struct wire_kind *row_of(uint32_t kind)
 const struct wire_kind *wire_kind_of(uint32_t kind)
 {
     const struct wire_kind *row = row_of(kind);
-    return row && row->since <= WIRE_VERSION ? row : NULL;
+    return row && wire_has(WIRE_VERSION, row->feature) ? row : NULL;
 }
 
 uint32_t wire_version(void)
@@ -111,10 +119,10 @@ uint32_t wire_version(void)
     return WIRE_VERSION;
 }
 
-uint32_t message_kind_since(uint32_t kind)
+enum wire_feature message_kind_feature(uint32_t kind)
 {
     const struct wire_kind *row = row_of(kind);
-    return row ? row->since : WIRE_OLDEST;
+    return row ? row->feature : WIRE_FEATURE_BASE;
 }
 
 enum message_sender message_kind_sender(uint32_t kind)

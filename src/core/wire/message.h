@@ -28,8 +28,8 @@
 #include "core/fs/fs.h"
 #include "core/membership/view.h"
 #include "core/store/replicate.h"
+#include "core/wire/features.h"
 
-#define WIRE_OLDEST      1u    /* the oldest version that is understood */
 #define WIRE_PREFIX      12u   /* bytes */
 #define WIRE_ENTRIES_MAX 8192u /* of a directory listing, keys, leaves or holds in one message */
 #define WIRE_OBJECTS_MAX 4096u /* that one answer supplies */
@@ -209,9 +209,6 @@ struct message {
     struct bytes payload; /* decode: what is behind the head. For encode see wire_encode. */
 };
 
-/* The version that this build speaks, and says in each prefix. */
-uint32_t wire_version(void);
-
 /* Encodes prefix and head into arena memory; what is sent is this and, behind it, the payload's
  * pieces, which stay the caller's (msg->payload is not looked at, but for a REQUEST with FS_WRITE,
  * whose payload has to be op.value). */
@@ -239,8 +236,7 @@ static inline bool message_of_scheme(uint32_t kind)
     return kind >= MESSAGE_VOTING && kind < MESSAGE_CALL;
 }
 const char *message_kind_name(enum message_kind kind); /* "heartbeat"; static */
-/* The version that the kind came with. */
-uint32_t message_kind_since(uint32_t kind);
+enum wire_feature message_kind_feature(uint32_t kind);
 /* Who may send it: the first of these, and those behind it. MACHINE: its kernel is trusted. */
 enum message_sender { SENDER_ANYBODY, SENDER_GUEST, SENDER_MACHINE, SENDER_NODE };
 enum message_sender message_kind_sender(uint32_t kind);

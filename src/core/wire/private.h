@@ -12,7 +12,6 @@
 #include "core/base/assert.h"
 #include "core/wire/message.h"
 
-#define WIRE_CURRENT 3u /* what the product speaks */
 #ifndef WIRE_VERSION
 #define WIRE_VERSION WIRE_CURRENT /* what this build speaks; message.h's do not depend on it */
 #endif
@@ -47,7 +46,7 @@ enum wire_part {
 struct wire_kind {
     const char *name;
     uint32_t parts; /* enum wire_part */
-    uint32_t since; /* the version that it came with */
+    enum wire_feature feature;
     enum message_sender sender;
 };
 /* NULL: this build does not know it. */

@@ -7,10 +7,7 @@
 #include <string.h>
 
 #include "core/registry/records.h"
-#include "core/wire/chunk.h"
 #include "core/wire/message.h"
-#include "core/wire/migration.h"
-#include "core/wire/multicast.h"
 
 /* --- what was said --- */
 
@@ -67,6 +64,14 @@ void versions_lost(struct versions *versions, uint32_t node)
         known->now = 0;
 }
 
+uint32_t versions_of(const struct versions *versions, uint32_t node)
+{
+    uint32_t at = place_of(versions, node);
+    if (at < versions->count && versions->nodes[at].number == node)
+        return versions->nodes[at].last;
+    return node == versions->net.self ? versions->own : 0;
+}
+
 uint32_t versions_common(const struct versions *versions)
 {
     uint32_t least = versions->overflow ? WIRE_OLDEST : versions->own;
@@ -97,11 +102,10 @@ static bool speaks(const struct versions *versions, uint32_t node, uint32_t sinc
 
 static bool may_hear(const struct versions *versions, uint32_t node, uint32_t kind)
 {
-    uint32_t since = message_kind_since(kind);
-    if (message_of_scheme(kind) || kind == MESSAGE_MULTICAST || kind == MESSAGE_MIGRATION ||
-        (kind >= MESSAGE_CHUNK_REQUEST && kind <= MESSAGE_CHUNK_LENT))
-        return speaks(versions, node, since);
-    return versions_may(versions, node, since);
+    enum wire_feature feature = message_kind_feature(kind);
+    if (wire_scope(feature) == SCOPE_CELL)
+        return versions_may(versions, node, wire_since(feature));
+    return feature == WIRE_FEATURE_BASE || speaks(versions, node, wire_since(feature));
 }
 
 /* --- the net --- */

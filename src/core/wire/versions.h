@@ -4,7 +4,7 @@
  * each node speaks, and sends nothing that an older one would not understand.
  *
  * A cell is upgraded node by node while it works, and may go back the same way. So a kind of
- * message that came with version v (message_kind_since) is for a cell of which every node speaks v;
+ * message that came with version v and has SCOPE_CELL is for a cell of which every node speaks v;
  * whoever wants to send it asks versions_common, or tries and is told NOTSUP.
  *
  * Law
@@ -14,7 +14,7 @@
  *       and that node has said v on the connection that stands: it may have come back as it was
  *       before.
  *   V3  What the registry says of a node counts until the node says something itself.
- *   V4  A scheme's own kind asks only of its receiver to be new, and of that what is known: the
+ *   V4  Any other kind asks only of its receiver to be new, and of that what is known: the
  *       replicas of a volume have nothing older to say first, and who went back ignores it.
  */
 #ifndef PACTFS_WIRE_VERSIONS_H
@@ -50,6 +50,8 @@ void versions_left(struct versions *versions, uint32_t node);
 /* Its connection ended (V2). */
 void versions_lost(struct versions *versions, uint32_t node);
 
+/* The version of a node, for wire_has (V3); 0: the node is unknown. */
+uint32_t versions_of(const struct versions *versions, uint32_t node);
 uint32_t versions_common(const struct versions *versions);
 /* What came with version `since` may be sent to the node (V2); a scheme's own kinds see to V4. */
 bool versions_may(const struct versions *versions, uint32_t node, uint32_t since);

@@ -24,7 +24,7 @@ void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 /* What is new in the next version: a node tells the others that, as it sees it, all speak it. */
 void cell_greet(struct cell *cell)
 {
-    uint32_t since = message_kind_since(MESSAGE_GREETING);
+    uint32_t since = wire_since(message_kind_feature(MESSAGE_GREETING));
     for (uint32_t i = 0; i < cell->node_count; i++) {
         struct cell_node *node = &cell->nodes[i];
         if (node->greeted || !versions_may(&cell->versions, node->record.number, since))

@@ -15,6 +15,7 @@
 #include "core/contract/contract.h"
 #include "core/contract/duration.h"
 #include "core/contract/kept.h"
+#include "core/wire/features.h"
 
 static void schedules(void **state)
 {
@@ -89,12 +90,12 @@ static void old_nodes(void **state)
     (void)state;
     struct contract c = contract_of(PRESET_STRONG);
     c.versions = VERSIONS_WRITE;
-    assert_int_equal(contract_since(&c), 1);
+    assert_int_equal(wire_since(wire_contract_feature(&c)), 1);
     c.versions = VERSIONS_CLOSE;
-    assert_int_equal(contract_since(&c), 2);
+    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
     c.versions = VERSIONS_NONE;
     c.conflict = CONFLICT_SERIAL;
-    assert_int_equal(contract_since(&c), 2);
+    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
 }
 
 static enum err read_versions(const char *value, struct contract *out)

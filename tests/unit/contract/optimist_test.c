@@ -14,6 +14,7 @@
 
 #include "core/contract/contract.h"
 #include "core/contract/explain.h"
+#include "core/wire/features.h"
 
 static enum err parse(const char *text, struct contract *c, struct contract_fault *fault)
 {
@@ -52,7 +53,7 @@ static void can_be_chosen(void **state)
         assert_int_equal(c.replicate, REPLICATE_OPTIMIST);
         assert_int_equal(c.replicas, cases[i].replicas);
         assert_int_equal(c.least, 1);
-        assert_int_equal(contract_since(&c), SINCE_VOTE);
+        assert_int_equal(wire_since(wire_contract_feature(&c)), SINCE_VOTE);
         assert_true(contract_is_lazy(&c) && contract_certifies(&c));
         assert_false(contract_reads_any(&c) || contract_reads_here(&c) || contract_reads_alone(&c));
         assert_string_equal(contract_name(&c), "available-optimistic");

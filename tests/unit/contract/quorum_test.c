@@ -15,6 +15,7 @@
 #include "core/contract/contract.h"
 #include "core/contract/explain.h"
 #include "core/contract/traits.h"
+#include "core/wire/features.h"
 
 static enum err parse(const char *text, struct contract *c, struct contract_fault *fault)
 {
@@ -82,8 +83,8 @@ static void released_mirror_stays_as_it_is(void **state)
     char text[CONTRACT_PRINT_MAX];
     contract_print(&old, text, sizeof text);
     assert_string_equal(text, stored);
-    assert_int_equal(contract_since(&old), 2);
-    assert_int_equal(contract_since(&new), 3);
+    assert_int_equal(wire_since(wire_contract_feature(&old)), 2);
+    assert_int_equal(wire_since(wire_contract_feature(&new)), 3);
 }
 
 static void old_mounts_get_what_they_can_read(void **state)
@@ -96,7 +97,7 @@ static void old_mounts_get_what_they_can_read(void **state)
     assert_true(contract_for_old_mount(&c));
     contract_print(&c, text, sizeof text);
     c = legal(text);
-    assert_int_equal(contract_since(&c), 1);
+    assert_int_equal(wire_since(wire_contract_feature(&c)), 1);
     assert_int_equal(c.cache, CACHE_WRITE_BACK);
     assert_int_equal(c.failover_ns, old.failover_ns);
 }

@@ -11,7 +11,7 @@
 #include "core/wire/message.h"
 #include "core/wire/versions.h"
 
-#define NEXT 4u /* which has MESSAGE_GREETING */
+#define NEXT (WIRE_CURRENT + 1) /* which has MESSAGE_GREETING */
 
 /* A net of which the test is the other end. */
 static struct wire {
@@ -146,7 +146,7 @@ static void guests_and_too_many(void **state)
 static void schemes_ask_only_for_their_receiver(void **state)
 {
     (void)state;
-    assert_int_equal(message_kind_since(MESSAGE_VOTING), 2);
+    assert_int_equal(wire_since(message_kind_feature(MESSAGE_VOTING)), 2);
     assert_false(says(2, MESSAGE_VOTING));
     assert_true(says(1, MESSAGE_VOTING)); /* itself */
     versions_recorded(&versions, 2, 2);

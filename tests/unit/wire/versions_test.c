@@ -12,9 +12,9 @@
 #include "core/wire/message.h"
 #include "version.h"
 
-#define NEXT 4u
+#define NEXT (WIRE_CURRENT + 1)
 
-static const struct codec *const codecs[NEXT] = {&codec_1, &codec_2, &codec_3, &codec_4};
+static const struct codec *const codecs[NEXT] = {&codec_1, &codec_2, &codec_3, &codec_4, &codec_5};
 
 /* What the older does not know, it says so of. */
 static void all_samples_pass(const struct codec *from, const struct codec *to)
@@ -25,7 +25,7 @@ static void all_samples_pass(const struct codec *from, const struct codec *to)
     arena_init(&arena);
     for (; from->encode(n, &arena, &bytes); n++) {
         struct codec_view view = to->decode(n, bytes, &arena);
-        bool known = message_kind_since(view.kind) <= to->version;
+        bool known = wire_since(message_kind_feature(view.kind)) <= to->version;
         assert_int_equal(view.err, known ? OK : ERR_NOTSUP);
         assert_int_equal(view.version, from->version);
         assert_int_equal(view.same, known);
@@ -62,7 +62,7 @@ static void the_older_counts_what_it_does_not_know(void **state)
     (void)state;
     struct arena arena;
     arena_init(&arena);
-    struct bytes greeting = codec_4.greet(&arena);
+    struct bytes greeting = codec_5.greet(&arena);
     for (uint32_t to = 0; to < NEXT; to++) {
         struct codec_view view = codecs[to]->decode(0, greeting, &arena);
         assert_int_equal(view.err, to < NEXT - 1 ? ERR_NOTSUP : OK);

@@ -31,6 +31,7 @@
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/store/replicate.h"
 
+/* Release 0.3 needs HAVE_LUA to see WIRE_FEATURE_LUA. */
 enum { HAVE_ASKS = 1, HAVE_WHOLE = 2, HAVE_LUA = 4 };
 
 struct bytes have_encode(const struct have *have, struct arena *arena)
@@ -38,8 +39,7 @@ struct bytes have_encode(const struct have *have, struct arena *arena)
     size_t room = 21 + PAST_BYTES(have->past.count) + 4 * (size_t)have->count;
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     struct bytes bytes = {c.at, room};
-    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) |
-                         (have->lua ? HAVE_LUA : 0)));
+    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) | HAVE_LUA));
     put_u64(&c, have->time);
     put_past(&c, &have->past);
     put_u64(&c, have->numbered);
@@ -54,8 +54,7 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out)
 {
     struct cursor c = cursor_over(bytes.data, bytes.len);
     uint32_t flags = get_u8(&c);
-    *out = (struct have){
-        .asks = flags & HAVE_ASKS, .whole = flags & HAVE_WHOLE, .lua = flags & HAVE_LUA};
+    *out = (struct have){.asks = flags & HAVE_ASKS, .whole = flags & HAVE_WHOLE};
     out->time = get_u64(&c);
     out->past = get_past(&c, arena);
     out->numbered = get_u64(&c);
@@ -101,8 +100,7 @@ void gossip_tell(struct lazy *l, uint32_t to, bool asks)
 {
     struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
     struct have have = {.asks = asks && !(MUTANT(gossip_never_asks) && l->serves),
-                        .whole = l->serves && !rebuild_isolates(l),
-                        .lua = true};
+                        .whole = l->serves && !rebuild_isolates(l)};
     add_fields(l, neighbour_find(l, to), &m);
     have.asks &= !m.forgot;
     if (have.whole) {
@@ -124,7 +122,6 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
 {
     n->heard = now_ns(l);
     n->whole = have->whole;
-    n->lua = have->lua;
     n->known = true;
     n->wait = 0;
     n->wants = have->asks;
@@ -138,15 +135,17 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
 /* What add_fields has said. */
 static void note_fields(struct lazy *l, struct neighbour *n, const struct message *m)
 {
-    bool news = m->life && m->life != n->incarnation;
+    bool repairs = wire_has(m->version, WIRE_FEATURE_GOSSIP_REPAIR);
+    bool news = repairs && m->life != n->incarnation;
+    n->version = m->version;
     n->incarnation = m->life;
     n->full = m->space.state != 0;
     if (!l->serves)
         return;
     if (m->forgot) /* its clients have seen that time, and will come here */
         journal_stop_before(l->journal, m->visit.noted);
-    rebuild_heard(l, n, m->life ? m->session : n->has.floor,
-                  !m->life || m->serial == l->incarnation);
+    rebuild_heard(l, n, repairs ? m->session : n->has.floor,
+                  !repairs || m->serial == l->incarnation);
     if (news && !n->wants)
         gossip_tell(l, n->node, false);
 }
@@ -154,7 +153,8 @@ static void note_fields(struct lazy *l, struct neighbour *n, const struct messag
 bool gossip_has_old_peer(const struct lazy *l)
 {
     for (uint32_t i = 0; i < l->neighbour_count; i++)
-        if (l->neighbours[i].known && !l->neighbours[i].incarnation)
+        if (l->neighbours[i].known &&
+            !wire_has(l->neighbours[i].version, WIRE_FEATURE_GOSSIP_REPAIR))
             return true;
     return false;
 }
@@ -357,7 +357,8 @@ static void check_releases(struct lazy *l)
     l->releases_checked = true;
     l->subset_only = before && !l->neighbour_count;
     for (uint32_t i = 0; i < l->neighbour_count; i++)
-        l->subset_only |= l->neighbours[i].known ? !l->neighbours[i].lua : before;
+        l->subset_only |=
+            l->neighbours[i].known ? !wire_has(l->neighbours[i].version, WIRE_FEATURE_LUA) : before;
     journal_limit_rules(l->journal, l->subset_only);
     if (!l->serves || l->stopped || !note.len || noted != l->subset_only)
         return;

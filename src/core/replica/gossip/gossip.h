@@ -39,7 +39,6 @@ enum {
 struct have {
     bool asks;     /* to be told what it lacks */
     bool whole;    /* it has a copy of the volume; else it wants one */
-    bool lua;      /* it has the Lua sandbox, which release 0.2 lacks */
     uint64_t time; /* it makes nothing earlier any more */
     struct past past;
     uint64_t numbered;                /* so many decisions have taken effect there */
@@ -50,13 +49,13 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
 
 struct neighbour {
     uint32_t node;
-    bool whole, known; /* known: what follows was said by it */
-    bool lua;
+    bool whole, known;    /* known: what follows was said by it */
+    uint32_t version;     /* of the wire */
     bool owed;            /* it has told something, and is to hear when that is on the disk */
     bool redundant;       /* it has told nothing new, and hears so in the next round: LG7 */
     bool confirms;        /* RB2 of rebuild.h */
     bool full;            /* it has no space for updates */
-    uint64_t incarnation; /* a random number for each of its starts; 0: it runs release 0.2 */
+    uint64_t incarnation; /* a random number for each of its starts */
     uint64_t heard;
     uint64_t wait;        /* it was told something: not before, unless it says what it has */
     struct transfer told; /* nor while that is in transit */

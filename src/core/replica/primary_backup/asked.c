@@ -93,7 +93,7 @@ static enum err keeps_snapshots(const struct group *group)
     enum err err = OK;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if ((!peer->member && !peer->joining) || peer->version >= SNAPSHOTS_SINCE)
+        if ((!peer->member && !peer->joining) || wire_has(peer->version, WIRE_FEATURE_SNAPSHOTS))
             continue;
         if (peer->version)
             return ERR_NOTSUP;

@@ -21,8 +21,7 @@ static bool all_know_chunks(const struct primary *p)
 {
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if ((peer->member || peer->joining) &&
-            peer->version < message_kind_since(MESSAGE_CHUNK_REQUEST))
+        if ((peer->member || peer->joining) && !wire_has(peer->version, WIRE_FEATURE_CHUNKS))
             return false;
     }
     return true;

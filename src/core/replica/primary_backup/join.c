@@ -28,7 +28,7 @@ static bool is_outdated(struct primary *p, struct peer *peer, const struct messa
 {
     bool known = peer->outdated;
     peer->version = m->version;
-    peer->outdated = m->version < SNAPSHOTS_SINCE &&
+    peer->outdated = !wire_has(m->version, WIRE_FEATURE_SNAPSHOTS) &&
                      (store_has_snapshots(p->store) || replica_has_limits(p->replica));
     if (!peer->outdated)
         return false;

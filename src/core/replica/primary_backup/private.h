@@ -66,8 +66,7 @@ struct agreement {
 extern const struct agreement by_views; /* view_change.c */
 extern const struct agreement by_votes; /* core/replica/primary_backup/quorum/voting.c */
 
-#define ALONG_MAX       64u /* machines that take the volume along, and are connected */
-#define SNAPSHOTS_SINCE 2u  /* version of the wire: earlier nodes lose them, and limits */
+#define ALONG_MAX 64u /* machines that take the volume along, and are connected */
 
 struct primary {
     struct replica_manager face; /* comes first */

@@ -200,7 +200,8 @@ bool room_knows_limits(const struct primary *p)
 {
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        bool knows = peer->member ? peer->space.limits : peer->version >= SNAPSHOTS_SINCE;
+        bool knows =
+            peer->member ? peer->space.limits : wire_has(peer->version, WIRE_FEATURE_QUOTAS);
         if ((peer->member || peer->joining) && !peer->witness && !knows)
             return false;
     }

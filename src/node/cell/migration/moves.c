@@ -138,7 +138,7 @@ bool move_possible(struct ask *ask)
     }
     for (uint32_t i = 0; i < cell->node_count; i++) {
         const struct record_node *node = &cell->nodes[i].record;
-        if (node->wire_version >= MIGRATION_SINCE)
+        if (wire_has(node->wire_version, WIRE_FEATURE_MIGRATION))
             continue;
         ask_fail(ask, ERR_NOTSUP,
                  "Node %s of the cell '%s' runs an older version of PactFS, or has only just "

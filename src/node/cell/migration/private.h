@@ -13,7 +13,6 @@
 /* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
 #define MIGRATION_LINK    "migration/link"
 #define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in that certificate */
-#define MIGRATION_SINCE   3u           /* version of the wire */
 #define MIGRATION_ASK_MS  5000u
 
 struct link;

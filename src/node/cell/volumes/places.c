@@ -85,7 +85,7 @@ enum err places_have_racks(const struct cell *cell, const struct contract *contr
 
 bool places_speaks(const struct contract *contract, const struct record_node *node)
 {
-    return node->wire_version >= contract_portable_since(contract);
+    return wire_has(node->wire_version, wire_record_feature(contract));
 }
 
 static const struct record_node *node_called(const struct cell *cell, const char *name)
@@ -128,13 +128,7 @@ static enum err check_name(const struct cell *cell, const char *key, const char 
 static enum err check_version(const struct contract *contract, const struct record_node *node,
                               struct store_error *why)
 {
-    if (places_speaks(contract, node))
-        return OK;
-    return err_say(why, ERR_NOTSUP,
-                   "Node %u (%s) runs an older version of PactFS, which cannot read such a "
-                   "contract. Install this version there, or have the replica on another node. "
-                   "A node that has just joined needs a few seconds to report its version.",
-                   node->number, node->name);
+    return wire_require(node->wire_version, wire_record_feature(contract), node->name, why);
 }
 
 enum err places_read(const struct cell *cell, const struct contract *contract,

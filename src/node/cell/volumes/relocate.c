@@ -17,7 +17,6 @@
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 
-#define MOVE_SINCE  3u                   /* the first wire version whose nodes carry out a move */
 #define ANNOUNCE_NS INT64_C(70000000000) /* FOLLOW_NS of node/client/location.c, and a margin */
 
 static const char *name_of(struct cell *cell, uint32_t node)
@@ -187,12 +186,10 @@ static enum err check_versions(const struct cell *cell, const struct cell_volume
     for (uint32_t i = 0; i < cell->node_count; i++) {
         const struct record_node *node = &cell->nodes[i].record;
         if ((node->number == to || volume_names(volume, node->number)) &&
-            (node->wire_version < MOVE_SINCE || !places_speaks(&volume->contract, node)))
-            return err_say(why, ERR_NOTSUP,
-                           "Node %s runs an older version of PactFS, which cannot move a replica. "
-                           "Upgrade it first. A node that has just joined needs a few seconds to "
-                           "report its version.",
-                           node->name);
+            (wire_require(node->wire_version, WIRE_FEATURE_REPLICA_MOVE, node->name, why) != OK ||
+             wire_require(node->wire_version, wire_record_feature(&volume->contract), node->name,
+                          why) != OK))
+            return ERR_NOTSUP;
     }
     return OK;
 }

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * features.h: what peers of older releases lack. Ask this table with the peer's version, which is
+ * in the prefix of each of its messages and in its node record.
+ *
+ * Invariants
+ *   WF1  A released row never changes its version. A new row has WIRE_CURRENT.
+ *   WF2  A peer whose version is unknown (0) has no feature.
+ */
+#ifndef PACTFS_WIRE_FEATURES_H
+#define PACTFS_WIRE_FEATURES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/base/err.h"
+
+/* Release 0.N speaks version N. */
+#define WIRE_OLDEST  1u
+#define WIRE_CURRENT 4u
+
+/* The peers that must have a feature before it is used. */
+enum wire_scope {
+    SCOPE_PEER,     /* the receiver */
+    SCOPE_REPLICAS, /* every node with a replica of the volume */
+    SCOPE_CELL,     /* every node */
+};
+
+/* X(name, version, scope, refusal). The refusal continues "an older version, which". */
+#define WIRE_FEATURES(X)                                                               \
+    X(BASE, 1, PEER, "is not supported")                                               \
+    X(SCHEMES, 2, REPLICAS, "cannot read such a contract")                             \
+    X(SNAPSHOTS, 2, REPLICAS, "would lose the volume's snapshots")                     \
+    X(QUOTAS, 2, REPLICAS, "would lose the volume's quotas")                           \
+    X(GROUPS, 2, PEER, "has no process groups")                                        \
+    X(CONTRACT_KEYS, 3, REPLICAS, "cannot read such a contract")                       \
+    X(CHUNKS, 3, REPLICAS, "cannot store chunks")                                      \
+    X(MIGRATION, 3, PEER, "cannot move a volume between cells")                        \
+    X(REPLICA_MOVE, 3, REPLICAS, "cannot move a replica")                              \
+    X(VOTE_RESCUE, 3, PEER, "cannot go on without the votes of the others")            \
+    X(AMENDMENTS, 3, REPLICAS, "cannot replace a replica of a Byzantine volume")       \
+    X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
+    X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
+    X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
+
+enum wire_feature {
+#define X(name, version, scope, refusal) WIRE_FEATURE_##name,
+    WIRE_FEATURES(X)
+#undef X
+};
+
+/* The version that this build speaks. */
+uint32_t wire_version(void);
+
+uint32_t wire_since(enum wire_feature feature);
+enum wire_scope wire_scope(enum wire_feature feature);
+bool wire_has(uint32_t version, enum wire_feature feature);
+/* OK, or NOTSUP with a sentence that names the node, the cause and the remedy. */
+enum err wire_require(uint32_t version, enum wire_feature feature, const char *node,
+                      struct store_error *why);
+
+struct contract;
+
+/* The feature that a node needs to read the contract's text. */
+enum wire_feature wire_contract_feature(const struct contract *contract);
+/* Likewise for the text in a volume's record, which hides `page-cache` (contract/pages.h). */
+enum wire_feature wire_record_feature(const struct contract *contract);
+/* Release 0.2 cannot read the contract of stateful replicas that vote, but its mounts can use them
+ * like any other primary. Nor does it know `lease`, which its mounts follow all the same. True: the
+ * contract was such, and is now what such a mount is told. */
+bool contract_for_old_mount(struct contract *contract);
+
+#endif
