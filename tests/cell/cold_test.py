@@ -11,19 +11,16 @@ import shutil
 import signal
 import struct
 import subprocess
-import sys
 from unittest import mock
 
 import cell
 from chunks_test import CONTRACT, MIB, OnDisks, write
+from harness import s3_server
 from mount_test import PACTFS
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(TESTS, 's3'))
-import s3_server  # noqa: E402
-
 CHUNK = 16 * MIB
-KEYS = f'[default]\naws_access_key_id = {s3_server.KEY_ID}\naws_secret_access_key = {s3_server.SECRET}\n'
+KEYS = s3_server.KEYS
 
 
 class Cold(OnDisks):

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import unittest
 
-import s3_server
+from harness import s3_server
 
 ATTEMPTS = 4
 DATA = os.urandom(3 << 20)

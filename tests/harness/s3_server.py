@@ -10,6 +10,7 @@ import urllib.parse
 
 BUCKET, REGION = 'bucket', 'eu-test-1'
 KEY_ID, SECRET = 'TESTKEYID7Q', 'test/secret+of:the=store'
+KEYS = f'[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n'
 
 
 def quote(text):

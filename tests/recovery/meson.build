@@ -1,0 +1,8 @@
+# Accidents, and recovery from them by the commands of the manual (../harness/site.py).
+recovery_tests = []
+recovery_tests += 'power_cut'
+
+foreach name : recovery_tests
+  test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: pactfs,
+    env: {'PACTFS': pactfs.full_path()}, timeout: 600)
+endforeach
