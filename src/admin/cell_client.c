@@ -16,6 +16,7 @@
 #include "io/tls/transport.h"
 #include "node/cell/machines/discovery.h"
 #include "node/cell/machines/setup.h"
+#include "node/cell/requests.h"
 #include "node/discovery/ring_file.h"
 
 /* --- the home --- */
@@ -189,13 +190,13 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
         return json;
     }
     if (err == OK)
-        return json_refusal(OK, "a node gave an answer that is not understood.");
+        return json_refusal(ERR_DECODE, "a node gave an answer that is not understood.");
     size_t used = strlen(error.text);
     if (err == ERR_UNREACHABLE)
         snprintf(error.text + used, sizeof error.text - used,
                  " If the cell's machines were replaced, name one that runs: pactfs nodes "
                  "HOST:PORT");
-    return json_refusal(OK, error.text[0] ? error.text : err_text(err));
+    return json_refusal(err, error.text[0] ? error.text : err_text(err));
 }
 
 json_t *cell_not_running(const struct cell_home *home)
@@ -204,7 +205,7 @@ json_t *cell_not_running(const struct cell_home *home)
     snprintf(sentence, sizeof sentence,
              "the node of this home is not running. Start it with: pactfs up %s",
              shell_word(home->path));
-    return json_refusal(OK, sentence);
+    return json_refusal(ERR_UNREACHABLE, sentence);
 }
 
 static json_t *ask_others(const struct cell_home *home, json_t *request,
@@ -214,26 +215,59 @@ static json_t *ask_others(const struct cell_home *home, json_t *request,
         json_decref(request);
         return home->file.node
                    ? cell_not_running(home)
-                   : json_refusal(OK, "this home has no certificate to ask the cell with; join "
-                                      "the cell anew with: pactfs join");
+                   : json_refusal(ERR_CERTIFICATE,
+                                  "this home has no certificate to ask the cell with; join "
+                                  "the cell anew with: pactfs join");
     }
     return ask_far(home, request, work);
 }
 
-json_t *cell_ask_work(const struct cell_home *home, json_t *request, const struct cell_work *work)
+static json_t *ask_nearest(const struct cell_home *home, json_t *request,
+                           const struct cell_work *work)
 {
     struct client client;
-    if (!request)
-        return json_refusal(OK, "the request is not valid UTF-8.");
+    const struct request_spec *spec = request_declaration(request);
     if (home->file.node && client_open(&client, home->path)) {
         json_t *answer = client_ask_work(&client, request, work);
         client_close(&client);
-        return answer
-                   ? answer
-                   : json_refusal(OK, "the node of this home did not answer in time, ended, or is "
-                                      "not yours to ask; its log is in the home.");
+        return answer ? answer
+                      : json_refusal(ERR_TIMEOUT,
+                                     "the node of this home did not answer in time, ended, or is "
+                                     "not yours to ask; its log is in the home.");
+    }
+    if (home->file.node && spec && spec->traits & REQUEST_LOCAL) {
+        json_decref(request);
+        return cell_not_running(home);
     }
     return ask_others(home, request, work);
+}
+
+static json_t *too_old(const json_t *request, const struct request_spec *spec)
+{
+    bool dry = schema_is_dry_run(request);
+    json_t *refusal =
+        refusal_new(ERR_NOTSUP,
+                    "a node runs an older version of PactFS, and %s'%s' needs 0.%d or later. "
+                    "Nothing was changed. Upgrade the nodes; see: pactfs nodes",
+                    dry ? "a dry run of " : "", spec->name,
+                    (int)(dry && spec->since < SINCE_0_4 ? SINCE_0_4 : spec->since));
+    json_object_set_new(refusal, "unknown", json_string("request"));
+    return refusal;
+}
+
+json_t *cell_ask_work(const struct cell_home *home, json_t *request, const struct cell_work *work)
+{
+    const struct request_spec *spec = request_declaration(request);
+    if (!request)
+        return json_refusal(ERR_USAGE, "the request is not valid UTF-8.");
+    json_t *answer = ask_nearest(home, json_incref(request), work);
+    if (spec && refusal_is_unknown(answer) &&
+        strcmp(answer_text(answer, "unknown"), "parameter") != 0) {
+        json_decref(answer);
+        answer = too_old(request, spec);
+    }
+    json_decref(request);
+    return answer;
 }
 
 json_t *cell_ask_others(const struct cell_home *home, json_t *request, int timeout_ms)
@@ -299,12 +333,6 @@ json_t *cell_volumes_where(const struct cell_home *home, const char *selector, i
 }
 
 /* --- answers --- */
-
-bool cell_request_unknown(const json_t *answer)
-{
-    static const char unknown[] = "There is no request '";
-    return strncmp(answer_text(answer, "error"), unknown, strlen(unknown)) == 0;
-}
 
 unsigned long long answer_number(const json_t *object, const char *name)
 {

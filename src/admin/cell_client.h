@@ -3,13 +3,14 @@
  * cell_client.h: asking a cell: through the node of this home when it is one and runs, else any
  * node, by TLS, with the certificate of the home.
  *
- * An answer is never NULL: what went wrong on the way is {"ok": false, "error": a sentence}, as if
+ * An answer is never NULL: what went wrong on the way is a refusal (io/control/refusal.h), as if
  * a node had said it. The caller owns it.
  */
 #ifndef PACTFS_CLI_CELL_CLIENT_H
 #define PACTFS_CLI_CELL_CLIENT_H
 
 #include "admin/admin.h"
+#include "io/control/refusal.h"
 #include "node/cell_file.h"
 #include "node/discovery/search.h"
 
@@ -61,8 +62,6 @@ json_t *cell_volumes(const struct cell_home *home, int timeout_ms);
 /* Likewise those that match a label selector; NULL: all. The answer has "selected", unless a node
  * was too old to select. */
 json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms);
-/* Does the answer say that the node's version lacks the request? */
-bool cell_request_unknown(const json_t *answer);
 
 /* {"request": name, key: value} */
 json_t *cell_request(const char *name, const char *key, const char *value);

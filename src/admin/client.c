@@ -12,6 +12,7 @@
 #include "admin/admin.h"
 #include "core/base/assert.h"
 #include "io/control/control.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 
 #define ROOM_LEAST 4096u
@@ -124,6 +125,8 @@ bool answer_ok(const json_t *answer)
 int complain_answer(const json_t *answer)
 {
     const char *sentence = json_get_string(answer, "error");
+    if (!answer_ok(answer))
+        output_code(err_name(refusal_code(answer)));
     if (sentence)
         return complain("%s", sentence);
     return complain("PactFS did not answer in time, ended, or is not yours to ask; its log is in "

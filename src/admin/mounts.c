@@ -432,11 +432,12 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
         answer = client_ask_to_end(&client, "umount", force, UMOUNT_MS);
         client_close(&client);
         return answer ? answer
-                      : json_refusal(OK, "the mount's process ended, or did not answer in time.");
+                      : json_refusal(ERR_UNREACHABLE,
+                                     "the mount's process ended, or did not answer in time.");
     }
     enum err err = mount_clear_stale(entry->dir);
     if (err != OK)
-        return json_refusal(OK,
+        return json_refusal(ERR_PERM,
                             "the mount's process has died, and what it left cannot be unmounted by "
                             "this user; as root: umount -l DIR");
     mounts_forget(home, entry);

@@ -25,6 +25,7 @@ static struct {
     FILE *document; /* the real standard output, with --json; else NULL */
     bool printed, lost;
     struct text errors;
+    const char *code;
 } output;
 
 int output_vprint(FILE *stream, const char *format, va_list arguments)
@@ -72,6 +73,20 @@ void output_error(const char *sentence)
     (fprintf)(stderr, "pactfs: %s\n", sentence);
     if (output.errors.len < KEPT_MAX)
         text_add(&output.errors, "%s%s", output.errors.len ? "\n" : "", sentence);
+}
+
+void output_code(const char *name)
+{
+    output.code = name;
+}
+
+static const char *error_name(int code)
+{
+    if (output.code)
+        return output.code;
+    return err_name(code == EXIT_USAGE     ? ERR_USAGE
+                    : code == EXIT_STOPPED ? ERR_UNREACHABLE
+                                           : ERR_FAILED);
 }
 
 /* jansson escapes the control characters below U+0020, but neither DEL nor those from U+0080. */
@@ -134,8 +149,10 @@ static json_t *outcome(int code)
     char *held = allocated(calloc(1, KEPT_MAX + 1));
     fflush(stdout);
     bool any = pread(STDOUT_FILENO, held, KEPT_MAX, 0) > 0;
-    if (code != EXIT_DONE)
+    if (code != EXIT_DONE) {
         add_text(json, "error", output.errors.len ? output.errors.data : "the command failed");
+        add_text(json, "code", error_name(code));
+    }
     json_object_set_new(json, "exit_code", json_integer(code));
     if (any)
         add_text(json, "output", held);

@@ -39,11 +39,16 @@ void print_json(json_t *json);
 /* Prints "pactfs: SENTENCE" on stderr, and keeps the sentence for output_json_end. */
 void output_error(const char *sentence);
 
+/* Keeps the name of the error, a static string, for output_json_end. */
+void output_code(const char *name);
+
 /* For --json. From now on, whatever else is written to standard output is held back. */
 void output_json_begin(void);
 /* If the command has printed no document, prints one:
  *
- *     {"ok": false, "error": SENTENCES, "exit_code": N}     "output": what was held back, if any
+ *     {"ok": false, "error": SENTENCES, "code": NAME, "exit_code": N}
+ *
+ * with "output", if any was held back. Without output_code, the name follows from the exit code.
  *
  * Returns the exit code: `code`, or 1 if that is 0 and the output could not be written. */
 int output_json_end(int code);

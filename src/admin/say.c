@@ -39,6 +39,8 @@ int complain_unknown(const char *what, const char *word, const char *const *name
 
 int complain_error(const struct store_error *error, enum err err)
 {
+    if (err != OK)
+        output_code(err_name(err));
     return complain("%s", error->text[0] ? error->text : err_text(err));
 }
 

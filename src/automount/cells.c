@@ -110,8 +110,8 @@ static json_t *ask(const struct space_cell *cell)
 {
     struct cell_home *home = cell_home_at(cell->home);
     json_t *answer = home ? cell_ask(home, cell_request("names", NULL, NULL), ASK_MS)
-                          : json_refusal(OK, "its home is gone");
-    if (home && strcmp(answer_text(answer, "code"), err_name(ERR_USAGE)) == 0) {
+                          : json_refusal(ERR_NOENT, "its home is gone");
+    if (home && refusal_is_unknown(answer)) {
         json_decref(answer);
         answer = brief(cell_volumes(home, ASK_MS));
     }

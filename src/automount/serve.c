@@ -585,7 +585,7 @@ int space_serve(struct space *space, int ready_fd)
     space->tree = session ? open_tree_of(space->dir) : -1;
     if (!session || !space_follow(space)) {
         snprintf(sentence, sizeof sentence, "%s: the mount failed: %s", space->dir, last_words);
-        service_failed(ready_fd, sentence);
+        service_failed(ready_fd, ERR_MOUNT, sentence);
         if (session)
             fuse_session_unmount(session);
         return EXIT_FAILED;

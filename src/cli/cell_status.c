@@ -367,12 +367,14 @@ json_t *cell_explain(const struct cell_home *home, const char *name)
     json_decref(answer);
     if (deleted) {
         json_decref(explained);
-        return json_refusal(OK, "the volume is deleted; pactfs volume restore brings it back.");
+        return json_refusal(ERR_NO_VOLUME,
+                            "the volume is deleted; pactfs volume restore brings it back.");
     }
     return explained
                ? explained
-               : json_refusal(OK, "the volume's contract was written by a newer version of PactFS; "
-                                  "ask that to explain it.");
+               : json_refusal(ERR_NEWER_FORMAT,
+                              "the volume's contract was written by a newer version of PactFS; "
+                              "ask that to explain it.");
 }
 
 /* --- which is meant --- */

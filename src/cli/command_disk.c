@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/progress.h"
 #include "cli/cli.h"
-#include "cli/progress.h"
 #include "io/json.h"
 
 #define POLL_US 300000u
@@ -78,12 +78,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home)
 
 static json_t *ask_node(const struct cell_home *home, json_t *request)
 {
-    json_t *answer = cell_ask(home, request, CELL_ASK_MS);
-    if (!cell_request_unknown(answer))
-        return answer;
-    json_decref(answer);
-    return json_refusal(ERR_NOTSUP,
-                        "the node runs an older version of PactFS; restart it with this one");
+    return cell_ask(home, request, CELL_ASK_MS);
 }
 
 static int add(const struct arguments *arguments, const struct cell_home *home, const char *path)

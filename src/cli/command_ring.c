@@ -19,12 +19,7 @@
 
 static json_t *ask(const struct cell_home *home, json_t *request)
 {
-    json_t *answer = cell_ask(home, request, CHANGE_MS);
-    if (!cell_request_unknown(answer))
-        return answer;
-    json_decref(answer);
-    return json_refusal(OK, "a node of the cell runs an older version, which knows no ring. "
-                            "Upgrade all nodes.");
+    return cell_ask(home, request, CHANGE_MS);
 }
 
 /* --- show --- */

@@ -145,11 +145,6 @@ static int ask(const struct arguments *arguments, const struct cell_home *home, 
         return code;
     }
     json_t *answer = cell_ask(home, request, verb == LIST ? CELL_ASK_MS : CHANGE_MS);
-    if (cell_request_unknown(answer)) {
-        json_decref(answer);
-        answer = json_refusal(OK, "the node that answered runs an older version, which knows no S3 "
-                                  "stores. Upgrade it.");
-    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     print_result(verb, answer);

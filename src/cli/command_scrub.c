@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/progress.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
-#include "cli/progress.h"
 #include "io/json.h"
 #include "node/local/offline.h"
 

@@ -94,7 +94,8 @@ static json_t *ask(const struct subject *subject, const char *request, bool forc
         client_close(&client);
     }
     return answer ? answer
-                  : json_refusal(OK, "the mount's process ended, or did not answer in time.");
+                  : json_refusal(ERR_UNREACHABLE,
+                                 "the mount's process ended, or did not answer in time.");
 }
 
 /* --- taking --- */
@@ -312,7 +313,7 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
     bool force = option_given(arguments, "--force");
     json_t *answer = subject->mounted ? ask(subject, "give-up", force, GIVE_UP_MS) : NULL;
     int code = EXIT_DONE;
-    if (!subject->mounted || strcmp(answer_text(answer, "code"), err_name(ERR_NOENT)) == 0)
+    if (!subject->mounted || refusal_code(answer) == ERR_NOENT)
         code = remove_copy(arguments, subject);
     else if (!answer_ok(answer))
         code = complain_answer(answer);
@@ -330,7 +331,7 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
 static int say_lost(const struct arguments *arguments, const struct subject *subject)
 {
     json_t *told = subject->mounted ? ask(subject, "tentative", false, TAKE_MS) : NULL;
-    bool unused = !told || strcmp(answer_text(told, "code"), err_name(ERR_NOENT)) == 0;
+    bool unused = !told || refusal_code(told) == ERR_NOENT;
     int code = take_lost_say(subject->home, subject->volume, unused ? NULL : told,
                              option_given(arguments, "--json"));
     json_decref(told);

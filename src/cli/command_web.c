@@ -84,7 +84,8 @@ static json_t *ask(const char *home, const char *request)
         return NULL;
     json_t *answer = client_ask(&client, request, ANSWER_MS);
     client_close(&client);
-    return answer ? answer : json_refusal(OK, "the dashboard's process does not answer.");
+    return answer ? answer
+                  : json_refusal(ERR_UNREACHABLE, "the dashboard's process does not answer.");
 }
 
 /* From afar, a browser reaches this machine's loopback through ssh. */

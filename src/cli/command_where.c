@@ -180,7 +180,7 @@ static int print_volume(const struct looking *looking, const struct cell_home *h
 /* The cell says that it has no such volume. */
 static bool is_elsewhere(const json_t *answer)
 {
-    return strcmp(answer_text(answer, "code"), err_name(ERR_NO_VOLUME)) == 0;
+    return refusal_code(answer) == ERR_NO_VOLUME;
 }
 
 static json_t *ask(struct looking *looking, const struct cell_home *home)

@@ -61,10 +61,6 @@ int labels_command(const struct arguments *arguments, const struct cell_home *ho
         cell_request(json_array_size(changes) ? "label" : "labels", kind, arguments->words[1]);
     json_object_set_new(request, "changes", changes);
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
-    if (cell_request_unknown(answer)) {
-        json_decref(answer);
-        return complain(TOO_OLD);
-    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_object_foreach(json_object_get(answer, "labels"), key, value)
@@ -140,7 +136,7 @@ json_t *labels_selected(json_t *answer, const char *selector)
     if (!selector[0] || !answer_ok(answer) || json_get_true(answer, "selected"))
         return answer;
     json_decref(answer);
-    return json_refusal(OK, TOO_OLD);
+    return json_refusal(ERR_NOTSUP, TOO_OLD);
 }
 
 bool labels_is_selector(const char *on)

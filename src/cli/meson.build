@@ -38,7 +38,6 @@ cli_sources += files(
   'labels.c',
   'main.c',
   'paths_now.c',
-  'progress.c',
   'quota_place.c',
   'take_lost.c',
   'take_paths.c',

@@ -85,7 +85,7 @@ static json_t *read_code(struct moving *moving)
 
 static json_t *known(json_t *answer)
 {
-    if (!cell_request_unknown(answer))
+    if (!refusal_is_unknown(answer))
         return answer;
     json_decref(answer);
     return too_old();
@@ -288,8 +288,7 @@ static int cancel(const struct moving *moving)
 {
     bool force = option_given(moving->arguments, "--force");
     json_t *answer = ask_source(moving, "migration-cancel", json_pack("{s:b}", "force", force));
-    const char *code = answer_text(answer, "code");
-    if (strcmp(code, err_name(ERR_NOENT)) == 0 || strcmp(code, err_name(ERR_NOTSUP)) == 0) {
+    if (refusal_code(answer) == ERR_NOENT || refusal_code(answer) == ERR_NOTSUP) {
         json_decref(answer);
         return volume_move(moving->arguments, moving->home);
     }

@@ -162,11 +162,6 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     json_object_set_new(request, "request", json_string("volume-relocate"));
     json_object_set(request, "volume", json_object_get(volume, "uuid"));
     json_t *answer = cell_ask(home, request, REQUEST_MS);
-    if (cell_request_unknown(answer)) {
-        json_decref(answer);
-        answer = json_refusal(ERR_NOTSUP, "The node that answered runs an older version of PactFS, "
-                                          "which cannot move a replica. Upgrade it first.");
-    }
     if (!answer_ok(answer))
         return print_answer(answer);
     const struct watch watch = {.home = home,
@@ -199,8 +194,7 @@ static json_t *ask_hand_over(const struct cell_home *home, const char *name, jso
         json_t *request =
             json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to);
         json_t *answer = cell_ask(home, request, REQUEST_MS);
-        if (tries == HAND_OVER_TRIES ||
-            strcmp(answer_text(answer, "code"), err_name(ERR_TIMEOUT)) != 0)
+        if (tries == HAND_OVER_TRIES || refusal_code(answer) != ERR_TIMEOUT)
             return answer;
         json_decref(answer);
     }

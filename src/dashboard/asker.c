@@ -70,33 +70,28 @@ static json_t *ask_near(struct asker *asker, const struct cell_home *home, const
     return answer;
 }
 
-/* An earlier version has no such question. */
-static bool is_older(const json_t *answer)
-{
-    return strcmp(answer_text(answer, "code"), err_name(ERR_USAGE)) == 0;
-}
-
 /* AS2 */
 static json_t *ask(struct asker *asker, json_t *request)
 {
     struct cell_home *home = cell_home_at(asker->home);
     if (!home) {
         json_decref(request);
-        return json_refusal(OK, "what this machine knows of its cell cannot be read.");
+        return json_refusal(ERR_IO, "what this machine knows of its cell cannot be read.");
     }
     json_t *answer = ask_near(asker, home, request);
-    if (answer && !(is_older(answer) && home->file.node_count > 1)) {
+    if (answer && !(refusal_is_unknown(answer) && home->file.node_count > 1)) {
         json_decref(request);
     } else {
         json_decref(answer);
         answer = cell_ask_others(home, request, FAR_MS);
     }
     free(home);
-    if (!is_older(answer))
+    if (!refusal_is_unknown(answer))
         return answer;
     json_decref(answer);
-    return json_refusal(OK, "The node that answers runs an earlier version of PactFS, which the "
-                            "dashboard cannot ask. Restart it with this one.");
+    return json_refusal(ERR_NOTSUP,
+                        "The node that answers runs an earlier version of PactFS, which the "
+                        "dashboard cannot ask. Restart it with this one.");
 }
 
 static json_t *explain_volume(struct asker *asker, const char *uuid)
@@ -107,7 +102,8 @@ static json_t *explain_volume(struct asker *asker, const char *uuid)
     json_t *explained = volume_explained(volume);
     json_decref(volume);
     return explained ? explained
-                     : json_refusal(OK, "A newer version of PactFS wrote the volume's contract.");
+                     : json_refusal(ERR_NEWER_FORMAT,
+                                    "A newer version of PactFS wrote the volume's contract.");
 }
 
 /* --- for Prometheus --- */
@@ -178,7 +174,9 @@ static char *print(json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
     json_decref(json);
-    return text ? text : allocated(strdup("{\"ok\":false,\"error\":\"It is not valid UTF-8.\"}"));
+    return text ? text
+                : allocated(strdup(
+                      "{\"ok\":false,\"code\":\"DECODE\",\"error\":\"It is not valid UTF-8.\"}"));
 }
 
 /* AS1 */

@@ -34,6 +34,7 @@
 #include "dashboard/page.h"
 #include "dashboard/web.h"
 #include "io/control/control.h"
+#include "io/control/schema.h"
 #include "io/json.h"
 #include "io/os/clock.h"
 #include "io/whole_file.h"
@@ -262,22 +263,23 @@ static json_t *new_link(struct web *web)
 
 static void on_control(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
+    static const struct request_spec specs[] = {
+        {"link", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+        {"revoke", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}};
     struct web *web = ctx;
     json_t *question = json_loadb(line, len, 0, NULL);
-    const char *request = json_get_string(question, "request");
-    if (!request) {
-        control_finish_json(peer, json_refusal(ERR_DECODE, "The request is not understood."));
-    } else if (strcmp(request, "link") == 0) {
+    json_t *refusal = schema_check(SCHEMA_OF(specs), question);
+    if (refusal) {
+        control_finish_json(peer, refusal);
+    } else if (strcmp(json_get_string(question, "request"), "link") == 0) {
         control_finish_json(peer, new_link(web));
-    } else if (strcmp(request, "revoke") == 0) {
+    } else {
         pthread_mutex_lock(&web->lock);
         doors_close(&web->doors);
         pthread_mutex_unlock(&web->lock);
         control_finish_json(peer, json_pack("{s:b, s:b}", "ok", 1, "ends", !web->options.lasting));
         if (!web->options.lasting)
             end(web);
-    } else {
-        control_finish_json(peer, json_refusal(ERR_USAGE, "There is no such request."));
     }
     json_decref(question);
 }
@@ -369,10 +371,11 @@ int web_serve(const struct web_options *options)
     make_secret(name);
     snprintf(web->cookie, sizeof web->cookie, "pactfs%.8s", name);
     pthread_mutex_init(&web->lock, NULL);
-    if (start(web, &error) != OK) {
+    enum err err = start(web, &error);
+    if (err != OK) {
         if (web->control)
             control_stop_listening(web->control);
-        service_failed(options->ready_fd, error.text);
+        service_failed(options->ready_fd, err, error.text);
         return EXIT_FAILED;
     }
     make_secret(link); /* nobody knows it: time for who started this to ask for one */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/base/assert.h"
 #include "core/base/err.h"
 
 /* The object's; NULL: there is none, or it is no string. */
@@ -29,13 +30,11 @@ static inline bool json_get_true(const json_t *object, const char *name)
     return json_is_true(json_object_get(object, name));
 }
 
-/* An answer: {"ok": false, "error": SENTENCE}, and "code" unless that is OK. */
+/* A negative answer: see io/control/refusal.h. */
 static inline json_t *json_refusal(enum err code, const char *sentence)
 {
-    json_t *json = json_pack("{s:b, s:s}", "ok", 0, "error", sentence);
-    if (code != OK)
-        json_object_set_new(json, "code", json_string(err_name(code)));
-    return json;
+    INVARIANT(code != OK);
+    return json_pack("{s:b, s:s, s:s}", "ok", 0, "error", sentence, "code", err_name(code));
 }
 
 /* As far as JSON has them. */

@@ -22,7 +22,8 @@ void service_answer(int ready_fd, json_t *answer)
 {
     char *line = answer ? json_dumps(answer, JSON_COMPACT) : NULL;
     if (ready_fd >= 0) {
-        dprintf(ready_fd, "%s\n", line ? line : "{\"ok\":false,\"error\":\"cannot start\"}");
+        dprintf(ready_fd, "%s\n",
+                line ? line : "{\"ok\":false,\"code\":\"DECODE\",\"error\":\"cannot start\"}");
         close(ready_fd);
     }
     free(line);
@@ -45,7 +46,7 @@ bool service_awaited(int ready_fd)
     return ready_fd < 0 || poll(&pipe, 1, 0) <= 0 || !(pipe.revents & (POLLERR | POLLHUP));
 }
 
-void service_failed(int ready_fd, const char *sentence)
+void service_failed(int ready_fd, enum err code, const char *sentence)
 {
     struct text shown = {0};
     text_add_shown(&shown, bytes_from(sentence));
@@ -53,7 +54,7 @@ void service_failed(int ready_fd, const char *sentence)
         dprintf(STDERR_FILENO, "pactfs: %s\n", text_string(&shown));
     else
         journal_error("%s", sentence);
-    service_answer(ready_fd, json_refusal(OK, text_string(&shown)));
+    service_answer(ready_fd, json_refusal(code, text_string(&shown)));
     text_free(&shown);
 }
 

@@ -18,8 +18,8 @@ void service_answer(int ready_fd, json_t *answer);
 void service_waits(int ready_fd, const char *sentence);
 /* False: whoever waited for the line has gone. */
 bool service_awaited(int ready_fd);
-/* The same when it cannot start: {"ok":false,"error":sentence}. Who started it by hand reads it. */
-void service_failed(int ready_fd, const char *sentence);
+/* The same when it cannot start: a refusal. Who started it by hand reads it. */
+void service_failed(int ready_fd, enum err code, const char *sentence);
 /* The answer to who wants to unmount what is in use; and what to say of an unmount, in the log. */
 json_t *service_in_use(const char *dir, const struct mount_closed *how);
 void service_unmounted(const struct mount_closed *how);

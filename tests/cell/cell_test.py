@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Real cells on loopback: made, joined, grown, with volumes that keep their replicas."""
+import itertools
 import json
 import os
 import signal
@@ -267,9 +268,11 @@ class Hostile(cell.Case):
                     'hand-over', 'scrub-here', 'scrub-state', 'clean-here', 'isolate', 'nonsense', '')
         odd = (None, True, -1, 2 ** 62, 0.5, '', 'x' * 300, '\u0001\x7f/../%s%n', [], ['v'], {}, {'node': {'client': 7}})
         for request in requests:
+            declared = [word for word in words if 'unknown' not in self.a.ask(request, **{word: 0.5})]
             for value in odd:
-                answer = self.a.ask(request, **{word: value for word in words if (request, word, value) != ('isolate', 'on', True)})
-                self.assertTrue(answer['ok'] or answer['error'], (request, value, answer))
+                for plain, chosen in itertools.product(({}, {'volume': 'nothing'}), [declared] + [[word] for word in declared]):
+                    answer = self.a.ask(request, **plain | {word: value for word in chosen if (request, word, value) != ('isolate', 'on', True)})
+                    self.assertTrue(answer['ok'] or (answer['error'] and answer['code']), (request, value, answer))
         self.assertIsNone(self.a.process.poll())
         self.assertTrue(self.good(self.a, 'volume-show', volume='v')['serves'])
 

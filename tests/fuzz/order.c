@@ -9,14 +9,17 @@
 
 #include "core/base/assert.h"
 #include "fuzz.h"
+#include "io/control/refusal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct order request;
-    const char *sentence = NULL;
+    json_t *refusal = order_parse((const char *)data, size, &request);
 
-    if (order_parse((const char *)data, size, &request, &sentence) != OK) {
-        INVARIANT(sentence && sentence[0] != '\0' && !request.json);
+    if (refusal) {
+        INVARIANT(refusal_code(refusal) == ERR_USAGE || refusal_code(refusal) == ERR_DECODE);
+        INVARIANT(json_string_length(json_object_get(refusal, "error")) > 0);
+        json_decref(refusal);
         return 0;
     }
     INVARIANT((unsigned)request.name < ORDER_COUNT);

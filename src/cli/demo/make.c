@@ -110,7 +110,7 @@ static json_t *ask(const struct demo *demo, unsigned node, json_t *request, int 
 
 static bool refused_with(const json_t *answer, enum err err)
 {
-    return strcmp(answer_text(answer, "code"), err_name(err)) == 0;
+    return refusal_code(answer) == err;
 }
 
 /* As ask() of the first node, again and again while that runs and its registry is too slow. */

@@ -200,7 +200,9 @@ static void send_json(struct control_peer *peer, json_t *json,
 {
     char *line = json ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
-    send(peer, line ? line : "{\"ok\":false,\"error\":\"the answer is not valid UTF-8\"}");
+    send(peer,
+         line ? line
+              : "{\"ok\":false,\"code\":\"DECODE\",\"error\":\"the answer is not valid UTF-8\"}");
     free(line);
 }
 

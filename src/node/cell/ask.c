@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "core/contract/nearest.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -44,13 +45,28 @@ static void send_json(struct ask *ask, json_t *json, bool last)
 {
     char *line = json ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
-    send_text(ask, line ? line : "{\"ok\":false,\"error\":\"The answer is not valid UTF-8.\"}",
-              last);
+    send_text(
+        ask,
+        line ? line
+             : "{\"ok\":false,\"code\":\"DECODE\",\"error\":\"The answer is not valid UTF-8.\"}",
+        last);
     free(line);
+}
+
+static void release(struct env_timer *timer)
+{
+    struct ask *ask = OWNER(timer, struct ask, timer);
+    INVARIANT(ask->finished);
+    json_decref(ask->json);
+    free(ask);
 }
 
 void ask_finish(struct ask *ask, json_t *answer)
 {
+    INVARIANT(!ask->finished);
+    ask->finished = true;
+    if (ask->dry_run)
+        json_object_set_new(answer, "dry_run", json_true());
     cell_ring_offer(ask, answer);
     send_json(ask, answer, true);
     *ask->link = ask->next;
@@ -58,8 +74,8 @@ void ask_finish(struct ask *ask, json_t *answer)
         ask->next->link = ask->link;
     ask->cell->ask_count--;
     ask->cell->env->ops->timer_stop(ask->cell->env, &ask->timer);
-    json_decref(ask->json);
-    free(ask);
+    ask->timer.fire = release;
+    ask->cell->env->ops->timer_start(ask->cell->env, &ask->timer, 0);
 }
 
 void ask_progress(struct ask *ask, json_t *line)
@@ -82,7 +98,7 @@ void ask_fail(struct ask *ask, enum err code, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(sentence, sizeof sentence, format, arguments);
     va_end(arguments);
-    ask_finish(ask, json_refusal(code, sentence));
+    ask_finish(ask, refusal_new(code, "%s", sentence));
 }
 
 void ask_fail_registry(struct ask *ask, enum err code)
@@ -221,15 +237,10 @@ static void run(struct ask *ask, const char *text, size_t len)
     struct cell *cell = ask->cell;
     json_error_t fault;
     ask->json = json_loadb(text, len, JSON_REJECT_DUPLICATES, &fault);
-    ask->request = json_get_string(ask->json, "request");
+    ask->request = "";
     if (cell->ask_count > CELL_ASKS_MAX || asks_too_much(ask)) {
         cell->refused.full++;
         ask_fail(ask, ERR_BUSY, "Too many questions at once; ask again.");
-    } else if (!ask->request) {
-        ask_fail(ask, ERR_DECODE, "The request is not a JSON object with a 'request'.");
-    } else if (strcmp(ask->request, "locate") == 0 && gate_call(ask->role, GATE_CLIENT) &&
-               !cell->stopping) {
-        request_locate(ask); /* it is not about this cell, and waits for nothing of it */
     } else {
         request_run(ask);
     }

@@ -4,7 +4,7 @@
  * administrator or a client; the same JSON in both.
  *
  * Each question is finished once: ask_finish, ask_fail or ask_done, now or later. Nothing is sent
- * to who has gone meanwhile.
+ * to who has gone meanwhile. Handlers never free it: it stays readable until the loop next runs.
  */
 #ifndef PACTFS_NODE_CELL_ASK_H
 #define PACTFS_NODE_CELL_ASK_H
@@ -22,7 +22,9 @@ struct control_peer;
 struct ask {
     struct cell *cell;
     json_t *json;
-    const char *request;          /* its name, in json */
+    const char *request; /* its declared name; "" until it is validated */
+    bool dry_run;        /* the handler checks and answers, but changes nothing */
+    bool finished;
     enum gate_role role;          /* of who asks; the control socket's peers are as nodes */
     struct control_peer *control; /* or NULL */
     uint32_t peer;                /* of the transport, when control is NULL */

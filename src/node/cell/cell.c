@@ -286,8 +286,9 @@ int cell_run(const struct cell_options *options)
     priority_raise();
     allow_many_files();
     open_loop(cell);
-    if (start(cell, &error) != OK) {
-        service_failed(options->ready_fd, error.text);
+    enum err err = start(cell, &error);
+    if (err != OK) {
+        service_failed(options->ready_fd, err, error.text);
         _exit(1); /* children and connections that were begun end with the process */
     }
     serve(cell);

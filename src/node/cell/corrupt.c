@@ -52,7 +52,7 @@ static uint32_t lies_of(const json_t *names)
 void request_corrupt(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    if (!ask->control || !corrupt_may(cell)) {
+    if (!corrupt_may(cell)) {
         ask_fail(ask, ERR_PERM,
                  "Only a node that pactfs demo has started can be made faulty; kill and heal it "
                  "there, if somebody else has started it.");

@@ -225,10 +225,6 @@ void request_group(struct ask *ask)
 {
     struct group_request request;
     const char *wrong = read_request(ask->json, &request);
-    if (!ask->control) {
-        ask_fail(ask, ERR_PERM, "That can be asked only on the node's own machine.");
-        return;
-    }
     if (wrong) {
         ask_fail(ask, ERR_USAGE, "%s", wrong);
         return;

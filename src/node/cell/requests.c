@@ -1,72 +1,15 @@
 /* SPDX-License-Identifier: MIT
  *
- * requests.c: what a node understands, on HOME/control and by CALL. A request is {"request": NAME,
- * ...}; the answer has "ok": true, or "ok": false with "error", a sentence, and "code", an error's
- * name. "volume" is a name or 32 hexadecimal digits, a node a number or a name.
+ * requests.c: the table of a node's administrative requests (io/control/schema.h), and their
+ * dispatcher. They arrive on HOME/control or as a CALL. "volume" is a name or a UUID.
  *
- *   anybody who has a code
- *     enrol {secret, role, name, address, requests}     certificates for a new machine
- *     ring-admit {ticket}, ring-call {token, body}      among the cells of a ring: see ring/ring.h
- *     volume-admit {secret, offer, check | ...}         a volume from another cell: migration/
- *   guests; of volumes they see those that are open to guests
- *     nodes {where?}                                    the cell's; `where` is a label selector
- *     resolve {volume}                                  what an agent needs to mount it
- *     volume-list {after?, where?}                      with "after", in parts: see report.c
- *     volume-show {volume}, explain {volume}
- *     labels {volume | node}                            a node's are not for guests
- *     names                                             those that mount by themselves
- *     renew {pem, certificate}                          a new certificate for the same owner
- *     status {led?}                                     this node, to a guest little of it; with
- *                                                       "led", of its volumes only those that it
- *                                                       leads or has trouble with
- *   clients
- *     overview                                          the whole cell, as its nodes see it
- *     ring-show                                         the cell's place in its ring
- *     migration-state {volume}, migration-follows {poll, can, why}
- *     history                                           its last hour
- *     figures {node, after?}                            what that node answers to `metrics`; with
- *                                                       "after", its mounts too: see figures.h
- *   administrators
- *     invite {role, minutes, uid, volume?}, certificates, revoke {serial}, leave {node}
- *     guests                                            that are connected, to any node
- *     volume-create {name, contract, replicas?}, volume-set {volume, contract, was?, on?},
- *                                                       nodes by number, or one label selector
- *     volume-delete {volume}, volume-restore {volume, name?}, volume-move {volume, to},
- *     volume-relocate {volume, to, from? | cancel}      a replica moves: see volumes/relocate.h
- *     label {volume | node, changes}                    "KEY=VALUE" sets, "KEY-" removes
- *     volume-rescue {volume, node?, view?}              without the view's number: only looks
- *     volume-release {volume}                           after a rescue: see chunks/hold.h
- *     volume-replace {volume, on | charter}             a replica that may lie: see replace.c
- *     ring-invite, ring-join {code}, ring-leave
- *     s3-list, s3-remove {name, force?}                 S3 stores for cold chunks: see s3/s3.h
- *     s3-add, s3-set {name, endpoint, bucket, prefix?, region?, key_id, secret}
- *     migration-offer, -poll, -begin, -cancel {volume}  a volume to another cell: migration/
- *     scrub {volume, node?}, clean {volume}, agree {volume}
- *     top {volume?}                                     who uses it: see node/metrics/top.h
- *   nodes, and who may use the control socket
- *     history-here                                      this node's last hour
- *     guests-here                                       the guests that are connected to it
- *     volume-state, hand-over {volume, to}, scrub-here {volume}, scrub-state {volume},
- *     clean-here {volume, begin}
- *     chunks-on {volume, node, disk}, chunks-scrub {volume, id?}
- *     disk-add {path}, disk-remove {path, again?}       see chunks/disks.h
- *     replica-key {volume?}                             by which replicas are known that may lie
- *     agree-here {volume, run, step, ...}, agree-say {volume, run, said}
- *     find {address}                                    where the cell is, from the node there
- *     found {nodes, registry}                           the same, told by a node
- *     group {name, ...}                                 joins a process group: see groups.h
- *     isolate {on, deaf?, mute?, late_ms?, nodes?}      as if all cables were cut, or bad; `nodes`:
- *                                                       but those to mounts
- *     corrupt {on}                                      of a demo's nodes: they lie on purpose
- *     stop                                              answered when all is closed
- *     metrics                                           "text": for Prometheus, of this process
- *     log {level?, slow?}                               what is logged: see node/logging.h
+ *   RQ1  A handler runs only for a valid request of a caller that has the declared role.
  */
 #include "node/cell/requests.h"
 
 #include <string.h>
 
-#include "core/contract/nearest.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
@@ -104,42 +47,33 @@ static void part_mounts(struct partition *partition, const json_t *machines)
 static void request_isolate(struct ask *ask)
 {
     const json_t *on = json_object_get(ask->json, "on");
-    if (!ask->control)
-        ask_fail(ask, ERR_PERM, "That can be asked only on the node's own machine.");
-    else if (!json_is_boolean(on)) {
-        ask_fail(ask, ERR_USAGE, "The request has no 'on', true or false.");
-    } else {
-        struct partition *partition = &ask->cell->partition;
-        const json_t *late = json_object_get(ask->json, "late_ms");
-        bool was = partition->deaf || partition->mute || partition->late_ns;
-        partition->deaf = json_is_true(on) && !json_is_false(json_object_get(ask->json, "deaf"));
-        partition->mute = json_is_true(on) && !json_is_false(json_object_get(ask->json, "mute"));
-        partition->nodes_only = json_is_true(json_object_get(ask->json, "nodes"));
-        partition->late_ns = json_integer_value(late) > 0 && json_integer_value(late) <= LATE_MAX_MS
-                                 ? (uint64_t)json_integer_value(late) * CELL_MS
-                                 : 0;
-        part_mounts(partition, json_object_get(ask->json, "without"));
-        if (json_is_true(on) || partition->late_ns || was)
-            journal(json_is_true(on)     ? "partitioned on request"
-                    : partition->late_ns ? "answers come late, as was asked for"
-                                         : "not partitioned any more");
-        ask_done(ask);
-    }
+    struct partition *partition = &ask->cell->partition;
+    const json_t *late = json_object_get(ask->json, "late_ms");
+    bool was = partition->deaf || partition->mute || partition->late_ns;
+    partition->deaf = json_is_true(on) && !json_is_false(json_object_get(ask->json, "deaf"));
+    partition->mute = json_is_true(on) && !json_is_false(json_object_get(ask->json, "mute"));
+    partition->nodes_only = json_is_true(json_object_get(ask->json, "nodes"));
+    partition->late_ns = json_integer_value(late) > 0 && json_integer_value(late) <= LATE_MAX_MS
+                             ? (uint64_t)json_integer_value(late) * CELL_MS
+                             : 0;
+    part_mounts(partition, json_object_get(ask->json, "without"));
+    if (json_is_true(on) || partition->late_ns || was)
+        journal(json_is_true(on)     ? "partitioned on request"
+                : partition->late_ns ? "answers come late, as was asked for"
+                                     : "not partitioned any more");
+    ask_done(ask);
 }
 
 static void request_log(struct ask *ask)
 {
-    if (ask->control)
-        ask_finish(ask, logging_request(ask->json));
-    else
-        ask_fail(ask, ERR_PERM, "That can be asked only on the node's own machine.");
+    ask_finish(ask, logging_request(ask->json));
 }
 
 static void request_stop(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    if (!ask->control || cell->waiter_count == CELL_WAITERS_MAX) {
-        ask_fail(ask, ERR_BUSY, "PactFS is stopping, or cannot be stopped from here.");
+    if (cell->waiter_count == CELL_WAITERS_MAX) {
+        ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
         return;
     }
     cell->waiters[cell->waiter_count++] = ask->control;
@@ -147,100 +81,216 @@ static void request_stop(struct ask *ask)
 }
 
 struct row {
-    const char *name;
+    struct request_spec spec;
     enum gate_role least;
-    bool waits; /* a little, for what the registry says of nodes and volumes */
+    /* AFTER_REGISTRY: a node that has just started waits briefly for the cell's records. */
+    enum { AT_ONCE, AFTER_REGISTRY } when;
     void (*run)(struct ask *ask);
 };
 
+/* clang-format off */
 static const struct row rows[] = {
-    {"enrol", GATE_STRANGER, true, request_enrol},
-    {"ring-admit", GATE_STRANGER, true, request_ring_admit},
-    {"ring-call", GATE_STRANGER, false, request_ring_call},
-    {"volume-admit", GATE_STRANGER, true, request_volume_admit},
-    {"status", GATE_GUEST, false, request_status},
-    {"nodes", GATE_GUEST, false, request_nodes},
-    {"resolve", GATE_GUEST, true, request_resolve},
-    {"volume-list", GATE_GUEST, true, request_volume_list},
-    {"names", GATE_GUEST, true, request_names},
-    {"labels", GATE_GUEST, true, request_labels},
-    {"volume-show", GATE_GUEST, true, request_volume_show},
-    {"explain", GATE_GUEST, true, request_volume_show},
-    {"renew", GATE_GUEST, true, request_renew},
-    {"overview", GATE_CLIENT, true, request_overview},
-    {"ring-show", GATE_CLIENT, true, request_ring_show},
-    {"migration-state", GATE_CLIENT, true, request_migration_state},
-    {"migration-follows", GATE_CLIENT, false, request_migration_follows},
-    {"history", GATE_CLIENT, false, request_history},
-    {"figures", GATE_CLIENT, false, request_figures},
-    {"invite", GATE_ADMINISTRATOR, true, request_invite},
-    {"certificates", GATE_ADMINISTRATOR, false, request_certificates},
-    {"revoke", GATE_ADMINISTRATOR, false, request_revoke},
-    {"guests", GATE_ADMINISTRATOR, true, request_guests},
-    {"leave", GATE_ADMINISTRATOR, true, request_leave},
-    {"label", GATE_ADMINISTRATOR, true, request_label},
-    {"volume-create", GATE_ADMINISTRATOR, true, request_volume_create},
-    {"volume-set", GATE_ADMINISTRATOR, true, request_volume_set},
-    {"volume-delete", GATE_ADMINISTRATOR, true, request_volume_delete},
-    {"volume-restore", GATE_ADMINISTRATOR, true, request_volume_restore},
-    {"volume-move", GATE_ADMINISTRATOR, true, request_volume_move},
-    {"volume-relocate", GATE_ADMINISTRATOR, true, request_volume_relocate},
-    {"volume-rescue", GATE_ADMINISTRATOR, true, request_volume_rescue},
-    {"volume-release", GATE_ADMINISTRATOR, true, request_volume_release},
-    {"volume-replace", GATE_ADMINISTRATOR, true, request_volume_replace},
-    {"ring-invite", GATE_ADMINISTRATOR, true, request_ring_invite},
-    {"ring-join", GATE_ADMINISTRATOR, true, request_ring_join},
-    {"ring-leave", GATE_ADMINISTRATOR, true, request_ring_leave},
-    {"s3-list", GATE_ADMINISTRATOR, true, request_s3_list},
-    {"s3-add", GATE_ADMINISTRATOR, true, request_s3_add},
-    {"s3-set", GATE_ADMINISTRATOR, true, request_s3_set},
-    {"s3-remove", GATE_ADMINISTRATOR, true, request_s3_remove},
-    {"migration-offer", GATE_ADMINISTRATOR, true, request_migration_offer},
-    {"migration-poll", GATE_ADMINISTRATOR, true, request_migration_poll},
-    {"migration-begin", GATE_ADMINISTRATOR, true, request_migration_begin},
-    {"migration-cancel", GATE_ADMINISTRATOR, true, request_migration_cancel},
-    {"scrub", GATE_ADMINISTRATOR, true, request_scrub},
-    {"clean", GATE_ADMINISTRATOR, true, request_clean},
-    {"agree", GATE_ADMINISTRATOR, true, request_agree},
-    {"history-here", GATE_NODE, false, request_history_here},
-    {"top", GATE_ADMINISTRATOR, false, request_top},
-    {"volume-state", GATE_NODE, false, request_volume_state},
-    {"guests-here", GATE_NODE, false, request_guests_here},
-    {"hand-over", GATE_NODE, false, request_hand_over},
-    {"replica-key", GATE_NODE, false, request_replica_key},
-    {"scrub-here", GATE_NODE, false, request_scrub_here},
-    {"scrub-state", GATE_NODE, false, request_scrub_state},
-    {"chunks-on", GATE_NODE, false, request_chunks_on},
-    {"chunks-scrub", GATE_NODE, false, request_chunks_scrub},
-    {"disk-add", GATE_NODE, false, request_disk_add},
-    {"disk-remove", GATE_NODE, true, request_disk_remove},
-    {"clean-here", GATE_NODE, false, request_clean_here},
-    {"agree-here", GATE_NODE, false, request_agree_here},
-    {"agree-say", GATE_NODE, false, request_agree_say},
-    {"find", GATE_NODE, false, request_find},
-    {"found", GATE_NODE, false, request_found},
-    {"group", GATE_NODE, false, request_group},
-    {"isolate", GATE_NODE, false, request_isolate},
-    {"corrupt", GATE_NODE, false, request_corrupt},
-    {"stop", GATE_NODE, false, request_stop},
-    {"metrics", GATE_NODE, false, request_metrics},
-    {"log", GATE_NODE, false, request_log},
+    /* Machines: see machines/. */
+    {{"enrol", SINCE_0_1, REQUEST_REPEATABLE,
+      {MAY(TEXT, "secret"), MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(TEXT, "address"),
+       MAY(FLAG, "any_name"), MAY(FLAG, "listens"), MAY(OBJECT, "requests")}},
+     GATE_STRANGER, AFTER_REGISTRY, request_enrol},
+    {{"renew", SINCE_0_1, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "pem"), NEEDS(TEXT, "certificate"), MAY(NUMBER, "node")}},
+     GATE_GUEST, AFTER_REGISTRY, request_renew},
+    {{"invite", SINCE_0_1, REQUEST_REPEATABLE,
+      {MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
+       MAY(FLAG, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
+    {{"certificates", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "authority")}},
+     GATE_ADMINISTRATOR, AT_ONCE, request_certificates},
+    {{"revoke", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "serial")}},
+     GATE_ADMINISTRATOR, AT_ONCE, request_revoke},
+    {{"guests", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_guests},
+    {{"guests-here", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_NODE, AT_ONCE, request_guests_here},
+    {{"leave", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(NODE, "node")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_leave},
+    {{"locate", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "cell")}},
+     GATE_CLIENT, AT_ONCE, request_locate},
+    {{"find", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "address")}},
+     GATE_NODE, AT_ONCE, request_find},
+    {{"found", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(LIST, "nodes"), NEEDS(OBJECT, "registry")}},
+     GATE_NODE, AT_ONCE, request_found},
+
+    /* Reports: see report.c and overview/. "where" is a label selector; "after" asks for a page. */
+    {{"status", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "led")}},
+     GATE_GUEST, AT_ONCE, request_status},
+    {{"nodes", SINCE_0_1, REQUEST_REPEATABLE, {MAY(TEXT, "where")}},
+     GATE_GUEST, AT_ONCE, request_nodes},
+    {{"resolve", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_GUEST, AFTER_REGISTRY, request_resolve},
+    {{"names", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_GUEST, AFTER_REGISTRY, request_names},
+    {{"volume-list", SINCE_0_1, REQUEST_REPEATABLE, {MAY(TEXT, "after"), MAY(TEXT, "where")}},
+     GATE_GUEST, AFTER_REGISTRY, request_volume_list},
+    {{"volume-show", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_GUEST, AFTER_REGISTRY, request_volume_show},
+    {{"explain", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_GUEST, AFTER_REGISTRY, request_volume_show},
+    {{"volume-state", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_NODE, AT_ONCE, request_volume_state},
+    {{"overview", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_CLIENT, AFTER_REGISTRY, request_overview},
+    {{"history", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_CLIENT, AT_ONCE, request_history},
+    {{"history-here", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_NODE, AT_ONCE, request_history_here},
+    {{"figures", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(NODE, "node"), MAY(TEXT, "after")}},
+     GATE_CLIENT, AT_ONCE, request_figures},
+    {{"metrics", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_NODE, AT_ONCE, request_metrics},
+    {{"top", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AT_ONCE, request_top},
+
+    /* Labels of a volume or a node. A change is "KEY=VALUE", or "KEY-" to remove one. */
+    {{"labels", SINCE_0_3, REQUEST_REPEATABLE,
+      {MAY(TEXT, "volume"), MAY(NODE, "node"), MAY(UNUSED, "changes")}},
+     GATE_GUEST, AFTER_REGISTRY, request_labels},
+    {{"label", SINCE_0_3, REQUEST_REPEATABLE,
+      {MAY(TEXT, "volume"), MAY(NODE, "node"), NEEDS(LIST, "changes")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_label},
+
+    /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
+    {{"volume-create", SINCE_0_1, REQUEST_ONCE,
+      {NEEDS(TEXT, "name"), NEEDS(TEXT, "contract"), MAY(LIST, "replicas"), MAY(TEXT, "owner")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_create},
+    {{"volume-set", SINCE_0_1, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_set},
+    {{"volume-delete", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_delete},
+    {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_restore},
+    {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_move},
+    {{"hand-over", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
+     GATE_NODE, AT_ONCE, request_hand_over},
+    {{"volume-relocate", SINCE_0_3, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), MAY(NODE, "to"), MAY(NODE, "from"), MAY(FLAG, "cancel")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_relocate},
+    {{"volume-rescue", SINCE_0_1, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), MAY(NODE, "node"), MAY(NUMBER, "view")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_rescue},
+    {{"volume-release", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_release},
+    {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_replace},
+    {{"replica-key", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
+     GATE_NODE, AT_ONCE, request_replica_key},
+
+    /* Maintenance. The node that is asked coordinates the replicas' nodes. */
+    {{"scrub", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(NODE, "node")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_scrub},
+    {{"scrub-here", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "patient")}},
+     GATE_NODE, AT_ONCE, request_scrub_here},
+    {{"scrub-state", SINCE_0_1, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(UNUSED, "patient")}},
+     GATE_NODE, AT_ONCE, request_scrub_state},
+    {{"clean", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_clean},
+    {{"clean-here", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "begin")}},
+     GATE_NODE, AT_ONCE, request_clean_here},
+    {{"agree", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_agree},
+    {{"agree-here", SINCE_0_2, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), NEEDS(NUMBER, "run"), NEEDS(TEXT, "step"), MAY(OBJECT, "at"),
+       MAY(LIST, "nodes"), MAY(OBJECT, "last"), MAY(NUMBER, "first"), MAY(FLAG, "by_files")}},
+     GATE_NODE, AT_ONCE, request_agree_here},
+    {{"agree-say", SINCE_0_2, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), NEEDS(NUMBER, "run"), NEEDS(TEXT, "said")}},
+     GATE_NODE, AT_ONCE, request_agree_say},
+
+    /* Chunks, disks and S3 stores: see chunks/ and s3/. */
+    {{"chunks-on", SINCE_0_3, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(NUMBER, "node"), MAY(NUMBER, "disk")}},
+     GATE_NODE, AT_ONCE, request_chunks_on},
+    {{"chunks-scrub", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(NUMBER, "id")}},
+     GATE_NODE, AT_ONCE, request_chunks_scrub},
+    {{"disk-add", SINCE_0_3, REQUEST_LOCAL, {NEEDS(TEXT, "path")}},
+     GATE_NODE, AT_ONCE, request_disk_add},
+    {{"disk-remove", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_LOCAL,
+      {NEEDS(TEXT, "path"), MAY(FLAG, "again")}},
+     GATE_NODE, AFTER_REGISTRY, request_disk_remove},
+    {{"s3-list", SINCE_0_3, REQUEST_REPEATABLE, {MAY(UNUSED, "force")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_list},
+    {{"s3-add", SINCE_0_3, REQUEST_ONCE,
+      {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
+       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(UNUSED, "force")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_add},
+    {{"s3-set", SINCE_0_3, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
+       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(UNUSED, "force")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_set},
+    {{"s3-remove", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "name"), MAY(FLAG, "force")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_remove},
+
+    /* The ring of cells: see ring/ring.h. */
+    {{"ring-show", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_CLIENT, AFTER_REGISTRY, request_ring_show},
+    {{"ring-invite", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_invite},
+    {{"ring-join", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "code")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_join},
+    {{"ring-leave", SINCE_0_3, REQUEST_ONCE, NO_PARAMETERS},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_leave},
+    {{"ring-admit", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "ticket")}},
+     GATE_STRANGER, AFTER_REGISTRY, request_ring_admit},
+    {{"ring-call", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "token"), MAY(TEXT, "body")}},
+     GATE_STRANGER, AT_ONCE, request_ring_call},
+
+    /* A volume moves to another cell: see migration/migration.h. */
+    {{"migration-offer", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_offer},
+    {{"migration-poll", SINCE_0_3, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(UNUSED, "replicas"), MAY(UNUSED, "ok")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_poll},
+    {{"migration-follows", SINCE_0_3, REQUEST_REPEATABLE,
+      {NEEDS(NUMBER, "poll"), MAY(FLAG, "can"), MAY(TEXT, "why")}},
+     GATE_CLIENT, AT_ONCE, request_migration_follows},
+    {{"migration-begin", SINCE_0_3, REQUEST_ONCE,
+      {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(LIST, "replicas"),
+       MAY(NUMBER, "revision"), MAY(UNUSED, "ok")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_begin},
+    {{"migration-state", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_CLIENT, AFTER_REGISTRY, request_migration_state},
+    {{"migration-cancel", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_cancel},
+    {{"volume-admit", SINCE_0_3, REQUEST_ONCE,
+      {MAY(TEXT, "secret"), MAY(OBJECT, "offer"), MAY(FLAG, "check"), MAY(NUMBER, "ticket"),
+       MAY(OBJECT, "credentials"), MAY(LIST, "replicas"), MAY(UNUSED, "ok")}},
+     GATE_STRANGER, AFTER_REGISTRY, request_volume_admit},
+
+    /* This process: see groups.h, partition.h, corrupt.h and node/logging.h. */
+    {{"group", SINCE_0_3, REQUEST_LOCAL,
+      {NEEDS(TEXT, "name"), MAY(TEXT, "order"), MAY(FLAG, "history"), MAY(FLAG, "safe"),
+       MAY(FLAG, "force"), MAY(NUMBER, "keep"), MAY(NUMBER, "buffer")}},
+     GATE_NODE, AT_ONCE, request_group},
+    {{"isolate", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_LOCAL,
+      {NEEDS(FLAG, "on"), MAY(FLAG, "deaf"), MAY(FLAG, "mute"), MAY(NUMBER, "late_ms"),
+       MAY(FLAG, "nodes"), MAY(LIST, "without")}},
+     GATE_NODE, AT_ONCE, request_isolate},
+    {{"corrupt", SINCE_0_2, REQUEST_REPEATABLE | REQUEST_LOCAL,
+      {MAY(FLAG, "on"), MAY(LIST, "lies")}},
+     GATE_NODE, AT_ONCE, request_corrupt},
+    {{"log", SINCE_0_2, REQUEST_REPEATABLE | REQUEST_LOCAL,
+      {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
+     GATE_NODE, AT_ONCE, request_log},
+    {{"stop", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_LOCAL, {MAY(UNUSED, "force")}},
+     GATE_NODE, AT_ONCE, request_stop},
 };
+/* clang-format on */
 
-#define ROWS (sizeof rows / sizeof *rows)
-
-static void unknown(struct ask *ask)
+const struct request_spec *request_declaration(const json_t *request)
 {
-    const char *names[ROWS + 1];
-    for (size_t i = 0; i < ROWS; i++)
-        names[i] = rows[i].name;
-    names[ROWS] = NULL;
-    const char *near = nearest_word(ask->request, names);
-    if (near)
-        ask_fail(ask, ERR_USAGE, "There is no request '%.40s'; did you mean '%s'?", ask->request,
-                 near);
-    else
-        ask_fail(ask, ERR_USAGE, "There is no request '%.40s'.", ask->request);
+    return schema_find(SCHEMA_OF(rows), request);
 }
 
 /* Has the registry told what there is, this node's own figures included? */
@@ -254,9 +304,11 @@ static bool knows(const struct cell *cell)
            cell->views_known;
 }
 
+static void dispatch(struct ask *ask);
+
 static void run_again(struct env_timer *timer)
 {
-    request_run(OWNER(timer, struct ask, timer));
+    dispatch(OWNER(timer, struct ask, timer));
 }
 
 /* The volume that a question names, if the watch has not told of one by that name; or NULL. */
@@ -273,7 +325,7 @@ static void name_checked(struct registry_read *read)
     INVARIANT(ask->name.state == NAME_UNCHECKED);
     ask->name.state = read->err == OK && read->count ? NAME_EXISTS : NAME_ABSENT;
     ask->began_ns = cell_now(ask->cell);
-    request_run(ask);
+    dispatch(ask);
 }
 
 /* The watch lags behind a `volume create` on another node, but a read is linearisable. So the
@@ -296,30 +348,53 @@ static bool awaits_watch(const struct ask *ask)
     return lags && cell_now(ask->cell) - ask->began_ns < PATIENCE_NS;
 }
 
-void request_run(struct ask *ask)
+static void dispatch(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    const struct row *row = rows;
-    while (row < rows + ROWS && strcmp(row->name, ask->request) != 0)
-        row++;
-    journal_debug("asked: %.40s", ask->request);
-    if (row == rows + ROWS) {
-        unknown(ask);
-    } else if (!gate_call(ask->role, row->least)) {
-        cell->refused.rights++;
-        ask_fail(ask, ERR_PERM, "'%s' is not for the role of the certificate that was shown. %s",
-                 row->name,
-                 row->least == GATE_ADMINISTRATOR
-                     ? "Run it on a node of the cell; or let this machine join with a code that "
-                       "invite --administrator prints there."
-                 : row->least == GATE_CLIENT ? "It is for machines that the cell knows."
-                                             : "It is among nodes only.");
-    } else if (cell->stopping && row->run != request_stop) {
+    const struct row *row = schema_find(SCHEMA_OF(rows), ask->json);
+    INVARIANT(row && gate_call(ask->role, row->least)); /* RQ1 */
+    if (cell->stopping && row->run != request_stop) {
         ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
-    } else if (row->waits && awaits_watch(ask)) {
+    } else if (row->when == AFTER_REGISTRY && awaits_watch(ask)) {
         ask->timer.fire = run_again;
         cell->env->ops->timer_start(cell->env, &ask->timer, AGAIN_NS);
-    } else if (!row->waits || !check_name(ask)) {
+    } else if (row->when == AT_ONCE || !check_name(ask)) {
         row->run(ask);
     }
+}
+
+/* NULL, or a refusal. */
+static json_t *check_caller(const struct ask *ask, const struct row *row)
+{
+    if (!gate_call(ask->role, row->least)) {
+        ask->cell->refused.rights++;
+        return refusal_new(
+            ERR_PERM, "'%s' is not for the role of the certificate that was shown. %s",
+            row->spec.name,
+            row->least == GATE_ADMINISTRATOR
+                ? "Run it on a node of the cell; or let this machine join with a code that "
+                  "invite --administrator prints there."
+            : row->least == GATE_CLIENT ? "It is for machines that the cell knows."
+                                        : "It is among nodes only.");
+    }
+    if (row->spec.traits & REQUEST_LOCAL && !ask->control)
+        return json_refusal(ERR_PERM, "That can be asked only on the node's own machine.");
+    return NULL;
+}
+
+void request_run(struct ask *ask)
+{
+    const struct row *row = schema_find(SCHEMA_OF(rows), ask->json);
+    json_t *refusal = row ? check_caller(ask, row) : NULL;
+    if (!refusal)
+        refusal = schema_check(SCHEMA_OF(rows), ask->json);
+    if (refusal) {
+        ask_finish(ask, refusal);
+        return;
+    }
+    INVARIANT(row != NULL);
+    ask->request = row->spec.name;
+    ask->dry_run = schema_is_dry_run(ask->json);
+    journal_debug("asked: %s", ask->request);
+    dispatch(ask);
 }

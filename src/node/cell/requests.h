@@ -6,9 +6,13 @@
 #ifndef PACTFS_NODE_CELL_REQUESTS_H
 #define PACTFS_NODE_CELL_REQUESTS_H
 
+#include "io/control/schema.h"
 #include "node/cell/ask.h"
 
+/* Validates the request, and runs its handler or refuses it. */
 void request_run(struct ask *ask);
+/* NULL: nodes of this version do not know the request. */
+const struct request_spec *request_declaration(const json_t *request);
 
 /* figures.c */
 void request_metrics(struct ask *ask);

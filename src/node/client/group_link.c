@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "io/control/control.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "io/os/clock.h"
 
@@ -124,14 +125,13 @@ static json_t *read_answer(int fd)
 static int ask_node(struct group_link *link, const struct group_request *request)
 {
     json_t *answer = send_request(link->fd, request) ? read_answer(link->fd) : NULL;
-    const char *sentence = json_get_string(answer, "error"),
-               *code = json_get_string(answer, "code");
+    const char *sentence = json_get_string(answer, "error");
     int number = 0;
-    if (sentence && strstr(sentence, "no request 'group'")) {
+    if (refusal_is_unknown(answer)) {
         number = EOPNOTSUPP;
         sentence = "the running node has no groups; it must be a cell's node of this version";
     } else if (sentence) {
-        number = code && strcmp(code, err_name(ERR_LIMIT)) == 0 ? EUSERS : ECONNRESET;
+        number = refusal_code(answer) == ERR_LIMIT ? EUSERS : ECONNRESET;
     } else if (!json_get_true(answer, "ok")) {
         number = ECONNRESET;
         sentence = "the node does not answer; it serves only its own user and root";

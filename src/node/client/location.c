@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/machines/discovery.h"
@@ -85,8 +86,7 @@ void location_ask(struct connection *connection, json_t *request, uint32_t withi
 
 bool location_refused(const json_t *answer)
 {
-    const char *code = json_get_string(answer, "code");
-    return code && (strcmp(code, "NO_VOLUME") == 0 || strcmp(code, "PERM") == 0);
+    return refusal_code(answer) == ERR_NO_VOLUME || refusal_code(answer) == ERR_PERM;
 }
 
 void location_answered(struct connection *connection, const struct message *message)
@@ -306,8 +306,7 @@ static void forward_question(struct connection *connection, uint64_t now)
         question->begun_ns = now;
         ask_anew(connection, now);
     } else if (step != FORWARD_WAITS) {
-        json_t *refusal =
-            trouble[0] ? json_pack("{s:b, s:o}", "ok", 0, "error", json_name(trouble)) : NULL;
+        json_t *refusal = trouble[0] ? refusal_new(ERR_MOVED, "%s", trouble) : NULL;
         end_question(connection, refusal);
         json_decref(refusal);
     }

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/discovery/homes.h"
 #include "node/discovery/search.h"
@@ -81,11 +82,10 @@ static bool too_old(const struct joined_cell *cell)
 static void learn(const struct joined_cell *cell, const json_t *answer)
 {
     char path[HOME_PATH_MAX + 16];
-    const char *code = json_get_string(answer, "code");
     note_path(cell, path);
     if (json_get_true(answer, "ok"))
         unlink(path);
-    if (!code || strcmp(code, err_name(ERR_USAGE)) != 0)
+    if (!refusal_is_unknown(answer))
         return;
     int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)

@@ -379,9 +379,10 @@ int node_run(const struct node_options *options)
     node->activity.name = program_name;
     logging_watch(&node->activity, program_slow, node);
     open_loop(node);
-    if (start(node, options, &error) != OK) {
+    enum err err = start(node, options, &error);
+    if (err != OK) {
         undo(node);
-        service_failed(options->ready_fd, error.text);
+        service_failed(options->ready_fd, err, error.text);
         _exit(1); /* the loop holds jobs of a store that is half open */
     }
     serve(node, options);

@@ -3,63 +3,53 @@
  * order.c: see order.h.
  */
 #include "node/local/order.h"
+
+#include "io/control/schema.h"
 #include "io/json.h"
 
-#include <string.h>
-
-static const char *const names[ORDER_COUNT] = {
-    [ORDER_STATUS] = "status",
-    [ORDER_EXPLAIN] = "explain",
-    [ORDER_MOUNT] = "mount",
-    [ORDER_UMOUNT] = "umount",
-    [ORDER_SYNC] = "sync",
-    [ORDER_CLEAN] = "clean",
-    [ORDER_CHECKPOINT] = "checkpoint",
-    [ORDER_SCRUB] = "scrub",
-    [ORDER_READ] = "read",
-    [ORDER_STOP] = "stop",
-    [ORDER_METRICS] = "metrics",
-    [ORDER_TOP] = "top",
-    [ORDER_LOG] = "log",
+/* clang-format off */
+static const struct request_spec specs[ORDER_COUNT] = {
+    [ORDER_STATUS] = {"status", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_EXPLAIN] = {"explain", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "brief")}},
+    [ORDER_MOUNT] = {"mount", SINCE_0_1, REQUEST_ONCE,
+      {NEEDS(TEXT, "dir"), MAY(FLAG, "allow_other"), MAY(TEXT, "source"), MAY(TEXT, "flags"),
+       MAY(FLAG, "ends")}},
+    [ORDER_UMOUNT] = {"umount", SINCE_0_1, REQUEST_ONCE, {MAY(FLAG, "force")}},
+    [ORDER_SYNC] = {"sync", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_CLEAN] = {"clean", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_CHECKPOINT] = {"checkpoint", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_SCRUB] = {"scrub", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_READ] = {"read", SINCE_0_2, REQUEST_ONCE, {NEEDS(TEXT, "message")}},
+    [ORDER_STOP] = {"stop", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "force")}},
+    [ORDER_METRICS] = {"metrics", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_TOP] = {"top", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_LOG] = {"log", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
 };
+/* clang-format on */
 
-static enum err understand(struct order *request, const char **sentence)
+json_t *order_parse(const char *line, size_t len, struct order *out)
 {
-    const char *name = json_get_string(request->json, "request");
-    unsigned i = 0;
-    while (i < ORDER_COUNT && !(name && strcmp(names[i], name) == 0))
-        i++;
-    *sentence = "the request is not known; there are status, explain, mount, umount, sync, clean, "
-                "checkpoint, scrub, read, metrics, top, log and stop.";
-    if (i == ORDER_COUNT)
-        return ERR_USAGE;
-    request->name = (enum order_name)i;
-    request->brief = json_get_true(request->json, "brief");
-    request->force = json_get_true(request->json, "force");
-    if (request->name == ORDER_READ) {
-        request->message = json_get_string(request->json, "message");
-        *sentence = "read needs \"message\".";
-        return request->message ? OK : ERR_USAGE;
+    json_t *json = json_loadb(line, len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *refusal = schema_check(SCHEMA_OF(specs), json);
+    const char *dir = json_get_string(json, "dir");
+    if (!refusal && dir && dir[0] != '/')
+        refusal = json_refusal(ERR_USAGE, "mount needs \"dir\", an absolute path.");
+    if (refusal) {
+        json_decref(json);
+        return refusal;
     }
-    if (request->name != ORDER_MOUNT)
-        return OK;
-    request->dir = json_get_string(request->json, "dir");
-    request->allow_other = json_get_true(request->json, "allow_other");
-    request->source = json_get_string(request->json, "source");
-    request->flags = json_get_string(request->json, "flags");
-    request->ends = json_get_true(request->json, "ends");
-    *sentence = "mount needs \"dir\", an absolute path.";
-    return request->dir && request->dir[0] == '/' ? OK : ERR_USAGE;
-}
-
-enum err order_parse(const char *line, size_t len, struct order *out, const char **sentence)
-{
-    *out = (struct order){.json = json_loadb(line, len, JSON_REJECT_DUPLICATES, NULL)};
-    *sentence = "the line is not a JSON object.";
-    enum err err = json_is_object(out->json) ? understand(out, sentence) : ERR_DECODE;
-    if (err != OK)
-        order_free(out);
-    return err;
+    const struct request_spec *spec = schema_find(SCHEMA_OF(specs), json);
+    *out = (struct order){.name = (enum order_name)(spec - specs),
+                          .dir = dir,
+                          .brief = json_get_true(json, "brief"),
+                          .allow_other = json_get_true(json, "allow_other"),
+                          .source = json_get_string(json, "source"),
+                          .flags = json_get_string(json, "flags"),
+                          .ends = json_get_true(json, "ends"),
+                          .force = json_get_true(json, "force"),
+                          .message = json_get_string(json, "message"),
+                          .json = json};
+    return NULL;
 }
 
 void order_free(struct order *request)

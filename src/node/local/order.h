@@ -42,9 +42,8 @@ struct order {
     json_t *json;        /* what dir and others point into; LOG: as logging.h takes it */
 };
 
-/* Reads `len` bytes. OK: *out is valid until order_free. DECODE: not a JSON object; USAGE: not
- * one that is known, or something is missing; *sentence says which, and nothing is to be freed. */
-enum err order_parse(const char *line, size_t len, struct order *out, const char **sentence);
+/* Returns a refusal, which the caller owns; or NULL, and *out is valid until order_free. */
+json_t *order_parse(const char *line, size_t len, struct order *out);
 void order_free(struct order *request);
 
 #endif

@@ -1,20 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * requests.c: what the control socket understands. A request is {"request": NAME, ...}; the last
- * line of an answer has "ok": true, or "ok": false with "error", a sentence, and "code", an error's
- * name.
- *
- *   status              what runs here, and how the volume is doing
- *   explain             the promise: topics with sentences
- *   mount {dir, allow_other, source, flags, ends}   mounts, see order.h; "dir" is absolute
- *   umount {force}      unmounts; without "force": true only when nobody uses the mount
- *   sync, checkpoint, clean   done when done
- *   read {message}      the volume as it was when the reader began: see reading.h
- *   scrub               {"progress": ...} and {"problem": ...} lines, then the sum
- *   metrics             "text": for Prometheus
- *   top                 who uses it, and how: see node/metrics/top.h
- *   log {level, slow}   what is logged: see node/logging.h
- *   stop {force}        answered when everything is closed and the home is free; refused as umount
+ * requests.c: the handlers of a local volume's administrative requests, which order.c declares.
  */
 #include "io/json.h"
 #include "io/json_name.h"
@@ -308,10 +294,9 @@ void node_request(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
     struct node *node = ctx;
     struct order order;
-    const char *sentence;
-    enum err err = order_parse(line, len, &order, &sentence);
-    if (err != OK) {
-        fail(peer, err, sentence);
+    json_t *refusal = order_parse(line, len, &order);
+    if (refusal) {
+        control_finish_json(peer, refusal);
         return;
     }
     journal_debug("asked: %.40s", json_get_string(order.json, "request"));

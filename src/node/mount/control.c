@@ -1,19 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
- * control.c: what a mount's process is asked:
- *
- *   status
- *   umount {force}       refused while programs use the mount, unless "force" is true
- *   take                 this machine is to take the volume along: see copy_host.h
- *   take-part, drop-part the contents of some paths only
- *   give-up              its copy
- *   tentative            what only that has
- *   metrics              "text": for Prometheus
- *   top                  who uses it, and how: see node/metrics/top.h
- *   log {level, slow}    what is logged: see node/logging.h
+ * control.c: the administrative requests of a mount's process (io/control/schema.h).
  */
 #include <string.h>
 
+#include "io/control/schema.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
 #include "node/client/seen_file.h"
@@ -63,8 +54,9 @@ static const char *state(const struct mounting *mounting)
     return mounted_is(mounting->mount) ? "mounted" : "ending"; /* with the last program on it */
 }
 
-static void status(struct mounting *mounting, struct control_peer *peer)
+static void status(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
+    (void)request;
     struct remote_status remote = {0};
     struct agent_status agent = {0};
     struct mount_status mount = {0};
@@ -138,8 +130,9 @@ static const struct figure silent = {
     "pactfs_mount_silent_seconds", FIGURE_GAUGE,
     "For how long nothing that was asked has been answered; 0: nothing waits"};
 
-static void metrics(const struct mounting *mounting, struct control_peer *peer)
+static void metrics(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
+    (void)request;
     const struct figure_label labels[] = {
         {"volume", mounting->connection.volume}, {"mount", mounting->options->dir}, {NULL, NULL}};
     struct figures figures = {0};
@@ -161,8 +154,9 @@ static void metrics(const struct mounting *mounting, struct control_peer *peer)
     text_free(&text);
 }
 
-static void top(struct mounting *mounting, struct control_peer *peer)
+static void top(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
+    (void)request;
     struct env *env = mounting->connection.env;
     const struct top_volume volume = {.volume = mounting->connection.volume,
                                       .at = mounting->options->dir,
@@ -181,56 +175,87 @@ void mounting_answer(struct mounting *mounting, json_t *answer)
     json_decref(answer);
 }
 
-static void unmount(struct mounting *mounting, struct control_peer *peer, bool force)
+static void unmount(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
     if (mounting->waiter_count == MOUNTING_WAITERS) {
-        control_finish_json(peer, json_refusal(OK, "It is being unmounted."));
+        control_finish_json(peer, json_refusal(ERR_BUSY, "It is being unmounted."));
         return;
     }
     mounting->waiters[mounting->waiter_count++] = peer;
-    if (force)
+    if (json_get_true(request, "force"))
         mounting_stop(mounting);
     else
         mounting_leave(mounting);
 }
 
-static void note_seen(struct mounting *mounting, struct control_peer *peer)
+static void note_seen(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
+    (void)request;
     seen_file_write(&mounting->connection, UINT64_MAX);
     control_finish_json(peer, json_pack("{s:b}", "ok", 1));
 }
 
+static void take(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
+    copy_host_take(mounting, peer, json_object_get(request, "paths"));
+}
+
+static void drop_part(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
+    copy_host_drop(mounting, peer, json_object_get(request, "paths"));
+}
+
+static void give_up(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
+    copy_host_give_up(mounting, peer, json_get_true(request, "force"));
+}
+
+static void tentative(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
+    (void)request;
+    control_finish_json(peer, copy_host_tentative(mounting));
+}
+
+static void set_log(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
+    (void)mounting;
+    control_finish_json(peer, logging_request(request));
+}
+
+struct row {
+    struct request_spec spec;
+    void (*run)(struct mounting *mounting, struct control_peer *peer, const json_t *request);
+};
+
+/* clang-format off */
+static const struct row rows[] = {
+    {{"status", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS}, status},
+    {{"umount", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "force")}}, unmount},
+    {{"take", SINCE_0_2, REQUEST_REPEATABLE, {MAY(UNUSED, "force")}}, take},
+    {{"take-part", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(LIST, "paths")}}, take},
+    {{"drop-part", SINCE_0_2, REQUEST_ONCE, {NEEDS(LIST, "paths")}}, drop_part},
+    {{"give-up", SINCE_0_2, REQUEST_ONCE, {MAY(FLAG, "force")}}, give_up},
+    {{"tentative", SINCE_0_2, REQUEST_REPEATABLE, {MAY(UNUSED, "force")}}, tentative},
+    {{"note-seen", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS}, note_seen},
+    {{"metrics", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}, metrics},
+    {{"top", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}, top},
+    {{"log", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}}, set_log},
+};
+/* clang-format on */
+
 void mounting_request(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
     struct mounting *mounting = ctx;
-    json_t *json = json_loadb(line, len, 0, NULL);
-    const char *request = json_get_string(json, "request");
-    journal_debug("asked: %.40s", request ? request : "nothing");
-    if (request && strcmp(request, "status") == 0 && !mounting->ended)
-        status(mounting, peer);
-    else if (request && strcmp(request, "umount") == 0 && !mounting->ended)
-        unmount(mounting, peer, json_get_true(json, "force"));
-    else if (request && strcmp(request, "take") == 0 && !mounting->ended)
-        copy_host_take(mounting, peer, NULL);
-    else if (request && strcmp(request, "take-part") == 0 && !mounting->ended)
-        copy_host_take(mounting, peer, json_object_get(json, "paths"));
-    else if (request && strcmp(request, "drop-part") == 0 && !mounting->ended)
-        copy_host_drop(mounting, peer, json_object_get(json, "paths"));
-    else if (request && strcmp(request, "give-up") == 0 && !mounting->ended)
-        copy_host_give_up(mounting, peer, json_get_true(json, "force"));
-    else if (request && strcmp(request, "tentative") == 0 && !mounting->ended)
-        control_finish_json(peer, copy_host_tentative(mounting));
-    else if (request && strcmp(request, "note-seen") == 0 && !mounting->ended)
-        note_seen(mounting, peer);
-    else if (request && strcmp(request, "metrics") == 0 && !mounting->ended)
-        metrics(mounting, peer);
-    else if (request && strcmp(request, "top") == 0 && !mounting->ended)
-        top(mounting, peer);
-    else if (request && strcmp(request, "log") == 0)
-        control_finish_json(peer, logging_request(json));
-    else
-        control_finish_json(peer, json_refusal(OK, "A mount understands the requests status, "
-                                                   "umount, take, give-up, tentative, metrics, "
-                                                   "top and log."));
-    json_decref(json);
+    json_t *request = json_loadb(line, len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *refusal = schema_check(SCHEMA_OF(rows), request);
+    if (refusal) {
+        control_finish_json(peer, refusal);
+    } else if (mounting->ended) {
+        control_finish_json(peer, json_refusal(ERR_UNREACHABLE, "The volume was unmounted."));
+    } else {
+        const struct row *row = schema_find(SCHEMA_OF(rows), request);
+        journal_debug("asked: %s", row->spec.name);
+        row->run(mounting, peer, request);
+    }
+    json_decref(request);
 }

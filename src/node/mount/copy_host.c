@@ -14,6 +14,7 @@
 #include "core/client/offline/hoard_read.h"
 #include "core/contract/traits.h"
 #include "core/store/start.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/mount/copy_part.h"
 #include "node/mount/mounting_private.h"
@@ -441,13 +442,13 @@ void copy_host_begin(struct mounting *mounting)
 
 /* --- taking --- */
 
-static void not_taken(struct copy_host *host, const char *why)
+static void not_taken(struct copy_host *host, enum err code, const char *why)
 {
     host->asks = false;
     host->state = COPY_NONE;
     json_decref(host->paths);
     host->paths = NULL;
-    answer(host, json_refusal(OK, why));
+    answer(host, json_refusal(code, why));
 }
 
 static void make_copy(struct env_job *job)
@@ -480,7 +481,7 @@ static void made(struct env_job *job)
     }
     if (host->err != OK) {
         copy_home_free(&host->home);
-        not_taken(host, host->error.text[0] ? host->error.text : err_text(host->err));
+        not_taken(host, host->err, host->error.text[0] ? host->error.text : err_text(host->err));
         return;
     }
     attach(mounting);
@@ -509,7 +510,8 @@ static void told(struct connection *connection, const json_t *answered)
     if (host->next || host->state != COPY_TAKING)
         return;
     if (!json_get_true(answered, "ok") || !location_take(connection, answered)) {
-        not_taken(host, error ? error : "no node of the cell is in reach to copy from.");
+        not_taken(host, json_get_true(answered, "ok") ? ERR_DECODE : refusal_code(answered),
+                  error ? error : "no node of the cell is in reach to copy from.");
         return;
     }
     if (!take_identity(host, answered)) {
@@ -518,7 +520,7 @@ static void told(struct connection *connection, const json_t *answered)
                     "the contract of '%s' does not let machines hoard it. Change it with: pactfs "
                     "volume set %s apart=yes",
                     name, name);
-        not_taken(host, why.text);
+        not_taken(host, ERR_CONTRACT, why.text);
         return;
     }
     host->told = json_deep_copy(answered);
@@ -545,22 +547,36 @@ static bool is_read_only(const char *flags)
     return at != NULL;
 }
 
+/* NULL: the volume can be hoarded now. */
+static json_t *take_refusal(struct mounting *mounting, const json_t *paths)
+{
+    const char *why = unfit(mounting);
+    if (!mounting->ready || mounting->stopping)
+        return json_refusal(
+            ERR_BUSY, "the volume is just being mounted or unmounted; try again in a moment.");
+    if (why)
+        return json_refusal(ERR_NOTSUP, why);
+    if (is_read_only(mounting->options->flags))
+        return json_refusal(ERR_READ_ONLY,
+                            "it is mounted here to be read only. Mount it without the option ro.");
+    if (mounting->editions)
+        return json_refusal(
+            ERR_CONTRACT,
+            "its files are seen as they were closed (share = session), which a copy cannot do.");
+    if (mounting->copy.state != COPY_NONE && mounting->copy.state != COPY_OPEN)
+        return json_refusal(ERR_BUSY,
+                            "the copy is just being made or given up; try again in a moment.");
+    if (paths && !copy_part_sound(paths))
+        return json_refusal(ERR_INVAL, "these are no paths of the volume.");
+    return NULL;
+}
+
 void copy_host_take(struct mounting *mounting, struct control_peer *peer, const json_t *paths)
 {
     struct copy_host *host = &mounting->copy;
-    const char *why = unfit(mounting);
-    if (!why && is_read_only(mounting->options->flags))
-        why = "it is mounted here to be read only. Mount it without the option ro.";
-    if (!mounting->ready || mounting->stopping)
-        why = "the volume is just being mounted or unmounted; try again in a moment.";
-    else if (!why && mounting->editions)
-        why = "its files are seen as they were closed (share = session), which a copy cannot do.";
-    else if (!why && (host->state != COPY_NONE && host->state != COPY_OPEN))
-        why = "the copy is just being made or given up; try again in a moment.";
-    else if (!why && paths && !copy_part_sound(paths))
-        why = "these are no paths of the volume.";
-    if (why) {
-        control_finish_json(peer, json_refusal(OK, why));
+    json_t *refusal = take_refusal(mounting, paths);
+    if (refusal) {
+        control_finish_json(peer, refusal);
         return;
     }
     if (host->state == COPY_OPEN) {
@@ -586,7 +602,7 @@ void copy_host_drop(struct mounting *mounting, struct control_peer *peer, const 
     else if (!copy_part_sound(paths))
         why = "these are no paths of the volume.";
     if (why)
-        control_finish_json(peer, json_refusal(OK, why));
+        control_finish_json(peer, json_refusal(host->agent ? ERR_INVAL : ERR_NOENT, why));
     else
         copy_part_drop(mounting, peer, paths);
 }
@@ -602,7 +618,7 @@ static void ended(struct copy_host *host)
     host->state = COPY_NONE;
     host->next = NULL;
     host->given_up = false;
-    answer(host, json_refusal(OK, "the volume was unmounted."));
+    answer(host, json_refusal(ERR_UNREACHABLE, "the volume was unmounted."));
     if (next)
         next(mounting);
 }
@@ -730,7 +746,7 @@ void copy_host_close(struct mounting *mounting, void (*next)(struct mounting *mo
     host->given_up = host->forced = false;
     __atomic_store_n(&host->hurry, true, __ATOMIC_RELAXED);
     if (host->state == COPY_TAKING && !host->works)
-        not_taken(host, "the volume was unmounted.");
+        not_taken(host, ERR_UNREACHABLE, "the volume was unmounted.");
     if (!host->works && host->state != COPY_LEAVING && host->state != COPY_CLOSING)
         end_closing(host);
 }

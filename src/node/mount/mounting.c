@@ -65,7 +65,7 @@ static void end_world(struct mounting *mounting)
     if (mounting->control)
         control_stop_listening(mounting->control);
     if (mounting->exit_code && !mounting->ready)
-        service_failed(mounting->options->ready_fd, mounting->connection.error.text);
+        service_failed(mounting->options->ready_fd, ERR_MOUNT, mounting->connection.error.text);
     entry_remove(&mounting->entry);
     json_t *answer = json_pack("{s:b}", "ok", 1);
     if (mounting->was_busy)

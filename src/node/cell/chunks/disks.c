@@ -294,9 +294,7 @@ void disks_tick(struct cell *cell)
 static const char *asked_path(struct ask *ask)
 {
     const char *path = json_get_string(ask->json, "path");
-    if (!ask->control)
-        ask_fail(ask, ERR_PERM, "That can be asked only on the node's own machine.");
-    else if (!is_path(path))
+    if (!is_path(path))
         ask_fail(ask, ERR_USAGE, "The request has no absolute 'path'.");
     else if (strcmp(path, ask->cell->home.path) == 0)
         ask_fail(

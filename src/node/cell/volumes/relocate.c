@@ -348,7 +348,7 @@ static bool is_movable(struct ask *ask, const struct cell_volume *volume)
 void request_volume_relocate(struct ask *ask)
 {
     struct replica_move move = {.cancelled = json_get_true(ask->json, "cancel")};
-    const struct cell_volume *volume = ask_volume(ask); /* a failure frees the request */
+    const struct cell_volume *volume = ask_volume(ask);
     if (!volume || !is_movable(ask, volume) || (!move.cancelled && !read_move(ask, volume, &move)))
         return;
     struct relocation *r = edit_new(sizeof *r, ask->cell, relocation_make, relocation_done);

@@ -3,8 +3,8 @@
  * progress.h: shows how far a node has got with moving data: a bar on a terminal, else a line for
  * each tenth.
  */
-#ifndef PACTFS_CLI_PROGRESS_H
-#define PACTFS_CLI_PROGRESS_H
+#ifndef PACTFS_ADMIN_PROGRESS_H
+#define PACTFS_ADMIN_PROGRESS_H
 
 #include <jansson.h>
 #include <stdbool.h>

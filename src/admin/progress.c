@@ -2,7 +2,7 @@
  *
  * progress.c: see progress.h.
  */
-#include "cli/progress.h"
+#include "admin/progress.h"
 
 #include <string.h>
 #include <unistd.h>

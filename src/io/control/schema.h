@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * schema.h: declarations of administrative requests, and their validation.
+ *
+ * A request is {"request": NAME, PARAMETER: VALUE, ...}. Its answer has "ok": true, or is a refusal
+ * (refusal.h). Each process that answers requests has one table of them.
+ *
+ *   SC1  A handler sees only declared parameters of the declared types, and all required ones.
+ *   SC2  A dry run has a name of its own, DRY_RUN_PREFIX NAME. Releases up to 0.3 ignore an unknown
+ *        parameter, and would make the change; they refuse an unknown name.
+ */
+#ifndef PACTFS_IO_CONTROL_SCHEMA_H
+#define PACTFS_IO_CONTROL_SCHEMA_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#define DRY_RUN_PREFIX "dry-run:"
+#define PARAMETERS_MAX 12u
+
+enum parameter_type {
+    PARAMETER_TEXT,
+    PARAMETER_NUMBER, /* an integer */
+    PARAMETER_FLAG,
+    PARAMETER_LIST,
+    PARAMETER_OBJECT,
+    PARAMETER_NODE,  /* its name or its number */
+    PARAMETER_UNUSED /* released programs send it; it means nothing */
+};
+
+struct parameter {
+    const char *name;
+    enum parameter_type type;
+    bool required;
+};
+
+/* clang-format off */
+#define NEEDS(type, name) {name, PARAMETER_##type, true}
+#define MAY(type, name)   {name, PARAMETER_##type, false}
+#define NO_PARAMETERS     {MAY(UNUSED, NULL)}
+/* clang-format on */
+
+/* The first release that answers a request. The value is its minor and its wire version. */
+enum request_since { SINCE_0_1 = 1, SINCE_0_2, SINCE_0_3, SINCE_0_4 };
+
+enum request_trait {
+    REQUEST_ONCE = 0,
+    REQUEST_REPEATABLE = 1, /* it may be sent again when its outcome is unknown */
+    REQUEST_DRY_RUN = 2,    /* its handler can check it without changing anything */
+    REQUEST_LOCAL = 4       /* a node accepts it on its control socket only */
+};
+
+struct request_spec {
+    const char *name;
+    enum request_since since;
+    unsigned traits; /* enum request_trait */
+    struct parameter parameters[PARAMETERS_MAX];
+};
+
+/* A table whose rows each begin with a struct request_spec. */
+struct schema {
+    const void *rows;
+    size_t count, row_size;
+};
+#define SCHEMA_OF(rows) ((struct schema){rows, sizeof(rows) / sizeof *(rows), sizeof *(rows)})
+
+bool schema_is_dry_run(const json_t *request);
+/* The row that declares the request, or NULL. */
+const void *schema_find(struct schema schema, const json_t *request);
+/* Returns NULL if the request is valid, else a refusal, which the caller owns. Removes parameters
+ * that are null. `request` may be NULL or any JSON value. */
+json_t *schema_check(struct schema schema, json_t *request);
+
+#endif
