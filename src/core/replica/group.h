@@ -73,6 +73,7 @@ struct group {
     struct net *net;
     struct store_identity identity; /* of the volume */
     void (*say)(void *ctx, const char *line);
+    bool (*may_overwrite)(void *ctx); /* see rm_options */
     void *ctx;
     struct arena arena; /* of the message that is being sent */
 
@@ -88,6 +89,11 @@ struct group {
     bool stopping;
     bool exports; /* the volume is being copied to another cell */
 };
+
+static inline bool group_may_overwrite(const struct group *group)
+{
+    return !group->whole || !group->may_overwrite || group->may_overwrite(group->ctx);
+}
 
 /* A line for the log of the node. */
 __attribute__((format(printf, 2, 3))) void tell(const struct group *group, const char *format, ...);

@@ -18,6 +18,7 @@
 
 struct activity_event;
 struct chunk_site; /* core/chunk/keeper.h */
+struct lineage;    /* lineage.h */
 struct replica_manager;
 struct repair;
 struct signer; /* core/env/sign.h */
@@ -38,7 +39,11 @@ struct rm_options {
     void (*failed)(void *ctx, enum err err);
     /* A client's request has been answered: for figures (core/metrics/activity.h). May be NULL. */
     void (*served)(void *ctx, const struct activity_event *event);
+    /* A state transfer is about to replace a whole store. False: not yet; the replica manager asks
+     * again. NULL: it always may. */
+    bool (*may_overwrite)(void *ctx);
     void *ctx;
+    struct lineage *lineage;     /* loaded from the store, and kept up to date; may be NULL */
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
     /* A transaction that changes more takes effect in steps; one that takes so much more memory
      * writes ahead what it has made. 0: 3 and 8 MiB */

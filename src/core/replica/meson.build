@@ -4,6 +4,7 @@ core_sources += files(
   'fetch.c',
   'group.c',
   'growth.c',
+  'lineage.c',
   'manager.c',
   'quota_use.c',
   'quota_work.c',
@@ -11,6 +12,7 @@ core_sources += files(
   'replica.c',
   'request.c',
   'starved.c',
+  'succession.c',
   'trim.c',
 )
 subdir('clients')

@@ -36,6 +36,9 @@ struct store_record {
 void store_on_record(struct store *store,
                      void (*each)(void *ctx, const struct store_record *record), void *ctx);
 
+/* False: it writes only sessions, and what a scheme keeps among them. */
+bool store_record_changes_files(const struct store_record *record);
+
 /* Commits a record that another replica made: as store_commit, at the stamp in `head`. DECODE: not
  * a record, or its stamp is not greater than the last; CORRUPT: the payload does not match its
  * checksums. `owner` keeps payload.data alive; NULL: it is copied. Nothing changed on error. */

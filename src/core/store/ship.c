@@ -185,3 +185,21 @@ bool store_shipped_deletes(const struct store_shipped *shipped, enum object_kind
     arena_free(&arena);
     return err == OK && deletion.found;
 }
+
+static void look_for_file(void *ctx, const struct entry *entry)
+{
+    *(bool *)ctx |= entry->key.kind != OBJECT_SESSION;
+}
+
+bool store_record_changes_files(const struct store_record *record)
+{
+    const struct record_in in = {.frame = {.head_len = (uint32_t)record->head.len,
+                                           .payload_len = (uint32_t)record->payload_len},
+                                 .head = record->head.data};
+    bool found = false;
+    struct arena arena;
+    arena_init(&arena);
+    enum err err = record_decode(&in, &arena, look_for_file, &found);
+    arena_free(&arena);
+    return err != OK || found;
+}

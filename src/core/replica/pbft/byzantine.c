@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "core/replica/lineage.h"
 #include "core/replica/pbft/private.h"
 
 static struct byzantine *of(struct replica_manager *rm)
@@ -108,6 +109,8 @@ static void tick(struct env_timer *timer)
         return;
     if (!b->carrying.sheet && !b->copying)
         b->tidies = orphan_due(b, (int64_t)b->env->ops->wall_ns(b->env)) != 0;
+    if (b->options.lineage && b->options.lineage->history_unsaved)
+        lineage_save(b->options.lineage, b->store, now_ns(b));
     progress_tick(b);
     pool_tire(b);
     keep_go_on(b);
@@ -202,6 +205,11 @@ static enum err look_at_charter(struct byzantine *b)
     return right ? OK : ERR_CONTRACT;
 }
 
+static void recorded(void *ctx, const struct store_record *record)
+{
+    lineage_recorded(ctx, record);
+}
+
 static enum err make(const struct rm_options *options, struct store *store,
                      struct replica_manager **out)
 {
@@ -223,6 +231,10 @@ static enum err make(const struct rm_options *options, struct store *store,
         heard_free(b);
         free(b);
         return err;
+    }
+    if (options->lineage) {
+        lineage_load(options->lineage, store); /* an empty store has got its first record */
+        store_on_record(store, recorded, options->lineage);
     }
     b->env->ops->timer_start(b->env, &b->tick, 0);
     *out = &b->face;
@@ -304,6 +316,7 @@ static void free_all(struct byzantine *b, bool died)
 
 static void end(struct replica_manager *rm)
 {
+    store_on_record(of(rm)->store, NULL, NULL);
     free_all(of(rm), false);
 }
 

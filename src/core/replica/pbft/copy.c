@@ -17,6 +17,7 @@
  *        last, it has them agree on a batch, be that empty. Where all are at the beginning, the
  *        volume is new, too.
  */
+#include "core/replica/lineage.h"
 #include "core/replica/pbft/private.h"
 #include "core/store/own.h"
 #include "core/store/replicate.h"
@@ -151,6 +152,15 @@ static uint64_t choose(const struct copying *c)
     return heard < need ? 0 : best + (c->attempt % 2 ? 0 : AHEAD);
 }
 
+/* BC2 */
+static bool begin_overwriting(struct byzantine *b)
+{
+    const struct rm_options *options = &b->options;
+    bool may = !options->may_overwrite || !b->head.height || copy_was_torn(b) ||
+               options->may_overwrite(options->ctx);
+    return may && copy_mark(b, true) == OK;
+}
+
 static void hear_held(struct copying *c, uint32_t member, const struct message *m)
 {
     uint32_t held = 0;
@@ -169,7 +179,7 @@ static void hear_held(struct copying *c, uint32_t member, const struct message *
         held += c->of[i].held == c->target;
     if (c->step != COPY_HOLD || held <= charter_faults(&c->b->charter))
         return;
-    if (c->heal ? !heal_holds(c) : copy_mark(c->b, true) != OK) /* BC2 */
+    if (c->heal ? !heal_holds(c) : !begin_overwriting(c->b))
         return;
     c->step = COPY_PAGE;
     c->asked = 0;
@@ -206,6 +216,8 @@ static void finish(struct copying *c)
     if (b->forgot && (b->fresh_from == FORGETFUL || b->fresh_from <= c->target))
         b->fresh_from = b->copied_to; /* BC3 */
     b->was_empty = false;
+    if (b->options.lineage)
+        lineage_clear(b->options.lineage, store_last_stamp(b->store));
     replica_catch_up(b->replica);
     locks_forget(b);
     copying_free(b);

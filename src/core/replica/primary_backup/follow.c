@@ -36,6 +36,7 @@ static void committed_up_to(struct primary *p, struct stamp stamp)
     bool ours = p->agreement->counts(p) || MUTANT(committed_by_diverged);
     if (ours && stamp_less(p->group.committed, stamp))
         p->group.committed = stamp;
+    generation_confirm(p, stamp);
 }
 
 void follow_ack(struct primary *p)

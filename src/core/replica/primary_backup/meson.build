@@ -4,6 +4,7 @@ core_sources += files(
   'durability.c',
   'export.c',
   'follow.c',
+  'generation.c',
   'join.c',
   'lease.c',
   'look.c',

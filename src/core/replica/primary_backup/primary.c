@@ -52,6 +52,7 @@
 
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
+#include "core/replica/lineage.h"
 #include "core/replica/primary_backup/active/aftermath.h"
 #include "core/replica/primary_backup/active/hosted.h"
 #include "core/replica/primary_backup/private.h"
@@ -156,6 +157,7 @@ static void synced(struct store_sync *sync, enum err err)
 void sync_kick(struct primary *p)
 {
     struct stamp last = store_last_stamp(p->store);
+    generation_note(p);
     if (p->contract.durable == DURABLE_ANSWERED)
         p->durability.wanted = last;
     if (p->syncing || p->broken || stamp_equal(last, p->durable))
@@ -174,6 +176,8 @@ static void recorded(void *ctx, const struct store_record *record)
     p->durability.unsynced += record->head.len + record->payload_len;
     if (p->export.throttled)
         p->export.allowance -= (int64_t)(record->head.len + record->payload_len);
+    if (p->lineage)
+        lineage_recorded(p->lineage, record);
     window_add(p, record);
 }
 
@@ -198,6 +202,7 @@ void set_whole(struct primary *p, bool whole)
     enum err err = store_set_note(p->store, (struct bytes){note, old.len ? old.len : 1});
     if (err != OK)
         broke(p, err);
+    generation_note(p);
 }
 
 /* --- time --- */
@@ -420,6 +425,8 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->uid = options->uid;
     p->gid = options->gid;
     p->group.say = options->say;
+    p->group.may_overwrite = options->may_overwrite;
+    p->lineage = options->lineage;
     p->failed = options->failed;
     p->group.ctx = options->ctx;
     p->part = PART_LOOKING;

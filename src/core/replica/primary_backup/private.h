@@ -108,6 +108,7 @@ struct primary {
     struct record *own_unacked; /* the first that is not durable here */
     struct stamp durable;
     struct durability durability;
+    struct lineage *lineage; /* or NULL */
     struct store_sync sync;
     struct stamp sync_stamp;
     uint64_t sync_began;
@@ -134,6 +135,7 @@ struct primary {
     uint64_t heard;        /* when the primary was last heard of */
     uint64_t frozen_until; /* nothing is taken from the primary of this view before; L5 */
     uint64_t candidate_since;
+    uint64_t deferred_in;            /* the number of a view: generation.c, GN3 */
     uint64_t stands_back_until;      /* others shall be candidates before */
     bool primary_resigned, resigned; /* the primary said so; this node did */
     uint64_t next_join, gap_told;
@@ -193,6 +195,13 @@ static inline uint64_t since_promises(const struct primary *p, uint64_t began)
 /* asked.c */
 extern const struct group_ops primary_group;
 extern const struct repair_ops primary_repair;
+
+/* generation.c */
+void generation_note(struct primary *p);                            /* never inside on_record */
+void generation_confirm(struct primary *p, struct stamp committed); /* the primary says so */
+bool generation_refuses(const struct primary *p, const struct view *view);
+/* A member has records that it cannot send to this candidate. True: that member goes first. */
+bool generation_defers(struct primary *p);
 
 /* join.c */
 void join_asked(struct primary *p, uint32_t from, const struct message *message);

@@ -121,7 +121,7 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     char text[256];
     if (view->number == p->group.view.number && revision)
         p->revision = revision;
-    if (view->number <= p->group.view.number)
+    if (view->number <= p->group.view.number || generation_refuses(p, view))
         return;
     bool reigns = p->part == PART_PRIMARY && p->group.view.primary == p->self;
     bool looking = p->part == PART_LOOKING;
@@ -371,11 +371,11 @@ static struct view next_view(const struct primary *p)
     return next;
 }
 
-/* The registry does not answer this node; it may answer those who are frozen by its flushes. */
-static void stand_back(struct primary *p)
+/* Those who are frozen by its flushes may do better. */
+static void stand_back(struct primary *p, const char *why)
 {
     MARK(candidate_stands_back);
-    tell(&p->group, "the registry does not answer this node: others shall propose a view");
+    tell(&p->group, "%s: others shall propose a view", why);
     p->part = PART_BACKUP;
     p->stands_back_until = now_ns(p) + 3 * p->timing.suspect;
 }
@@ -406,7 +406,7 @@ void candidate_tick(struct primary *p)
     }
     if (!p->registry_fresh && waited > 2 * p->timing.suspect + margin &&
         !MUTANT(candidate_blocks_others)) {
-        stand_back(p);
+        stand_back(p, "the registry does not answer this node");
         return;
     }
     if (now >= p->next_heartbeat) {
@@ -475,6 +475,8 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
     if (p->part != PART_CANDIDATE || m->number != p->group.view.number || !peer)
         return;
     bool lacks = stamp_less(store_last_stamp(p->store), m->last);
+    if (!m->whole && lacks && generation_defers(p))
+        stand_back(p, "another member has more records");
     if (!m->whole || (lacks && !MUTANT(candidate_takes_less)))
         return; /* records were lost on the way: the next FLUSH asks again */
     peer->flushed = true;

@@ -77,7 +77,7 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     if (m->number != r->group->view.number || !r->ops->may_copy_from(r->group, from))
         return;
     if ((copy->active && stamp_equal(copy->at, m->stamp) && copy->donor == from) ||
-        has_no_more(r, m))
+        has_no_more(r, m) || !group_may_overwrite(r->group))
         return;
     repair_copy_stop(r);
     r->ops->set_whole(r->group, false);

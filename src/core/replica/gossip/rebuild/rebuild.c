@@ -193,7 +193,8 @@ void rebuild_tick(struct lazy *l)
         confirm(l);
     if (r->stage == REBUILD_SALVAGES)
         salvage(l);
-    if (r->stage == REBUILD_LINGERS && now_ns(l) >= r->next_ns && !r->syncing)
+    if (r->stage == REBUILD_LINGERS && now_ns(l) >= r->next_ns && !r->syncing &&
+        group_may_overwrite(&l->group))
         discard(l);
 }
 

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * generation.c: keeps the replica's lineage (core/replica/lineage.h), and acts on it.
+ *
+ * Invariants
+ *   GN1  The generation enters the log before the sync that acknowledges a record of its view.
+ *   GN2  A replica that starts follows no view of the registry that it is ahead of.
+ *   GN3  A candidate that is not current lets a member with a longer log go first, once in a view.
+ */
+#include "core/replica/lineage.h"
+#include "core/replica/primary_backup/private.h"
+
+static bool has_data(const struct primary *p)
+{
+    return p->group.whole && (!p->agreement->has_copy || p->agreement->has_copy(p, p->self));
+}
+
+static void follow_view(struct primary *p)
+{
+    bool member = p->part != PART_JOINING && view_has(&p->group.view, p->self);
+    bool follows = member && view_sound(&p->group.view) &&
+                   (p->part == PART_PRIMARY || p->agreement->counts(p));
+    INVARIANT(p->part != PART_LOOKING);
+    p->lineage->current &= member;
+    lineage_follow(p->lineage, follows ? &p->group.view : NULL);
+    if (p->settled)
+        lineage_confirm(p->lineage, p->group.committed);
+}
+
+/* GN1 */
+void generation_note(struct primary *p)
+{
+    if (!p->lineage || p->broken)
+        return;
+    p->lineage->last = store_last_stamp(p->store); /* a state transfer ends without a record */
+    if (!has_data(p))
+        lineage_clear(p->lineage, p->lineage->last);
+    else if (p->part != PART_LOOKING)
+        follow_view(p);
+    lineage_save(p->lineage, p->store, now_ns(p));
+}
+
+void generation_confirm(struct primary *p, struct stamp committed)
+{
+    if (!p->lineage || !has_data(p) || p->part != PART_BACKUP)
+        return;
+    follow_view(p);
+    lineage_confirm(p->lineage, committed);
+}
+
+/* GN2 */
+bool generation_refuses(const struct primary *p, const struct view *view)
+{
+    return p->lineage && p->part == PART_LOOKING && p->group.whole &&
+           lineage_is_ahead(p->lineage, view);
+}
+
+/* GN3: this store may come from an old disk image. The other member may not reach the registry,
+ * so it gets one turn. */
+bool generation_defers(struct primary *p)
+{
+    INVARIANT(p->part == PART_CANDIDATE);
+    if (!p->lineage || p->lineage->current || p->proposal.active ||
+        p->deferred_in == p->group.view.number)
+        return false;
+    p->deferred_in = p->group.view.number;
+    return true;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * succession.h: decides from the lineages of a volume's replicas which history goes on.
+ *
+ * Invariants
+ *   SU1  A replica is redundant only if a member of the view in force covers it.
+ *   SU2  A replica replaces that view only if it covers the primary, and either the view accepts no
+ *        change or the primary lacks a committed record. A crash alone causes neither a lost
+ *        change nor that lack.
+ *   SU3  It never replaces a view with a later lapse: an administrator may have chosen that.
+ *   SU4  Of two histories that both have changes of their own, the loser is preserved.
+ */
+#ifndef PACTFS_REPLICA_SUCCESSION_H
+#define PACTFS_REPLICA_SUCCESSION_H
+
+#include "core/replica/lineage.h"
+
+struct succession_peer {
+    uint32_t node;
+    struct lineage lineage; /* empty if its version keeps none */
+};
+
+struct succession {
+    uint32_t self;
+    const struct lineage *own;
+    struct view view;
+    bool writable; /* `view` may accept changes */
+    uint32_t count;
+    struct succession_peer peers[2 * GROUP_MAX]; /* the whole replicas that answered */
+};
+
+enum succession_verdict {
+    SUCCESSION_WAIT, /* ask again later */
+    SUCCESSION_REDUNDANT,
+    SUCCESSION_PRESERVE,
+    SUCCESSION_NEW_VIEW, /* the registry shall have *next */
+};
+
+/* The replica is to be overwritten or removed, because `view` goes on without it. */
+enum succession_verdict succession_superseded(const struct succession *s, struct view *next);
+/* The same where the engine has no views, but one order of records. Never NEW_VIEW. */
+enum succession_verdict succession_without_views(const struct succession *s);
+/* The replica is ahead of `view`, which is the registry's. WAIT or NEW_VIEW. */
+enum succession_verdict succession_ahead(const struct succession *s, struct view *next);
+
+#endif
