@@ -18,8 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests' / 'cluster'))
-import machines as mm  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests'))
+from harness import machines as mm  # noqa: E402
 from systems import folder, retry, run  # noqa: E402
 
 MIB = 1 << 20

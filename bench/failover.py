@@ -18,7 +18,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'tests', 'cluster'))
-import machines  # noqa: E402
+from harness import machines  # noqa: E402
 import trial as trials  # noqa: E402
 
 

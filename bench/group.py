@@ -4,7 +4,7 @@
 
   bench/group.py [--replicas N] [--minutes N] [--mounts N] [--json FILE] [--keep] [KEY=VALUE...]
 
-Each replica is a node in a network namespace of its own (tests/cluster/machines.py); three of them keep the registry. Programs append,
+Each replica is a node in a network namespace of its own (tests/harness/machines.py); three of them keep the registry. Programs append,
 replace files and make directories on some of the mounts all the time (tests/cluster/load.py). Any change of the view is a false suspicion:
 somebody was taken for dead. At the end everything that was acknowledged has to be there, on each mount. Ends with 1 when anything was wrong.
 Needs root, /dev/fuse and etcd.
@@ -19,7 +19,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'tests', 'cluster'))
 sys.dont_write_bytecode = True
 import load  # noqa: E402  (found through the path above)
-import machines as mm  # noqa: E402
+from harness import machines as mm  # noqa: E402
 
 VOLUME = 'shared'
 LOOK_S = 1.0

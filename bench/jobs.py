@@ -14,8 +14,8 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests/cluster'))
-import machines as mm  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests'))
+from harness import machines as mm  # noqa: E402
 
 MEGABYTE = (b'x' * 99 + b'\n') * 9999 + b'needle'.ljust(99) + b'\n'
 TRIVIAL_JOBS = 50

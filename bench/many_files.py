@@ -92,6 +92,10 @@ def read_at_random(cell: Cell, folders: int) -> None:
             raise OSError(f'{path} has other bytes than were written')
 
 
+def remove_folder(folder: Path) -> None:
+    shutil.rmtree(folder)
+
+
 def seconds(work: Callable[[], object]) -> float:
     began = time.monotonic()
     work()
@@ -113,7 +117,7 @@ def measure(cell: Cell) -> None:
     probes = [cell.mount / f'probe{number}' for number in range(ROUNDS)]
     print('create and write a file:', microseconds_each(partial(write_folder, probe) for probe in probes))
     print('read a random file:', microseconds_each([partial(read_at_random, cell, folders)] * ROUNDS))
-    print('remove a file:', microseconds_each(partial(shutil.rmtree, probe) for probe in probes))
+    print('remove a file:', microseconds_each(partial(remove_folder, probe) for probe in probes))
     print('memory then:', cell.memory())
 
 

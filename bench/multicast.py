@@ -6,7 +6,7 @@
 
 One of three members says messages of 64 bytes and of 4 KiB, one and 64 at a time, and counts each when all three have it. With
 `pactfs group` and with corosync, all three programs answer each message through the group. The machines are network namespaces
-(tests/cluster/machines.py), everything between them is encrypted, and the systems take turns. Prints the medians of all rounds. Needs root,
+(tests/harness/machines.py), everything between them is encrypted, and the systems take turns. Prints the medians of all rounds. Needs root,
 corosync, libcpg-dev, and the programs: ninja -C DIR pactfs tests/unit/tls/cast_bench
 """
 import argparse
@@ -18,8 +18,8 @@ import subprocess
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(TOP, 'tests', 'cluster'))
-import machines  # noqa: E402
+sys.path.insert(0, os.path.join(TOP, 'tests'))
+from harness import machines  # noqa: E402
 
 SHAPES = ((64, 1), (64, 64), (4096, 1), (4096, 64))
 CONFIG = '''totem {{

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """peers_apart.py [--rounds N] [--files N] [--large MIB] [--cut] [--only NAME...]: two machines with the same files, beside Syncthing and Unison.
 
-Each program keeps a folder of its own alike on two machines: a laptop, and one that is always there. Both are network namespaces (tests/cluster/machines.py).
+Each program keeps a folder of its own alike on two machines: a laptop, and one that is always there. Both are network namespaces (tests/harness/machines.py).
 In turns, the laptop changes something, and the clock runs until the other machine has all of it:
 
   new      so many new files of 4 KiB, copied into the folder
@@ -24,8 +24,8 @@ import sys
 import time
 from typing import Callable, Dict, List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'tests', 'cluster'))
-import machines as mm  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'tests'))
+from harness import machines as mm  # noqa: E402
 
 SMALL = 4096
 CASES = ('new', 'changed', 'renamed', 'byte')

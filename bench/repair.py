@@ -114,21 +114,17 @@ class Foreground:
 
 class Cell:
     def __init__(self, build, where):
-        os.environ['CELL_TOOL'] = f'{build}/tests/cell/cell_tool'
         os.environ['PACTFS'] = f'{build}/pactfs'
-        sys.path.insert(0, os.path.join(TOP, 'tests', 'cell'))
-        import cell  # noqa: E402  pylint: disable=import-outside-toplevel
-        import mount_test  # noqa: E402  pylint: disable=import-outside-toplevel
-        self.mount_of, self.top = mount_test.Mount, tempfile.mkdtemp(prefix='pactfs-repair-', dir=where)
+        sys.path.insert(0, os.path.join(TOP, 'tests'))
+        from harness import cell  # noqa: E402  pylint: disable=import-outside-toplevel
+        self.mount_of, self.top = cell.Mount, tempfile.mkdtemp(prefix='pactfs-repair-', dir=where)
         self.nodes, self.mounts = [cell.Node(self.top, name) for name in 'abc'], []
 
     def begin(self):
         first = self.nodes[0]
-        self.tool('init', first.home, first.address, first.name)
-        first.start()
+        first.init()
         for node in self.nodes[1:]:
-            self.tool('join', node.home, self.good('invite', role='node')['code'], node.address, node.name)
-            node.start()
+            node.join(self.good('invite', role='node')['code'])
         self.wait(lambda: sum(row['alive'] for row in self.good('nodes')['nodes']) == 3)
         self.uuid = self.good('volume-create', name='v', contract='preset = strong\nreplicas = 3\n')['uuid']
         self.wait(lambda: self.members() == {1, 2, 3} and self.show().get('serves'))
@@ -136,9 +132,6 @@ class Cell:
         self.mounts.append(mount)
         assert mount.ready.get('ok'), mount.ready
         self.where = mount.where
-
-    def tool(self, *words):
-        subprocess.run([os.environ['CELL_TOOL'], *words], check=True, stdout=subprocess.DEVNULL)
 
     def good(self, request, **words):
         answer = self.nodes[0].ask(request, **words)

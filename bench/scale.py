@@ -17,9 +17,9 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tests', 'tools'))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tests'))
 sys.dont_write_bytecode = True
-import volume  # noqa: E402  (found through the path above)
+from harness import volume  # noqa: E402  (found through the path above)
 
 FEW = 10_000
 PER_FOLDER = 1000

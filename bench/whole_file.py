@@ -14,8 +14,8 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests/cluster'))
-import machines as mm  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / 'tests'))
+from harness import machines as mm  # noqa: E402
 
 
 class Bench:

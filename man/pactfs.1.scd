@@ -403,6 +403,9 @@ _docs/reference/formats.md_ lists all files. The unit _pactfs@.service_ runs *pa
 *PACTFS_VOLUME_LOOPS*
 	When a node gives a volume its own thread: _auto_ (while it is busy beside another), _always_ or _never_.
 
+*PACTFS_CRASH_DIR*
+	A directory in which a process that crashes leaves its last log lines and a backtrace.
+
 *PACTFS_CELLS*
 	The directory of links from cell names to homes.
 

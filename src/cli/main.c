@@ -7,6 +7,7 @@
 
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "io/os/crash_note.h"
 #include "mount_helper/helper.h"
 
 #define COMMANDS_MAX 48u
@@ -81,6 +82,7 @@ static int run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    crash_note_install();
     hint_begin(find_command, argv);
     if (argc > 0 && is_mount_helper(argv[0]))
         return mount_helper(argc, argv);

@@ -8,16 +8,15 @@ import signal
 import subprocess
 import time
 
-import cell
+from harness import cell
 import locks_test
-import mount_test
 import txn_test
 
 RESTS_S = 1.5  # so long after the last change a copy has noted what it may show alone: replica/primary_backup/reader.c
 GIVES_UP_S = 2.5  # CONNECTION_ALONE times `failover`
 
 
-class Files(mount_test.Mounting):
+class Files(cell.Mounting):
     @staticmethod
     def write(where, name, text):
         with open(os.path.join(where, name), 'w', encoding='utf-8') as file:
@@ -253,4 +252,4 @@ class Certified(txn_test.Transactions):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

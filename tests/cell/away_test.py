@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 
-import cell
+from harness import cell
 
 PACTFS = os.environ['PACTFS']
 
@@ -39,6 +39,7 @@ class Away(cell.Case):
         new = self.join('new')
         self.join('newer')
         self.wait_for('the new node has the registry, too', lambda: new.number in self.voters(new))
+        old.expect_exit()
         self.assertTrue(self.good(new, 'leave', node='a')['left'])
         self.wait_for('it has ended', lambda: old.process.poll() is not None)
 
@@ -96,4 +97,4 @@ class Places(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -9,8 +9,8 @@ import signal
 import stat
 import subprocess
 
-import cell
-from mount_test import Mount, Mounting
+from harness import cell
+from harness.cell import Mount, Mounting
 from snapshots_test import read, write
 
 PACTFS = os.environ['PACTFS']
@@ -133,4 +133,4 @@ class Access(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -8,9 +8,9 @@ import random
 import signal
 import subprocess
 
-import cell
+from harness import cell
 import rescue_test
-from mount_test import Mounting, Writer
+from harness.cell import Mounting, Writer
 from versions_test import tree
 
 PACTFS = os.environ['PACTFS']
@@ -164,4 +164,4 @@ class Rescued(Backups, rescue_test.Rescue):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -7,15 +7,14 @@ import shutil
 import signal
 import subprocess
 
-import cell
-import mount_test
+from harness import cell
 
 MIB = 1 << 20
 
 
-class Bft(mount_test.Mounting):
+class Bft(cell.Mounting):
     def pactfs(self, *words, at=0, code=0, says=()):
-        done = subprocess.run([mount_test.PACTFS, *words, '--home', self.nodes[at].home], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        done = subprocess.run([cell.PACTFS, *words, '--home', self.nodes[at].home], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         for word in says:
@@ -45,9 +44,9 @@ class Bft(mount_test.Mounting):
         bound = f'{self.top}/bound'
         self.tool('join', bound, self.invite('client', uid=4321), '-', 'bound')
         shutil.copy(f'{self.nodes[0].home}/tls/owner.key', f'{bound}/tls')
-        done = subprocess.run([mount_test.PACTFS, 'backup', 'v', '-', '--home', bound], capture_output=True, timeout=cell.PATIENCE_S, check=False)
+        done = subprocess.run([cell.PACTFS, 'backup', 'v', '-', '--home', bound], capture_output=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual((done.returncode, done.stdout), (1, b''))
-        done = subprocess.run([mount_test.PACTFS, 'mount', 'v', f'{self.top}/theirs', '--home', bound], capture_output=True, text=True,
+        done = subprocess.run([cell.PACTFS, 'mount', 'v', f'{self.top}/theirs', '--home', bound], capture_output=True, text=True,
                               timeout=cell.PATIENCE_S, check=False)
         self.assertIn('bound to one user', done.stderr)
         os.truncate(path, 0)
@@ -82,4 +81,4 @@ class Bft(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -16,15 +16,16 @@ import subprocess
 import sys
 import threading
 import time
+import unittest
 
-import cell
-from mount_test import PACTFS, is_mounted
+from harness import cell
+from harness.cell import PACTFS, is_mounted
 
 ROUNDS = 50 if os.environ.get('PACTFS_SOAK') else 2
 SOON_S = 10  # from when all nodes run
 
 
-@cell.unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
+@unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
 class Boot(cell.Case):
     def setUp(self):
         super().setUp()
@@ -300,4 +301,4 @@ class Boot(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -4,13 +4,14 @@
 import itertools
 import json
 import os
+import shutil
 import signal
 import socket
 import ssl
 import subprocess
 import urllib.request
 
-import cell
+from harness import cell
 
 
 class Alone(cell.Case):
@@ -56,7 +57,7 @@ class Alone(cell.Case):
         a = self.first()
         uuid = self.volume('v', replicas=2, text='least = 1\n')['uuid']
         self.assertEqual(a.end(signal.SIGTERM), 0)
-        cell.shutil.rmtree(os.path.join(a.home, 'registry'))
+        shutil.rmtree(os.path.join(a.home, 'registry'))
         a.start()
         self.wait_for('the node notices', lambda: 'does not know this node' in a.log())
         self.assertEqual([row['uuid'] for row in self.good(a, 'status')['volumes']], [uuid])
@@ -67,7 +68,7 @@ class Alone(cell.Case):
         """An address that cannot be had: nothing is registered, and the invitation is good for another."""
         a = self.first()
         home, code = os.path.join(self.top, 'b'), self.invite()
-        with cell.socket.socket() as taken:
+        with socket.socket() as taken:
             port = cell.free_port()
             taken.bind(('127.0.0.1', port))
             taken.listen()
@@ -111,7 +112,7 @@ class Alone(cell.Case):
         self.nodes.append(a)
         self.tool('init', a.home, a.address, 'a')
         os.rename(os.path.join(a.home, 'cell.json'), os.path.join(a.home, 'making'))
-        self.assertIn('NOENT', self.tool('serve', a.home, code=1) + 'NOENT')
+        a.refused_start()
         self.tool('init', a.home, a.address, 'a')
         a.start()
         self.volume('v', replicas=2, text='least = 1\n')
@@ -144,7 +145,7 @@ class Alone(cell.Case):
                       lambda: 'ok' not in self.call_any(home, a.address))
 
     def call_any(self, home, address):
-        done = cell.subprocess.run([cell.TOOL, 'call', home, 'client', address, '{"request": "status"}'], capture_output=True,
+        done = subprocess.run([cell.TOOL, 'call', home, 'client', address, '{"request": "status"}'], capture_output=True,
                                    text=True, timeout=cell.PATIENCE_S, check=False)
         return done.stdout if done.returncode == 0 else ''
 
@@ -201,7 +202,7 @@ class Alone(cell.Case):
         self.wait_for('both are refused', lambda: not self.call_any(home, a.address))
 
     def openssl(self, *words, given=''):
-        return cell.subprocess.run(['openssl', *words], input=given, capture_output=True, text=True, timeout=cell.PATIENCE_S,
+        return subprocess.run(['openssl', *words], input=given, capture_output=True, text=True, timeout=cell.PATIENCE_S,
                                    check=True).stdout
 
     def renew(self, node, home, key, certificate):
@@ -406,6 +407,7 @@ class Four(cell.Case):
         leaving = max(expected - {1})
         self.etcd('add', peerURLs=[self.peer_url(self.nodes[leaving - 1])], isLearner=True)  # begun, and cut off
         self.assertIn('"ok":true', self.tool('renew', self.nodes[leaving - 1].home, 'client', a.address))
+        self.nodes[leaving - 1].expect_exit()
         self.assertTrue(self.good(a, 'leave', node=leaving)['left'])
         issued = [row for row in self.good(a, 'certificates')['certificates'] if row['name'] == self.nodes[leaving - 1].name]
         self.assertEqual([row['revoked'] for row in issued], [True] * 3)
@@ -437,7 +439,7 @@ class Four(cell.Case):
             return {row['ID'] for row in self.etcd('list')['members'] if row.get('name') == f'node-{node.number}' and not row.get('isLearner')}
         before = ids()
         self.assertEqual(len(before), 1)
-        cell.shutil.rmtree(os.path.join(node.home, 'registry', 'etcd', 'member'))
+        shutil.rmtree(os.path.join(node.home, 'registry', 'etcd', 'member'))
         node.start()
         self.wait_for('it has another member', lambda: ids() - before)
         self.wait_for('all know', lambda: len(self.good(node, 'status')['registry']['members']) == 3)
@@ -450,6 +452,7 @@ class Four(cell.Case):
         key = os.path.join(new.home, 'tls', 'ca.key')
         self.assertFalse(os.path.exists(key))
         self.good(self.nodes[0], 'volume-delete', volume='v')
+        self.nodes[2].expect_exit()
         self.assertTrue(self.good(self.nodes[0], 'leave', node=3)['left'])
         self.wait_for('three members', lambda: self.good(new, 'status')['registry']['members'] == [1, 2, new.number])
         self.wait_for('the key', lambda: os.path.exists(key))
@@ -462,9 +465,9 @@ class Four(cell.Case):
         node.start()
         self.assertEqual(node.end(0), 1)
         self.assertRegex(node.log(), 'no longer in the cell.*join anew')
-        self.assertRegex(self.tool('serve', node.home, code=1), 'no longer in the cell.*join anew')  # at once
+        self.assertRegex(node.refused_start(), 'no longer in the cell.*join anew')  # at once
         self.assertEqual(len(self.etcd('list')['members']), 3)
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

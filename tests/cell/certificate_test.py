@@ -6,9 +6,9 @@ import re
 import signal
 import subprocess
 import time
+import unittest
 
-import cell
-import mount_test
+from harness import cell
 
 
 class Certificates(cell.Case):
@@ -28,7 +28,7 @@ class Certificates(cell.Case):
         self.certify(b.home, 'node', -10)
         key = os.path.join(b.home, 'tls', 'ca.key')
         os.rename(key, key + '.away')  # as on the fourth node and those behind it
-        said = self.tool('serve', b.home, code=1)
+        said = b.refused_start()
         self.assertRegex(said, r"has expired on 20\d\d-\d\d-\d\d.*pactfs leave 2'.*join anew")
         self.assertEqual(a.end(signal.SIGTERM), 0)
         for name in ('node', 'client', 'admin'):
@@ -52,6 +52,7 @@ class Certificates(cell.Case):
             old = file.read()
         for _ in range(20):
             self.good(a, 'renew', pem=pem, certificate=old)
+        b.expect_exit()
         self.assertTrue(self.good(a, 'leave', node='b')['left'])
         rows = [row for row in self.good(a, 'certificates')['certificates'] if row['node'] == 2]
         self.assertEqual([row['revoked'] for row in rows], [True] * 22)
@@ -63,7 +64,7 @@ class Certificates(cell.Case):
         return home
 
     def mount(self, home):
-        mount = mount_test.Mount(home, 'v', os.path.join(self.top, 'm'))
+        mount = cell.Mount(home, 'v', os.path.join(self.top, 'm'))
         self.mounts.append(mount)
         return mount
 
@@ -75,7 +76,7 @@ class Certificates(cell.Case):
                     text += log.read()
         return text
 
-    @cell.unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
+    @unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
     def test_below_a_mount(self):
         """Renewed while it is in use; then revoked: programs get errors soon."""
         a = self.first()
@@ -87,7 +88,7 @@ class Certificates(cell.Case):
         expires = time.monotonic() + 9
         mount = self.mount(home)
         self.assertTrue(mount.ready.get('ok'), mount.ready)
-        writer = mount_test.Writer(mount.where)
+        writer = cell.Writer(mount.where)
         writer.start()
         try:
             self.wait_for('files behind the old certificate\'s end', lambda: writer.acknowledged and writer.last > expires + 1)
@@ -108,4 +109,4 @@ class Certificates(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

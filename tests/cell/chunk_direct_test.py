@@ -14,7 +14,7 @@ import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
 
-import cell
+from harness import cell
 from chunk_repair_test import SOAK, Repairing
 from chunks_test import MIB, NOISE, piece, write
 
@@ -163,4 +163,4 @@ class Direct(Repairing):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -7,7 +7,7 @@ import random
 import sqlite3
 import subprocess
 
-import cell
+from harness import cell
 from chunk_repair_test import SOAK, Repairing
 from chunks_test import MIB, piece, write
 
@@ -103,4 +103,4 @@ class Programs(Repairing):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -14,12 +14,13 @@ import shutil
 import signal
 import subprocess
 import time
+import unittest
 
-import cell
+from harness import cell
 from chunks_test import MIB, OnDisks, write
-from mount_test import PACTFS
+from harness.cell import PACTFS
 
-SOAK = cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+SOAK = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
 
 
 class Repairing(OnDisks):
@@ -136,6 +137,7 @@ class Small(Repairing):
         self.wait_until_whole(self.nodes, 2)
         goes = max(self.nodes[1:], key=lambda node: len(self.copies(node)))
         stay = [node for node in self.nodes if node is not goes]
+        goes.expect_exit()
         self.pactfs(first, 'leave', goes.name, says=['has left the cell'])
         self.wait_until_whole(stay, 2)
         self.pactfs(first, 'volume', 'set', 'v', 'replicas=3')
@@ -213,6 +215,7 @@ class Large(Repairing):
         self.wait_for('rebalancing ends', balanced)
         print(f'{rounds} synced writes meanwhile; fullness in percent:', [round(one) for one in self.fullness()])
         self.assertLessEqual(max(self.fullness()) - min(self.fullness()), 10)
+        self.nodes[1].expect_exit()
         self.pactfs(self.nodes[0], 'leave', self.nodes[1].name, says=['chunks are moved elsewhere'])
         self.assert_reads(1024)
 
@@ -240,4 +243,4 @@ class Large(Repairing):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -10,9 +10,10 @@ import hashlib
 import os
 import signal
 import subprocess
+import unittest
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 MIB = 1 << 20
 CONTRACT = 'preset = strong\nreplicas = 3\n'
@@ -49,7 +50,6 @@ class OnDisks(Mounting):
         path = os.path.join(self.top, name)
         os.mkdir(path)
         subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={megabytes}m,mode=700', 'none', path], check=True)
-        self.addCleanup(subprocess.run, ['umount', '-l', path], check=False)
         return path
 
     def cell_on_disks(self, count, megabytes):
@@ -111,7 +111,7 @@ class Chunks(OnDisks):
         os.truncate(path, 0)
         self.wait_for('the space returns', lambda: not self.copies())
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_file_larger_than_any_disk(self):
         self.cell_on_disks(8, 512)
         self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT + 'data = chunks\n')
@@ -130,4 +130,4 @@ class Chunks(OnDisks):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

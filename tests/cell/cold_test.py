@@ -11,12 +11,13 @@ import shutil
 import signal
 import struct
 import subprocess
+import unittest
 from unittest import mock
 
-import cell
+from harness import cell
 from chunks_test import CONTRACT, MIB, OnDisks, write
 from harness import s3_server
-from mount_test import PACTFS
+from harness.cell import PACTFS
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CHUNK = 16 * MIB
@@ -160,7 +161,7 @@ class InS3(Cold):
         self.assertEqual(self.server.objects, {})
         self.assert_no_key(node.log())
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_store_that_makes_faults(self):
         self.cell_on_disks(3, 600)
         self.defining()
@@ -196,4 +197,4 @@ class InS3(Cold):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -6,9 +6,9 @@ import os
 import signal
 import sqlite3
 
-import cell
+from harness import cell
 from locks_test import Program
-from mount_test import Mounting
+from harness.cell import Mounting
 
 COMMITS = 50
 PAGE = 4096
@@ -141,4 +141,4 @@ class WithoutThePrimary(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-import cell
+from harness import cell
 
 CLIENTS = int(os.environ.get('CROWD_CLIENTS', '1000'))
 OPERATIONS = int(os.environ.get('CROWD_OPERATIONS', '3'))  # of each client
@@ -41,4 +41,4 @@ class Crowd(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -3,9 +3,10 @@
 """Deleting cures a full volume, whatever other machines' kernels remember; a file that is really open stays."""
 import errno
 import os
+import unittest
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 MIB = 1 << 20
 
@@ -57,14 +58,14 @@ class Deleted(Mounting):
     def test_strong(self):
         self.delete_what_others_know('preset = strong\nfailover = 1s\npage-cache = on')
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_without_the_page_cache(self):
         self.delete_what_others_know('preset = strong\npage-cache = off')
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_edge(self):
         self.delete_what_others_know('preset = edge')
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -6,10 +6,11 @@ import os
 import platform
 import re
 import signal
+import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 WRITES, BLOCK = 8, 4096
 KERNEL = tuple(map(int, re.findall(r'\d+', platform.release())[:2]))
@@ -21,7 +22,7 @@ def write_block(file, number):
         return os.pwrite(file, aligned, number * BLOCK)
 
 
-@cell.unittest.skipIf(KERNEL < (6, 6), 'needs Linux 6.6')
+@unittest.skipIf(KERNEL < (6, 6), 'needs Linux 6.6')
 class Direct(Mounting):
     flags = os.O_DIRECT
 
@@ -54,4 +55,4 @@ class Synchronous(Direct):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 
-import cell
+from harness import cell
 
 PACTFS = os.environ['PACTFS']
 
@@ -129,4 +129,4 @@ class External(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

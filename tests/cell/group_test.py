@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 
-import cell
+from harness import cell
 
 PACTFS, JUDGE, LIBRARY = (os.environ[name] for name in ('PACTFS', 'GROUP_JUDGE', 'GROUP_LIBRARY'))
 ORDERS = ('fifo', 'causal', 'sequencer', 'agreed')
@@ -182,4 +182,4 @@ class Groups(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,15 +8,15 @@ import shutil
 import signal
 import subprocess
 import time
+import unittest
 
-import cell
-import mount_test
+from harness import cell
 
 OPEN = 'least = 1\nguests = read\n'
 RELEASE = os.environ.get('PACTFS_RELEASE')  # the program of version 0.1 (commit bb7a7ef), where somebody has built it
 
 
-class Guests(mount_test.Mounting):
+class Guests(cell.Mounting):
     def guest(self, name='guest', code=None):
         """A machine that has joined with a code for guests."""
         home = os.path.join(self.top, name)
@@ -28,7 +28,7 @@ class Guests(mount_test.Mounting):
         self.code, self.serial = answer['code'], answer['serial']
 
     def visit(self, home, volume='open', **options):
-        mount = mount_test.Mount(home, volume, os.path.join(self.top, f'm{len(self.mounts)}'), **options)
+        mount = cell.Mount(home, volume, os.path.join(self.top, f'm{len(self.mounts)}'), **options)
         self.mounts.append(mount)
         return mount
 
@@ -69,7 +69,7 @@ class Reading(Guests):
 
     def test_reads_while_others_write(self):
         member, known = self.fill(), len(self.rows())
-        writer = mount_test.Writer(member.where)
+        writer = cell.Writer(member.where)
         writer.start()
         try:
             guests = [self.visit(self.guest(name)) for name in ('one', 'two')]
@@ -194,7 +194,7 @@ class Out(Guests):
     def test_commands(self):
         """As docs/guides/guests.md has them."""
         def pactfs(*words, code=0, cwd=self.top):
-            done = subprocess.run([mount_test.PACTFS, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S,
+            done = subprocess.run([cell.PACTFS, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S,
                                   check=False, cwd=cwd)
             self.assertEqual(done.returncode, code, done.stdout)
             return done.stdout
@@ -206,7 +206,7 @@ class Out(Guests):
         self.assertIn('is a guest', pactfs('status', home))
         self.assertIn('this is a guest', pactfs('web', '--home', home, code=1))
         self.assertIn('guests make no backups', pactfs('backup', 'open', os.path.join(self.top, 'backups'), '--home', home, code=1))
-        self.addCleanup(subprocess.run, [mount_test.PACTFS, 'umount', os.path.join(self.top, 'open')], check=False, capture_output=True)
+        self.addCleanup(subprocess.run, [cell.PACTFS, 'umount', os.path.join(self.top, 'open')], check=False, capture_output=True)
         pactfs('mount', 'cell/open')  # the home that joined last
         self.assertTrue(os.path.ismount(os.path.join(self.top, 'open')))
         self.assertIn(os.uname().nodename.split('.')[0], pactfs('certificates', '--guests', *at))
@@ -216,7 +216,7 @@ class Out(Guests):
         self.assertIn('leave one of', pactfs('invite', '--guest', '--client', *at, code=2))
 
 
-@cell.unittest.skipUnless(RELEASE, 'PACTFS_RELEASE names no program of version 0.1')
+@unittest.skipUnless(RELEASE, 'PACTFS_RELEASE names no program of version 0.1')
 class Upgrading(Guests):
     def test_released_nodes_refuse(self):
         """In the middle of an upgrade a guest gets no more from an old node than from a new one: nothing."""
@@ -234,4 +234,4 @@ class Upgrading(Guests):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

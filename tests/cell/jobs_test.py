@@ -10,16 +10,13 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import unittest
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
+from harness.manual import steps
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(TOP, 'tests/docs'))
-from tutorial_test import steps  # noqa: E402
-
 SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 ANNA, BEN = 54301, 54302  # users that no machine is likely to have
 JOB_ID = re.compile(r'\b[0-9a-f]{16}\b')
@@ -401,4 +398,4 @@ class Faults(Case):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    cell.main()

@@ -10,8 +10,8 @@ import subprocess
 import threading
 import time
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 PACTFS = os.environ['PACTFS']
 VOLUMES, BALANCE = ['one', 'two', 'three'], 1000
@@ -177,4 +177,4 @@ class Phases(Joint):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,17 +8,18 @@ import os
 import re
 import subprocess
 import tempfile
+import unittest
 from unittest import mock
 
-import cell
+from harness import cell
 import page_cache_test
-from mount_test import Mounting
+from harness.cell import Mounting
 
 ROUNDS, TRIES = 20, 3
 
 
-@cell.unittest.skipUnless(page_cache_test.SOAK, 'PACTFS_SOAK=1')
-@cell.unittest.skipIf(page_cache_test.OLD_KERNEL, 'needs Linux 6.6')
+@unittest.skipUnless(page_cache_test.SOAK, 'PACTFS_SOAK=1')
+@unittest.skipIf(page_cache_test.OLD_KERNEL, 'needs Linux 6.6')
 class KernelMutants(Mounting):
     def begin(self, mutant):
         os.environ['PACTFS_MUTANT'] = mutant
@@ -42,10 +43,10 @@ class KernelMutants(Mounting):
 
     def must_fail(self, mutant, test, words):
         for _ in range(TRIES):
-            result = cell.unittest.TestResult()
-            with mock.patch.dict(os.environ, PACTFS_MUTANT=mutant), mock.patch.object(cell, 'PATIENCE_S', 20):
+            result = unittest.TestResult()
+            with mock.patch.dict(os.environ, PACTFS_MUTANT=mutant), mock.patch.object(cell.Case, 'patience_s', 20):
                 page_cache_test.PageCache(test).run(result)
-            if any(words in said.rstrip().rsplit('AssertionError', 1)[-1] for _, said in result.failures):
+            if any(words in re.split(r'AssertionError|Late: ', said)[-1] for _, said in result.failures):
                 print(f'{mutant}: caught by {test}', flush=True)
                 return
         self.fail(f'{test} did not fail at "{words}": {result.failures + result.errors}')
@@ -73,4 +74,4 @@ class KernelMutants(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -8,9 +8,9 @@ import shutil
 import signal
 import socket
 import subprocess
+import unittest
 
-import cell
-import mount_test
+from harness import cell
 
 SLAPD = shutil.which('slapd', path=os.environ['PATH'] + ':/usr/sbin')
 BASE, ADMIN, PASSWORD = 'dc=example,dc=org', 'cn=admin,dc=example,dc=org', 'Se#cr et'
@@ -67,7 +67,7 @@ class Directory:
 
 class Case(cell.Case):
     def pactfs(self, *words, code=0, home=None):
-        done = subprocess.run([mount_test.PACTFS, *words, '--home', home or self.nodes[0].home], stdout=subprocess.PIPE,
+        done = subprocess.run([cell.PACTFS, *words, '--home', home or self.nodes[0].home], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, f'{words}: {done.stdout}')
         return done.stdout
@@ -134,7 +134,7 @@ class Labels(Case):
                          [{'volume': 'v', 'on_labels': 'rack!=y', 'moves': True}])
 
 
-@cell.unittest.skipUnless(SLAPD and shutil.which('ldapmodify'), 'slapd and ldap-utils are not installed')
+@unittest.skipUnless(SLAPD and shutil.which('ldapmodify'), 'slapd and ldap-utils are not installed')
 class Ldap(Case):
     def configure(self, directory, base, password=PASSWORD):
         path = os.path.join(self.nodes[0].home, 'ldap.conf')
@@ -180,7 +180,7 @@ class Ldap(Case):
         for name in ('New', 'new', 'nfs'):
             self.pactfs('volume', 'delete', name, '--yes')
         if os.access('/dev/fuse', os.W_OK):
-            mount = mount_test.Mount(node.home, 'work', os.path.join(self.top, 'mnt'))
+            mount = cell.Mount(node.home, 'work', os.path.join(self.top, 'mnt'))
             self.addCleanup(mount.end)
             self.assertTrue(mount.ready['ok'], mount.ready)
             os.mkdir(os.path.join(mount.where, 'without LDAP'))
@@ -194,4 +194,4 @@ class Ldap(Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,9 +8,10 @@ import os
 import signal
 import subprocess
 import time
+import unittest
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 from page_cache_test import ps, write
 
 PAUSE_S = 1  # more than two fifths of failover
@@ -55,17 +56,17 @@ class Lease(Mounting):
         self.bad(self.nodes[0], 'volume-set', volume='v', contract='preset = strong\nfailover = 1s\n', says=["'lease' cannot be changed"])
         self.fail_over()
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_mirror(self):
         self.begin('mirror')
         self.wait_for('a name outlasts a pause', self.is_kept_through_a_pause)
         self.fail_over()
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_EARLIER'), 'PACTFS_EARLIER')
+    @unittest.skipUnless(os.environ.get('PACTFS_EARLIER'), 'PACTFS_EARLIER')
     def test_a_mount_of_the_last_release(self):
         self.begin('strong', program=os.environ['PACTFS_EARLIER'])
         self.fail_over()
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -8,13 +8,12 @@ import signal
 import subprocess
 import unittest
 
-import cell
-import mount_test
+from harness import cell
 
-PACTFS = mount_test.PACTFS
+PACTFS = cell.PACTFS
 
 
-class Leaving(mount_test.Mounting):
+class Leaving(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.node = self.first()
@@ -65,7 +64,7 @@ class Leaving(mount_test.Mounting):
         self.node.process.send_signal(signal.SIGSTOP)
         with subprocess.Popen([PACTFS, 'umount', '--force', mount.where, '--home', self.node.home], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True) as command:
-            self.wait_for('the end of the mount', lambda: not mount_test.is_mounted(mount.where))
+            self.wait_for('the end of the mount', lambda: not cell.is_mounted(mount.where))
             self.node.process.send_signal(signal.SIGCONT)
             said = command.communicate(timeout=cell.PATIENCE_S)[0]
         self.assertEqual((command.returncode, 'may be lost' in said), (1, True), said)
@@ -101,6 +100,7 @@ class Leaving(mount_test.Mounting):
         path = os.path.join(mount.where, 'file')
         with open(path, 'w', encoding='utf-8') as file:
             file.write('text')
+        other.expect_exit()
         said = self.pactfs('leave', node=other)
         self.assertIn(f"'v' is mounted at {mount.where}: once this node has left", said)
         self.wait_for('an error', lambda: self.refused(path) == os.strerror(errno.EACCES))
@@ -108,4 +108,4 @@ class Leaving(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

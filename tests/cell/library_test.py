@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-import cell
+from harness import cell
 import optimist_test
 
 PROGRAM = os.environ['LIBRARY_TOOL']
@@ -68,4 +68,4 @@ class Library(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -9,8 +9,8 @@ import signal
 import subprocess
 import threading
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 MIB = 1 << 20
 LIMIT = (256 if os.environ.get('PACTFS_SOAK') else 48) * MIB
@@ -97,4 +97,4 @@ class Limits(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=1)
+    cell.main(verbosity=1)

@@ -14,8 +14,8 @@ import subprocess
 import sys
 import time
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
 OFD_GET, OFD_SET, OFD_WAIT = 36, 37, 38  # F_OFD_*: the module has no names for them
@@ -262,4 +262,4 @@ class Leases(Locks):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,8 +8,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 
 def fsync_error(fd):
@@ -58,4 +58,4 @@ class Loss(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

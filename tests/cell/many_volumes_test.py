@@ -16,8 +16,7 @@ import socket
 import subprocess
 import time
 
-import cell
-import mount_test
+from harness import cell
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 VOLUMES, NODES = (256, 3) if SOAK else (30, 2)
@@ -33,7 +32,7 @@ def memory_bytes(node, kind):
         return int(re.search(kind + r':\s*(\d+)', status.read()).group(1)) << 10
 
 
-class Many(mount_test.Mounting):
+class Many(cell.Mounting):
     def setUp(self):
         super().setUp()
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -49,7 +48,7 @@ class Many(mount_test.Mounting):
         self.began = time.monotonic()
 
     def web(self, *words):
-        return subprocess.run([mount_test.PACTFS, 'web', '--home', self.nodes[0].home, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        return subprocess.run([cell.PACTFS, 'web', '--home', self.nodes[0].home, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                               text=True, timeout=cell.PATIENCE_S, check=False)
 
     def healthy(self, names):
@@ -126,4 +125,4 @@ class Many(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

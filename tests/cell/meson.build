@@ -24,7 +24,7 @@ foreach name : ['group', 'token']
       'GROUP_LIBRARY': group_library.full_path(), 'TOKEN_LIBRARY': token_library.full_path()})
 endforeach
 if get_option('b_sanitize') != 'none'
-  test('sanitized_cell', python, suite: 'sanitized', args: files('../tools/sanitized.py', 'mount_test.py'), depends: [cell_tool, pactfs],
+  test('sanitized_cell', python, suite: 'sanitized', args: files('mount_test.py'), depends: [cell_tool, pactfs],
     env: cell_env, timeout: 300, is_parallel: false, priority: -1)
 endif
 test('cell_page_cache', python, suite: 'cell', args: files('page_cache_test.py'), depends: [cell_tool, pactfs, race_exe, race_names_exe], timeout: 300,

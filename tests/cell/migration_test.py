@@ -12,18 +12,15 @@ import re
 import signal
 import statistics
 import subprocess
-import sys
 import unittest
 import unittest.mock
 
-import cell
-from mount_test import PACTFS, Mount, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mount, Mounting
 from writers import Writers
+from harness.manual import steps
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'docs'))
-from tutorial_test import steps  # noqa: E402
-
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 
 
@@ -360,4 +357,4 @@ class Soak(Cells):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    cell.main()

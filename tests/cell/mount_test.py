@@ -1,76 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A volume of three nodes, mounted: what was acknowledged outlives the primary, and no write fails."""
-import json
 import os
 import signal
 import subprocess
 import threading
-import time
 
-import cell
-
-PACTFS = os.environ['PACTFS']
-
-
-def is_mounted(where):
-    """Also of a mount whose process has died, which os.path.ismount takes for none."""
-    with open('/proc/self/mounts', encoding='utf-8') as mounts:
-        return any(line.split()[1] == where for line in mounts)
-
-
-class Mount:
-    """The process behind a mount; the test is its parent."""
-
-    def __init__(self, home, volume, where, program=PACTFS, at=None, flags=None):
-        os.makedirs(where, exist_ok=True)
-        self.where, self.home = where, home
-        ours, theirs = os.pipe()
-        self.process = subprocess.Popen([program, 'agent', '--home', home, '--ready-fd', str(theirs), *(['--at', at] if at else []),
-                                         *(['--flags', flags] if flags else []), volume, where],
-                                        pass_fds=[theirs], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        os.close(theirs)
-        with os.fdopen(ours, encoding='utf-8') as ready:
-            self.ready = json.loads(ready.readline() or '{"ok": false, "error": "it ended"}')
-
-    def status(self):
-        folder = os.path.join(self.home, 'mounts')
-        name = next(name for name in os.listdir(folder) if name.endswith(f'-{self.process.pid}.control'))
-        return cell.ask(folder, name, 'status')
-
-    def end(self, number=signal.SIGTERM):
-        if self.process.poll() is None:
-            self.process.send_signal(number)
-        try:
-            return self.process.wait(cell.PATIENCE_S)
-        finally:
-            if is_mounted(self.where):
-                subprocess.run(['umount', '-l', self.where], check=False)
-
-
-class Writer(threading.Thread):
-    """Makes files one after another, each durable; notes what was acknowledged, how long it took, and errors."""
-
-    def __init__(self, where):
-        super().__init__(daemon=True)
-        self.where, self.ended = where, threading.Event()
-        self.acknowledged, self.errors, self.longest, self.last = [], [], 0.0, 0.0
-
-    def run(self):
-        count = 0
-        while not self.ended.is_set():
-            name, began = f'file{count}', time.monotonic()
-            try:
-                with open(os.path.join(self.where, name), 'wb') as file:
-                    file.write(name.encode())
-                    file.flush()
-                    os.fsync(file.fileno())
-                self.acknowledged.append(name)
-            except OSError as error:
-                self.errors.append(f'{name}: {error}')
-            self.last = time.monotonic()
-            self.longest = max(self.longest, self.last - began)
-            count += 1
+from harness import cell
+from harness.cell import PACTFS, Mount, Mounting, Writer
 
 
 class Change(threading.Thread):
@@ -100,26 +37,6 @@ CHANGES = (('sync', os.O_SYNC, lambda file: os.write(file, b'ab'), b'ab' + BEFOR
            ('cut', os.O_SYNC, lambda file: os.ftruncate(file, 2), b'12'),
            ('longer', os.O_SYNC, lambda file: os.posix_fallocate(file, 0, 4098), BEFORE + bytes(2)),
            ('copied', os.O_SYNC, copy_two, BEFORE + b'12'))
-
-
-@cell.unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
-class Mounting(cell.Case):
-    """Mounts end with the test, however it ends."""
-
-    def setUp(self):
-        super().setUp()
-        self.mounts = []
-        self.addCleanup(self.unmount)
-
-    def unmount(self):
-        for mount in self.mounts:
-            mount.end(signal.SIGKILL)
-
-    def mount(self, node, volume='v', name=None, **options):
-        mount = Mount(node.home, volume, os.path.join(self.top, name or f'm{len(self.mounts)}'), **options)
-        self.mounts.append(mount)
-        self.assertTrue(mount.ready.get('ok'), mount.ready)
-        return mount
 
 
 class Mounted(Mounting):
@@ -263,4 +180,4 @@ class Mounted(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -11,16 +11,14 @@ import re
 import signal
 import statistics
 import subprocess
-import sys
+import unittest
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 from writers import Writers
+from harness.manual import steps
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'docs'))
-from tutorial_test import steps  # noqa: E402
-
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 
 
@@ -145,7 +143,7 @@ class Moves(Mounting):
         self.wait_for('five nodes', lambda: self.ready() == 5)
         return self.start('volume', 'move', name, 'epsilon')
 
-    @cell.unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
+    @unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
     def test_new_node(self):
         self.create('work')
         with Writers(self, *self.loaded('work')) as writers:
@@ -177,7 +175,7 @@ class Moves(Mounting):
         with open(os.path.join(self.mount(self.alpha, 'work').where, 'data'), 'rb') as file:
             self.assertTrue(file.read() == self.data)
 
-    @cell.unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
+    @unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
     def test_pauses(self):
         for preset in os.environ.get('PACTFS_PRESETS', 'strong,vm,mirror,fast-read').split(','):
             self.create(preset, '--contract', preset)
@@ -199,4 +197,4 @@ class Moves(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,8 +8,9 @@ import signal
 import socket
 import subprocess
 import threading
+import unittest
 
-import cell
+from harness import cell
 
 PACTFS = os.environ['PACTFS']
 RECORDS = 1024
@@ -69,7 +70,7 @@ class FirstRelease:
         os.rename(os.path.join(self.home, 'real'), os.path.join(self.home, 'control'))
 
 
-@cell.unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
+@unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
 class Names(cell.Case):
     def setUp(self):
         super().setUp()
@@ -256,4 +257,4 @@ class Names(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -5,9 +5,10 @@ import errno
 import os
 import pathlib
 import signal
+import unittest
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 from page_cache_test import OLD_KERNEL, walk
 
 FILES = 60
@@ -102,7 +103,7 @@ class Near(Mounting):
         self.assertEqual((there / 'moved').read_text(), 'ab')
         self.nodes[0].process.send_signal(signal.SIGCONT)
 
-    @cell.unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
+    @unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
     def test_kernel(self):
         """page-cache = on: names and listings stay in the kernel until the replica recalls them, and file contents never do."""
         self.cell_of(2)
@@ -140,4 +141,4 @@ class Near(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

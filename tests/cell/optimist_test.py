@@ -6,9 +6,9 @@ import os
 import signal
 import subprocess
 
-import cell
+from harness import cell
 import txn_test
-from mount_test import PACTFS, Mounting
+from harness.cell import PACTFS, Mounting
 
 MOVE = 'a=$(cat a); b=$(cat b); echo $((a - $0)) > a; echo $((b + $0)) > b; mkdir -p by; echo $0 > by/$0'
 
@@ -98,4 +98,4 @@ class Optimist(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

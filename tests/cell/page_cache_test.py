@@ -11,9 +11,10 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 SIZE = 4 << 20
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
@@ -61,7 +62,7 @@ def walk(top):
         return sum(walk(entry.path) if entry.is_dir(follow_symlinks=False) else os.lstat(entry.path).st_nlink for entry in entries)
 
 
-@cell.unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
+@unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
 class PageCache(Mounting):
     def setUp(self):
         super().setUp()
@@ -318,9 +319,9 @@ def run_alone(name):
 
 if __name__ == '__main__':
     if sys.argv[1:] or OLD_KERNEL:
-        cell.unittest.main()
+        cell.main()
     # The tests mostly wait for files to rest, so they run side by side.
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        results = list(pool.map(run_alone, cell.unittest.TestLoader().getTestCaseNames(PageCache)))
+        results = list(pool.map(run_alone, unittest.TestLoader().getTestCaseNames(PageCache)))
     print(*(result.stdout for result in results))
     sys.exit(any(result.returncode for result in results))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Contracts that name nodes: these get the replicas, with their votes, and the witness is who it shall be."""
-import cell
+from harness import cell
 
 
 class Placement(cell.Case):
@@ -40,6 +40,7 @@ class Placement(cell.Case):
         witness = next(name for name, (part, _) in self.replicas('v').items() if part == 'witness')
         spare = next(node.name for node in self.nodes if node.name not in self.replicas('v'))
         stays = next(node for node in self.nodes if node.name not in (witness, spare))
+        next(node for node in self.nodes if node.name == witness).expect_exit()
         self.good(stays, 'leave', node=witness)
         self.wait_for('another witness', lambda: self.replicas('v', stays).get(spare) == ('witness', 1))
         self.assertEqual(len(self.replicas('v', stays)), 3)
@@ -54,4 +55,4 @@ class Placement(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -14,15 +14,14 @@ import signal
 import subprocess
 import threading
 
-import cell
-import mount_test
+from harness import cell
 
 PACTFS = os.environ['PACTFS']
 CONTRACT = 'preset = mirror\nwitness = c\nfailover = 500ms\n'
 MOVE = 'a=$(cat "$1") && b=$(cat "$2") && echo $((a - 1)) > "$1" && echo $((b + 1)) > "$2"'
 
 
-class Quorum(mount_test.Mounting):
+class Quorum(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(4)  # the mount is on the fourth, which has no replica
@@ -147,7 +146,7 @@ class Quorum(mount_test.Mounting):
         self.assertEqual(self.good(self.nodes[0], 'scrub', volume='v')['witnesses'], [self.nodes[2].number])
 
 
-class Sessions(mount_test.Mounting):
+class Sessions(cell.Mounting):
     """Caches, locks, transactions and write-back on two mounts. With PACTFS_RELEASED, the second runs that program."""
 
     def setUp(self):
@@ -220,4 +219,4 @@ class Sessions(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -9,8 +9,8 @@ import sqlite3
 import subprocess
 import threading
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 ROUNDS = 12 if os.environ.get('PACTFS_SOAK') else 1
 
@@ -128,4 +128,4 @@ class TwoMachines(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -6,11 +6,10 @@ import shutil
 import signal
 import subprocess
 
-import cell
-import mount_test
+from harness import cell
 
 
-class Rescue(mount_test.Mounting):
+class Rescue(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(3)
@@ -23,7 +22,7 @@ class Rescue(mount_test.Mounting):
             os.fsync(file.fileno())
 
     def rescue(self, node, *words, code=0, says=()):
-        done = subprocess.run([mount_test.PACTFS, 'volume', 'rescue', 'v', '--home', node.home, *words], stdin=subprocess.DEVNULL,
+        done = subprocess.run([cell.PACTFS, 'volume', 'rescue', 'v', '--home', node.home, *words], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         for word in says:
@@ -135,4 +134,4 @@ class Lapse(Rescue):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

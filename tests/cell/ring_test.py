@@ -8,11 +8,11 @@ import signal
 import struct
 import subprocess
 import time
+import unittest
 
-import cell
-import mount_test
+from harness import cell
 
-PACTFS = mount_test.PACTFS
+PACTFS = cell.PACTFS
 PING, PUT, FIND, GET = 3, 4, 5, 6
 
 
@@ -107,7 +107,7 @@ class Ring(cell.Case):
                                  (oslo.home, self.pactfs(other.home, 'ring', 'invite').strip(), 'another ring')):
             self.assertIn(says, self.pactfs(home, 'ring', 'join', word, code=1))
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'a long test: PACTFS_SOAK=1')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'a long test: PACTFS_SOAK=1')
     def test_another_node_leads(self):
         """Requests reach the leader through any node, and the next leader takes the cell's place in the ring."""
         a, b, _ = self.cell_of(3)
@@ -118,13 +118,13 @@ class Ring(cell.Case):
         self.wait_for('b is the member', lambda: (state := b.ask('ring-show')).get('reached') and state['replicas'] == 2)
         self.wait_for('one ring', lambda: self.is_one_ring([b, oslo]))
 
-    @cell.unittest.skipUnless(os.environ.get('PACTFS_SOAK') and os.access('/dev/fuse', os.W_OK), 'a long test: PACTFS_SOAK=1, and /dev/fuse')
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK') and os.access('/dev/fuse', os.W_OK), 'a long test: PACTFS_SOAK=1, and /dev/fuse')
     def test_a_mount_follows(self):
         """It learns of the ring by itself, and goes on at the cell's new address."""
         lab, oslo = self.new_cell('lab'), self.new_cell('oslo')
         self.volume('work', replicas=2)
         home = self.machine('client', lab, 'client')
-        mount = mount_test.Mount(home, 'work', os.path.join(self.top, 'mnt'))
+        mount = cell.Mount(home, 'work', os.path.join(self.top, 'mnt'))
         self.addCleanup(mount.end, signal.SIGKILL)
         os.mkdir(f'{mount.where}/before')
         self.pactfs(lab.home, 'ring', 'join', self.pactfs(oslo.home, 'ring', 'invite').strip())
@@ -137,4 +137,4 @@ class Ring(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,8 +8,7 @@ import random
 import signal
 import subprocess
 
-import cell
-import mount_test
+from harness import cell
 
 FILES = 200
 MAGIC = b'PFR1'
@@ -17,7 +16,7 @@ PACTFS = os.environ['PACTFS']
 DAMAGE = 4  # exit code
 
 
-class Scrub(mount_test.Mounting):
+class Scrub(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(3)
@@ -109,4 +108,4 @@ class Scrub(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -6,9 +6,8 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 
-import cell
+from harness import case, cell, supervisor
 from chunks_test import write
 from cold_test import KEYS, Cold, s3_server
 
@@ -83,13 +82,7 @@ class SeaweedFS(Cold):
 
 
 if __name__ == '__main__':
-    if sys.argv[1:] == ['--inside']:
-        subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
-        cell.unittest.main(argv=sys.argv[:1], defaultTest='SeaweedFS')
-    if not shutil.which('weed'):
-        print('needs weed, the program of SeaweedFS, on the PATH')
-        sys.exit(77)
-    if subprocess.run(['unshare', '--net', 'true'], check=False).returncode:
-        print('needs a network namespace of its own')
-        sys.exit(77)
-    os.execvp('unshare', ['unshare', '--net', sys.executable, __file__, '--inside'])
+    supervisor.supervise()
+    if not shutil.which('weed') or not supervisor.isolated:
+        case.skip_all('needs weed, the program of SeaweedFS, on the PATH, and a network namespace')
+    cell.main(defaultTest='SeaweedFS')

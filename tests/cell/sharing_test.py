@@ -9,8 +9,8 @@ import subprocess
 import threading
 import time
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 
@@ -325,4 +325,4 @@ class Sharing(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

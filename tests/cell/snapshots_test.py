@@ -9,8 +9,8 @@ import shutil
 import signal
 import subprocess
 
-import cell
-from mount_test import Mount, Mounting
+from harness import cell
+from harness.cell import Mounting
 from versions_test import tree
 
 PACTFS = os.environ['PACTFS']
@@ -185,4 +185,4 @@ class Snapshots(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

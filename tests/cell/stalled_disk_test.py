@@ -10,7 +10,7 @@ import glob
 import json
 import os
 
-import cell
+from harness import cell
 from chunk_repair_test import Repairing
 from chunks_test import write
 
@@ -56,4 +56,4 @@ class StalledDisk(Repairing):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

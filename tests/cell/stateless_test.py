@@ -4,11 +4,11 @@
 import os
 import signal
 
-import cell
+from harness import cell
 import mount_test
 
 
-class Forgotten(mount_test.Mounting):
+class Forgotten(cell.Mounting):
     contract = 'server = stateless'
     disturb = mount_test.Mounted.disturb
 
@@ -19,7 +19,7 @@ class Forgotten(mount_test.Mounting):
         self.assertEqual(self.good(primary, 'volume-show', volume='v')['sessions'], 0)
 
 
-class Bound(mount_test.Mounting):
+class Bound(cell.Mounting):
     """A machine that is bound to a user: whoever works there is that user, and the replicas say what it may do."""
 
     def setUp(self):
@@ -32,7 +32,7 @@ class Bound(mount_test.Mounting):
         """The volume's directory on a machine that is believed, and on the guest."""
         name = 'v' + str(len(self.mounts))
         self.volume(name, contract)
-        mount = mount_test.Mount(self.home, name, os.path.join(self.top, name + 'guest'))
+        mount = cell.Mount(self.home, name, os.path.join(self.top, name + 'guest'))
         self.mounts.append(mount)
         self.assertTrue(mount.ready.get('ok'), mount.ready)
         return self.mount(self.nodes[0], name).where, mount.where
@@ -71,4 +71,4 @@ class Bound(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -8,11 +8,10 @@ import shutil
 import signal
 import subprocess
 
-import cell
-import mount_test
+from harness import cell
 
 
-class Mirror(mount_test.Mounting):
+class Mirror(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(3)
@@ -26,7 +25,7 @@ class Mirror(mount_test.Mounting):
         return shown.get('writes') and set(parts) == {'primary', 'backup', 'witness'} and parts
 
     def pactfs(self, *words, code=0, says=()):
-        done = subprocess.run([mount_test.PACTFS, *words, '--home', self.witness.home], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        done = subprocess.run([cell.PACTFS, *words, '--home', self.witness.home], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=2 * cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         for word in says:
@@ -97,4 +96,4 @@ class Mirror(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -13,10 +13,10 @@ import subprocess
 import sys
 import unittest.mock
 
-import cell
+from harness import cell
 from chunk_repair_test import SOAK, Repairing
 from chunks_test import write
-from mount_test import PACTFS, Writer
+from harness.cell import PACTFS, Writer
 
 VARIABLE = 'PACTFS_VOLUME_LOOPS'
 LOAD = '''
@@ -180,4 +180,4 @@ class Everything(Threads):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

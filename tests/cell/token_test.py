@@ -7,8 +7,8 @@ import os
 import pathlib
 import subprocess
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 LIBRARY = os.environ['TOKEN_LIBRARY']
 ATTRIBUTE = 'system.pactfs.token'
@@ -116,4 +116,4 @@ class Tokens(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -3,7 +3,6 @@
  * tool.c: a cell from its own functions, without the command; and peers that do what they must not.
  *
  *   tool init HOME LISTEN NAME          tool join HOME CODE LISTEN|- NAME
- *   tool serve HOME [FD]                one line of JSON on FD (1) when it is ready
  *   tool call HOME CERTIFICATE ADDRESS JSON
  *   tool strange CA_CERTIFICATE ADDRESS JSON        without a certificate
  *   tool certify HOME NAME SECONDS AUTHORITY_HOME
@@ -62,13 +61,6 @@ static int join(char **words)
                                  .name = strcmp(words[3], "-") == 0 ? NULL : words[3],
                                  .timeout_ms = 30000};
     return outcome(setup_join(&options, &made, &error), &error);
-}
-
-static int serve(char **words)
-{
-    struct cell_options options = {.home = words[0],
-                                   .ready_fd = words[1] ? (int)strtol(words[1], NULL, 10) : 1};
-    return cell_run(&options);
 }
 
 static int call(char **words)
@@ -385,8 +377,6 @@ int main(int count, char **words)
         return init(words + 2);
     if (count == 6 && strcmp(words[1], "join") == 0)
         return join(words + 2);
-    if ((count == 3 || count == 4) && strcmp(words[1], "serve") == 0)
-        return serve(words + 2);
     if (count == 6 && strcmp(words[1], "call") == 0)
         return call(words + 2);
     if (count == 5 && strcmp(words[1], "strange") == 0)

@@ -8,8 +8,8 @@ import sys
 import threading
 import time
 
-import cell
-from mount_test import PACTFS, Mounting
+from harness import cell
+from harness.cell import PACTFS, Mounting
 
 TWINS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools', 'twins.py')
 SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
@@ -139,4 +139,4 @@ class Renewed(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -7,8 +7,8 @@ import subprocess
 import threading
 import time
 
-import cell
-from mount_test import Mounting
+from harness import cell
+from harness.cell import Mounting
 
 PACTFS = os.environ['PACTFS']
 ACCOUNTS, BALANCE, WORKERS = 6, 100, 3
@@ -158,4 +158,4 @@ class Ordering(Locking):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

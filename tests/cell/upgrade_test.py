@@ -4,13 +4,12 @@
 import os
 import signal
 
-import cell
-import mount_test
+from harness import cell
 
 NEXT = os.environ['PACTFS_NEXT']
 
 
-class Upgrade(mount_test.Mounting):
+class Upgrade(cell.Mounting):
     def wire(self, node):
         return self.good(node, 'status')['wire']
 
@@ -33,7 +32,7 @@ class Upgrade(mount_test.Mounting):
         self.volume('v')
         self.wait_for('three members', self.whole)
         mount = self.mount(self.nodes[0])
-        writer = mount_test.Writer(mount.where)
+        writer = cell.Writer(mount.where)
         writer.start()
         try:
             for count, node in enumerate(self.nodes, 1):
@@ -65,4 +64,4 @@ class Upgrade(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

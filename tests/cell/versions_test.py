@@ -10,8 +10,8 @@ import stat
 import subprocess
 import time
 
-import cell
-from mount_test import Mount, Mounting
+from harness import cell
+from harness.cell import Mount, Mounting
 
 PACTFS = os.environ['PACTFS']
 
@@ -243,4 +243,4 @@ class Closes(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

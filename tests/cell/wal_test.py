@@ -9,9 +9,9 @@ import sqlite3
 import subprocess
 import sys
 
-import cell
+from harness import cell
 from locks_test import OFD_GET, OFD_SET, Program
-from mount_test import Mounting
+from harness.cell import Mounting
 
 INSERT = """
 import sqlite3, sys
@@ -109,4 +109,4 @@ class TwoMachines(Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-import cell
+from harness import cell
 import names_test
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools'))
@@ -150,4 +150,4 @@ class Dashboard(cell.Case):
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

@@ -4,14 +4,13 @@
 import signal
 import subprocess
 
-import cell
-import mount_test
+from harness import cell
 from snapshots_test import read, write
 
 
-class Witness(mount_test.Mounting):
+class Witness(cell.Mounting):
     def set_witness(self, name):
-        done = subprocess.run([mount_test.PACTFS, 'volume', 'set', 'v', f'witness={name}', '--home', self.nodes[0].home],
+        done = subprocess.run([cell.PACTFS, 'volume', 'set', 'v', f'witness={name}', '--home', self.nodes[0].home],
                               capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
         return done.stderr if done.returncode else None
 
@@ -43,4 +42,4 @@ class Witness(mount_test.Mounting):
 
 
 if __name__ == '__main__':
-    cell.unittest.main()
+    cell.main()

@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 
-import cell
+from harness import cell
 
 PACTFS = os.environ['PACTFS']
 CLIENTS = 8

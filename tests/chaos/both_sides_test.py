@@ -234,5 +234,4 @@ if __name__ == '__main__':
     if two_sides.why_not('git', 'sqlite3'):
         print(f'skipped: {two_sides.why_not("git", "sqlite3")}')
         sys.exit(77)
-    # machines.py ends nodes by their ids, which Popen does not notice
-    unittest.main(defaultTest=['Offline', 'Edge.test_an_idle_connection_overwrites_no_commit'], warnings='ignore')
+    two_sides.mm.main(defaultTest=['Offline', 'Edge.test_an_idle_connection_overwrites_no_commit'], warnings='ignore')

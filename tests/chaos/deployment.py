@@ -9,13 +9,11 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 
 import presets
 import shell
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'cluster'))
-import machines as mm  # noqa: E402
+from harness import machines as mm
 
 NODES = 4  # what bft needs; for the other presets, one is a spare
 

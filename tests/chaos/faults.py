@@ -7,7 +7,6 @@ import contextlib
 import glob
 import os
 import shutil
-import signal
 import threading
 
 import shell
@@ -53,11 +52,7 @@ class Kill(Fault):
     targets, harmless, halts = ('primary', 'backup'), False, True
 
     def strike(self):
-        family = mm.family_of(self.victim.pid)
-        os.kill(self.victim.pid, signal.SIGKILL)
-        for pid in family:
-            mm.wait_gone(pid)
-        self.victim.pid = 0
+        self.victim.kill()
 
     def heal(self):
         self.deployment.restart(self.victim)

@@ -34,4 +34,4 @@ if __name__ == '__main__':
         print(f'skipped: {mm.why_not()}')
         sys.exit(77)
     os.environ['PACTFS_WAYS'] = 'kept'
-    unittest.main(warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice
+    mm.main(warnings='ignore')

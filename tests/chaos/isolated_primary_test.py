@@ -39,4 +39,4 @@ if __name__ == '__main__':
     if two_sides.why_not():
         print(f'skipped: {two_sides.why_not()}')
         sys.exit(77)
-    unittest.main(warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice
+    mm.main(warnings='ignore')

@@ -302,4 +302,5 @@ def main():
 
 
 if __name__ == '__main__':
+    mm.supervise()
     sys.exit(main())

@@ -9,7 +9,7 @@ import random
 import subprocess
 import sys
 
-import volume
+from harness import volume
 from backup_test import read, tree, write
 
 MIB = 1 << 20

@@ -8,7 +8,7 @@ import stat
 import threading
 
 import backup_test
-import volume
+from harness import volume
 
 PROGRAMS, ROUNDS, BACKUPS = 3, 4, 3
 NAMES = (b'a', b'b', b'c', b'caf\xe9', b'two\nlines', b'n' * 255)

@@ -14,7 +14,7 @@ import sys
 import tarfile
 
 import stored_test
-import volume
+from harness import volume
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # An ACL by which user 1001 may do everything.

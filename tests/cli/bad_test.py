@@ -7,7 +7,7 @@ import os
 import socket
 import subprocess
 
-import volume
+from harness import volume
 
 
 class Bad(volume.Case):
@@ -148,7 +148,6 @@ class Bad(volume.Case):
         os.mkdir(disk)
         subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={size}', 'tmpfs', disk], check=True)
         self.home = os.path.join(disk, 'home')
-        self.homes.add(self.home)
         return disk
 
     def test_read_only_disk(self):

@@ -7,7 +7,7 @@ import shutil
 import socket
 import subprocess
 
-import volume
+from harness import volume
 
 CODE = ('PF04041R9J3B9J67FQB1C8GEBHR0Q2H64TM5V3RDNQ2ZXJ4B6F8Z8QA2')  # made up: its check digits cannot fit
 

@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest.mock
 
-import volume
+from harness import volume
 
 ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
           'bft': 'a Byzantine fault; what you read is right'}

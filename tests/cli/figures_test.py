@@ -10,7 +10,7 @@ import socket
 import subprocess
 import time
 
-import volume
+from harness import volume
 
 DOCUMENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../docs/reference/metrics.md')
 SAMPLE = re.compile(r'([a-z_]+)(?:\{((?:[a-z]+="(?:[^"\\\n]|\\[\\"n])*",?)*)\})? (\S+)\Z')

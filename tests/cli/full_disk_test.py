@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import join_test
-import volume
+from harness import volume
 
 MIB = 1 << 20
 

@@ -12,7 +12,7 @@ import socket
 import subprocess
 import time
 
-import volume
+from harness import volume
 
 PLACES = {'NAME': 'work', 'VOLUME': 'work', 'DIR': "$MOUNT"}
 
@@ -46,7 +46,6 @@ class Hints(volume.Case):
         super().setUp()
         self.home = os.path.join(self.top, "it's my home")
         self.mount = os.path.join(self.top, "it's mounted")
-        self.homes = {self.home}
         bin_folder = os.path.join(self.top, 'bin')
         os.mkdir(bin_folder)
         os.symlink(os.path.abspath(volume.BINARY), os.path.join(bin_folder, 'pactfs'))

@@ -8,7 +8,7 @@ import subprocess
 import time
 import xml.etree.ElementTree as xml
 
-import volume
+from harness import volume
 
 HEAD = '{"pactfs-history":1}\n'
 WORKLOADS = ('register', 'list', 'set', 'counter', 'bank', 'tree', 'locks')

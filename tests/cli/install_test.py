@@ -10,6 +10,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 PACTFS = os.environ['PACTFS']
 PROGRAM = """
 #include <pactfs/pactfs.h>
@@ -81,4 +83,4 @@ class Install(unittest.TestCase):
 
 if __name__ == '__main__':
     BUILD = sys.argv.pop(1)
-    unittest.main()
+    harness.main()

@@ -4,27 +4,17 @@
 import json
 import os
 import pathlib
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import unittest.mock
 
-import volume
+from harness import volume
+from harness.processes import free_port
 
 
 def free_address():
-    """With the two ports behind it, for etcd."""
-    while True:
-        first = random.randrange(20000, 32000)
-        try:
-            for port in range(first, first + 3):
-                with socket.socket() as probe:
-                    probe.bind(('127.0.0.1', port))
-            return f'127.0.0.1:{first}'
-        except OSError:
-            pass
+    return f'127.0.0.1:{free_port()}'
 
 
 class TwoNodes(volume.Case):
@@ -38,9 +28,7 @@ class TwoNodes(volume.Case):
         self.good(*self.join_words('b'))
 
     def new_home(self, name):
-        home = os.path.join(self.top, name)
-        self.addCleanup(self.run_pactfs, 'down', home)
-        return home
+        return os.path.join(self.top, name)
 
     def join_words(self, name):
         code = self.good('invite', '--home', self.first).split()[0]
@@ -77,4 +65,4 @@ class Join(TwoNodes):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    volume.main()

@@ -12,7 +12,7 @@ import shutil
 import subprocess
 
 import demo_test
-import volume
+from harness import volume
 
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))

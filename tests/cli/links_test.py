@@ -4,7 +4,7 @@
 import os
 import sys
 
-import volume
+from harness import volume
 from backup_test import read, write
 
 USER = 4321

@@ -13,3 +13,4 @@ state_tool = executable('state_tool', 'state_tool.c', objects: pactfs.extract_al
   link_args: '-Wl,--defsym=main=state_tool', build_by_default: false)
 test('cli_dashboard', python, suite: 'cli', args: [files('dashboard_test.py'), state_tool])
 test('cli_search_domain', python, suite: ['cli', 'quick'], args: files('search_domain_test.py'), depends: pactfs, env: cli_env, timeout: 120)
+test('harness', python, suite: 'cli', args: files('harness_test.py'), depends: pactfs, env: cli_env, timeout: 300)

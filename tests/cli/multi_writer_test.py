@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import demo_test
-import volume
+from harness import volume
 
 
 class MultiWriter(demo_test.Shown):

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-import volume
+from harness import volume
 
 ANNA = 12345
 MIB = 1 << 20

@@ -6,9 +6,8 @@ import json
 import os
 import sqlite3
 import subprocess
-import unittest
 
-import volume
+from harness import volume
 
 
 class Records(volume.Case):
@@ -95,4 +94,4 @@ class Records(volume.Case):
 
 
 if __name__ == '__main__':
-    unittest.main(verbosity=2)
+    volume.main(verbosity=2)

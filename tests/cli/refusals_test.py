@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import unittest.mock
 
-import volume
+from harness import volume
 
 UNTRUSTED = os.ST_NOSUID | os.ST_NODEV
 

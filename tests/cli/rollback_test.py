@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import stored_test
-import volume
+from harness import volume
 from backup_test import ACL, read, tree, write
 
 

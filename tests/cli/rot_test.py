@@ -6,7 +6,7 @@ import os
 import random
 import shutil
 
-import volume
+from harness import volume
 
 FLIPS = int(os.environ.get('PACTFS_FLIPS', '40'))
 

@@ -6,11 +6,12 @@ import ctypes
 import json
 import mmap
 import os
+import re
 import shutil
 import signal
 import subprocess
 
-import volume
+from harness import volume
 
 
 class Round(volume.Case):
@@ -163,8 +164,8 @@ class Round(volume.Case):
         topics = json.loads(self.good('explain', '--json', self.home))['topics']
         self.assertEqual([t['topic'] for t in topics],
                          ['see', 'durable', 'crash', 'loss', 'partition', 'versions', 'proof', 'now'])
-        # Other programs change the disk's free space, which comes last.
-        self.assertEqual(self.good('explain', self.mount).rsplit('the disk has', 1)[0], live.rsplit('the disk has', 1)[0])
+        # The log grows in the background, and other programs change the disk's free space.
+        self.assertEqual(*(re.sub(r'\d+ MiB', 'N MiB', ' '.join(text.split())) for text in (self.good('explain', self.mount), live)))
         self.down()
         self.assertIn('not running', self.good('explain', self.home))
         self.bad('explain', self.mount, says=['no PactFS home at'])
@@ -227,7 +228,6 @@ class Round(volume.Case):
         os.makedirs(deep)
         for home, mount in ((home, mount), (os.path.join(deep, 'home'), os.path.join(deep, 'mnt'))):
             full = os.path.join(self.top, home)
-            self.homes.add(full)
             self.good('up', home, '--mount', mount, cwd=self.top)
             self.assertEqual(self.status(full)['mount'], os.path.join(self.top, mount))
             self.good('scrub', home, cwd=self.top)
@@ -236,7 +236,6 @@ class Round(volume.Case):
     def test_defaults(self):
         env = dict(os.environ, XDG_DATA_HOME=os.path.join(self.top, 'x', 'data'))
         home = os.path.join(self.top, 'x', 'data', 'pactfs')
-        self.homes.add(home)
         said = self.good('up', cwd=self.top, env=env)
         self.assertIn(os.path.join(self.top, 'mnt'), said)
         self.assertEqual(self.status(home)['mount'], os.path.join(self.top, 'mnt'))

@@ -6,11 +6,10 @@ import os
 import select
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-PACTFS = os.environ['PACTFS']
+from harness import PACTFS, case, supervisor
 
 
 def pactfs(*words):
@@ -33,7 +32,6 @@ class SearchDomain(unittest.TestCase):
         os.environ.update(PACTFS_CELLS=f'{top}/cells', PACTFS_WAYS='kept,dns')
         with open(f'{top}/resolv.conf', 'w', encoding='ascii') as file:
             file.write('nameserver 127.0.0.1\nsearch one.test two.test\n')
-        subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
         subprocess.run(['mount', '--bind', file.name, '/etc/resolv.conf'], check=True)
         server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         server.bind(('127.0.0.1', 53))
@@ -47,9 +45,7 @@ class SearchDomain(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if sys.argv[1:] == ['--inside']:
-        unittest.main(argv=sys.argv[:1], verbosity=2)
-    if not os.path.exists('/etc/resolv.conf') or subprocess.run(['unshare', '--net', '--mount', 'true']).returncode:
-        print('needs /etc/resolv.conf, and namespaces of its own')
-        sys.exit(77)
-    os.execvp('unshare', ['unshare', '--net', '--mount', sys.executable, __file__, '--inside'])
+    supervisor.supervise()
+    if not os.path.exists('/etc/resolv.conf') or not supervisor.isolated:
+        case.skip_all('needs /etc/resolv.conf, and namespaces of its own')
+    case.main(verbosity=2)

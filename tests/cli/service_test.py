@@ -12,6 +12,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 PACTFS = os.environ['PACTFS']
 UNIT = sys.argv.pop()
 
@@ -80,4 +82,4 @@ class Service(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    unittest.main(verbosity=2)
+    harness.main(verbosity=2)

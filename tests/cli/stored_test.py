@@ -10,7 +10,7 @@ import os
 import stat
 import tarfile
 
-import volume
+from harness import volume
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BLOCK = b''.join(hashlib.sha256(str(i).encode()).digest() for i in range(256))
@@ -82,7 +82,6 @@ class Stored(volume.Case):
         with tarfile.open(f'{HERE}/stored/format-{number}.tar.xz') as archive:
             archive.extractall(self.top)
         home = f'{self.top}/h{number}'
-        self.homes.add(home)
         self.assertEqual(read(f'{home}/volume/format')[:2], bytes([8, number]))  # its first field
         for more in ((), ('--rebuild-index',)):  # by the index as it was stored, and from the log alone
             self.good('up', home, '--mount', self.mount, *more)

@@ -7,7 +7,7 @@ import re
 import subprocess
 import unicodedata
 
-import volume
+from harness import volume
 
 NAMES = ['red\x1b[31m\nline', 'csi\x9b2J\x7f', os.fsdecode(b'caf\xe9\x9b')]
 # Commands that fail, each with a name in the place of {}. No home exists.
@@ -61,7 +61,6 @@ class Text(volume.Case):
         for name in NAMES:
             with self.subTest(name=name):
                 home, mount = self.top + '/home ' + name, self.top + '/mnt ' + name.encode(errors='replace').decode()
-                self.homes.add(home)
                 self.assertTrue(json.loads(self.printable('up', home, '--mount', mount, '--json')[1])['ok'])
                 with open(f'{mount}/{name}', 'w', encoding='utf-8') as file:
                     file.write('text')

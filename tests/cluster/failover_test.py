@@ -8,7 +8,7 @@ import os
 import sys
 import unittest
 
-import machines as mm
+from harness import machines as mm
 import trial as trials
 
 FIRST_S = 20  # whether they go on by themselves; how soon is what bench/failover.py measures: 3 s in 95 of 100
@@ -92,4 +92,4 @@ if __name__ == '__main__':
     if reason:
         print(reason)
         sys.exit(77)
-    unittest.main(verbosity=1)
+    mm.main(verbosity=1)

@@ -10,7 +10,7 @@ import os
 import sys
 import unittest
 
-import machines as mm
+from harness import machines as mm
 from take_test import commit, git, insert, read, save, tree, write
 
 FILES = 100
@@ -160,4 +160,4 @@ if __name__ == '__main__':
     if missing:
         print(missing)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-import machines as mm
+from harness import machines as mm
 from take_test import read, save, write
 
 BEFORE = 'one\ntwo\nthree\nfour\nfive\n'
@@ -111,4 +111,4 @@ if __name__ == '__main__':
     if missing:
         print(missing)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

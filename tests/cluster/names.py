@@ -7,7 +7,7 @@ import os
 import shutil
 import subprocess
 
-import machines as mm
+from harness import machines as mm
 
 BUS = '''<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN"
  "http://www.freedesktop.org/standards/dbus/1.0/busconfig.dtd">

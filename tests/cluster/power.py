@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-import machines as mm
+from harness import machines as mm
 
 SOON_S = 10
 
@@ -64,4 +64,5 @@ def main():
 
 
 if __name__ == '__main__':
+    mm.supervise()
     sys.exit(main())

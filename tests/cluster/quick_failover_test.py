@@ -5,7 +5,7 @@ import sys
 import unittest
 
 import failover_test
-import machines
+from harness import machines
 import trial
 
 
@@ -22,4 +22,4 @@ if __name__ == '__main__':
     if reason:
         print(reason)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    machines.main(verbosity=2)

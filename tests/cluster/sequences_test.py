@@ -8,7 +8,7 @@ import threading
 import time
 import unittest
 
-import machines as mm
+from harness import machines as mm
 import trial as trials
 
 FILES = 20000
@@ -176,4 +176,4 @@ if __name__ == '__main__':
     if reason:
         print(reason)
         sys.exit(77)
-    unittest.main(verbosity=1)
+    mm.main(verbosity=1)

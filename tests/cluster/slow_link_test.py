@@ -13,7 +13,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import machines as mm
+from harness import machines as mm
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 PRESETS = os.environ.get('PACTFS_PRESETS', 'strong,mirror,fast-read,config,edge,bft' if SOAK else 'strong,mirror').split(',')
@@ -237,4 +237,4 @@ if __name__ == '__main__':
     if missing:
         print(missing)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

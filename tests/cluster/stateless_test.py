@@ -6,7 +6,7 @@ import sys
 import time
 import unittest
 
-import machines as mm
+from harness import machines as mm
 
 
 class Roundabout(unittest.TestCase):
@@ -45,4 +45,4 @@ if __name__ == '__main__':
     if missing:
         print(missing)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

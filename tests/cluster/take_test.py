@@ -14,7 +14,7 @@ import subprocess
 import sys
 import unittest
 
-import machines as mm
+from harness import machines as mm
 
 FILES = 2000 * int(os.environ.get('PACTFS_SOAK') or 0) or 100
 
@@ -440,4 +440,4 @@ if __name__ == '__main__':
     if missing:
         print(missing)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

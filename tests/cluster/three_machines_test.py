@@ -9,7 +9,7 @@ import sys
 import time
 import unittest
 
-import machines as mm
+from harness import machines as mm
 
 
 class ThreeMachines(unittest.TestCase):
@@ -165,4 +165,4 @@ if __name__ == '__main__':
     if reason:
         print(reason)
         sys.exit(77)
-    unittest.main(verbosity=1)
+    mm.main(verbosity=1)

@@ -7,6 +7,7 @@ third mount is unmounted, which must not wait for what has failed. Then the faul
 and the history is judged: linearisable, and durable. All the while a thread for each mount reads what the other mount's writes: what was
 overwritten may not be seen, not even on a client that is cut off together with the primary.
 """
+import ctypes
 import http.client
 import json
 import os
@@ -18,7 +19,7 @@ import sys
 import threading
 import time
 
-import machines as mm
+from harness import machines as mm
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 VOLUME = 'work'
@@ -127,7 +128,7 @@ def inside(machine, what):
         try:
             space = os.open(f'/run/netns/{machine.space}', os.O_RDONLY | os.O_CLOEXEC)
             try:
-                mm.ctypes.CDLL(None, use_errno=True).setns(space, 0)
+                ctypes.CDLL(None, use_errno=True).setns(space, 0)
             finally:
                 os.close(space)
             box.append(what())

@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 
-import machines as mm
+from harness import machines as mm
 import names
 
 FOUND_S = 3
@@ -208,4 +208,4 @@ if __name__ == '__main__':
     if reason:
         print(reason)
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

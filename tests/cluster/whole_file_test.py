@@ -15,7 +15,7 @@ import subprocess
 import sys
 import unittest
 
-import machines as mm
+from harness import machines as mm
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 MIB = 1 << 20
@@ -354,4 +354,4 @@ if __name__ == '__main__':
     if tuple(int(part) for part in os.uname().release.split('-')[0].split('.')[:2]) < (6, 6):
         print('session semantics need Linux 6.6')
         sys.exit(77)
-    unittest.main(verbosity=2)
+    mm.main(verbosity=2)

@@ -17,11 +17,9 @@ import time
 import diverged
 import releases
 import trees
+from harness import machines as mm
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'cluster'))
-import machines as mm  # noqa: E402
-
 SCHEMES = ('primary', 'quorum', 'write-all', 'available', 'virtual-partition', 'active', 'gossip', 'bayou', 'available-optimistic', 'byzantine')
 LEFT_OUT = ('mounts', 'log', '*.log', '*.log.old', 'lock', 'control', 'state.json')
 

@@ -17,11 +17,9 @@ import unittest
 
 import releases
 import trees
+from harness import machines as mm
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'cluster'))
-import machines as mm  # noqa: E402
-
 AWAY_MAX_S = 364 * 86400
 VALIDITY = re.compile(rb'(\x17\x0d\d{12}Z\x17\x0d)\d{12}')  # notBefore, and notAfter
 
@@ -165,4 +163,4 @@ if __name__ == '__main__':
         print(f'skipped: {mm.why_not()}')
         sys.exit(77)
     os.environ['PACTFS_WAYS'] = 'kept'
-    unittest.main(warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice
+    mm.main(warnings='ignore')

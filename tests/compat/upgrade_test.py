@@ -110,4 +110,5 @@ def main():
 
 
 if __name__ == '__main__':
+    mm.supervise()
     sys.exit(main())

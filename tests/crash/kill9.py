@@ -20,10 +20,9 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools'))
 sys.dont_write_bytecode = True
-import load    # noqa: E402  (found through the path above)
-import volume  # noqa: E402
+import load
+from harness import processes, supervise, volume
 
 WORKER_SECONDS = 60
 
@@ -158,7 +157,7 @@ class Run:
         except (Failure, RuntimeError, OSError, subprocess.TimeoutExpired) as problem:
             print(f'round {number} of {self.options.rounds}, seed {self.options.seed}: {problem}')
             self.volume.kill()
-            volume.detach(self.volume.mnt)
+            processes.detach(self.volume.mnt)
             print(f'kept: {self.where}')
             return 1
         self.volume.remove()
@@ -265,4 +264,5 @@ def main():
 
 
 if __name__ == '__main__':
+    supervise()
     sys.exit(main())

@@ -4,7 +4,7 @@
 
 Each command must exit with 0. The output of any program but pactfs must be what the page shows; that of pactfs has addresses and times.
 A prompt `NAME$` is a machine with a home directory of its own. All machines share one private network namespace, whose loopback
-interface has their addresses, and one process namespace, so that nothing outlives the test. `make` only prints its plan, because the
+interface has their addresses. `make` only prints its plan, because the
 build is under test already; tests/cli/install_test.py installs it. -v prints the transcript.
 """
 import glob
@@ -15,28 +15,16 @@ import subprocess
 import sys
 import tempfile
 
+from harness import case, supervisor
+from harness.manual import steps
+
 PAGES = ('install.md', 'demo.md', 'cell.md', 'failure.md', 'concepts.md')
-PROMPT = re.compile(r'([a-z]*)\$ (.*)')
-SKIP = 77
-
-
-def steps(text):
-    """[machine, command, expected lines] for each prompt."""
-    found = []
-    for block in re.findall(r'^```console\n(.*?)^```$', text, re.M | re.S):
-        for line in block.splitlines():
-            prompt = PROMPT.fullmatch(line)
-            if prompt:
-                found.append((prompt[1], prompt[2], []))
-            else:
-                found[-1][2].append(line)
-    return found
 
 
 def run(top, work, machine, command):
     home = os.path.join(work, machine or 'user')
     os.makedirs(home, exist_ok=True)
-    env = {key: value for key, value in os.environ.items() if not key.startswith(('PACTFS_', 'XDG_', 'MAKE'))}
+    env = {key: value for key, value in os.environ.items() if key == 'PACTFS_CRASH_DIR' or not key.startswith(('PACTFS_', 'XDG_', 'MAKE'))}
     env.update(HOME=home, PACTFS_CELLS=os.path.join(home, 'cells'), PACTFS_WAYS='kept',
                PATH=os.path.dirname(os.path.abspath(os.environ['PACTFS'])) + os.pathsep + os.environ['PATH'])
     making = re.match(r'(?:sudo )?make\b(.*)', command)
@@ -51,7 +39,6 @@ def run(top, work, machine, command):
 def follow(top, work):
     folder = os.path.join(top, 'docs/tutorial')
     assert sorted(PAGES) == sorted(map(os.path.basename, glob.glob(os.path.join(glob.escape(folder), '*.md')))), 'a page is not run'
-    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
     for number in range(1, 5):
         subprocess.run(['ip', 'address', 'add', f'10.0.0.{number}/32', 'dev', 'lo'], check=True)
     code, count = '', 0
@@ -75,18 +62,15 @@ def follow(top, work):
 
 
 def main():
-    top = os.path.abspath(sys.argv[1])
-    if 'TUTORIAL_WORK' in os.environ:
-        return follow(top, os.environ['TUTORIAL_WORK'])
-    unshare = ['unshare', '--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child']
-    if (os.geteuid() != 0 or not os.access('/dev/fuse', os.R_OK | os.W_OK) or not all(map(shutil.which, ('etcd', 'ip', 'unshare')))
-            or subprocess.run(unshare + ['true'], check=False).returncode != 0):
-        print('skipped: needs root, /dev/fuse, namespaces, etcd and ip')
-        return SKIP
-    with tempfile.TemporaryDirectory(prefix='pactfs-tutorial-') as work:
-        # The shell is process 1, and reaps the nodes that end.
-        return subprocess.run(unshare + ['bash', '-c', '"$@"; exit $?', 'init', sys.executable] + sys.argv,
-                              env=dict(os.environ, TUTORIAL_WORK=work), check=False).returncode
+    supervisor.supervise()
+    if not supervisor.isolated or not os.access('/dev/fuse', os.R_OK | os.W_OK) or not shutil.which('etcd'):
+        case.skip_all('needs root, /dev/fuse, namespaces and etcd')
+    work = tempfile.mkdtemp(prefix='pactfs-tutorial-')
+    try:
+        follow(os.path.abspath(sys.argv[1]), work)
+    finally:
+        case.end_processes()
+        case.remove_folder(work)
 
 
 if __name__ == '__main__':

@@ -4,19 +4,19 @@
 import errno
 import json
 import os
+import subprocess
 import sys
 import time
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..')
-sys.path[:0] = [os.path.join(TESTS, 'cell'), os.path.join(TESTS, 'tools')]
-import cell  # noqa: E402
+sys.path[:0] = [os.path.join(TESTS, 'tools')]
+from harness import cell  # noqa: E402
 import handles  # noqa: E402
-import mount_test  # noqa: E402
 
 FOLDERS, FILES = 10, 1000 if os.environ.get('PACTFS_SOAK') else 100
 
 
-class Handles(mount_test.Mounting):
+class Handles(cell.Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(2)
@@ -49,7 +49,7 @@ class Handles(mount_test.Mounting):
         here = self.mount(self.nodes[0]).where
         home = os.path.join(self.top, 'guest')
         self.tool('join', home, self.invite('client', uid=1234), '-', 'guest')
-        guest = mount_test.Mount(home, 'v', os.path.join(self.top, 'guest-mount'))
+        guest = cell.Mount(home, 'v', os.path.join(self.top, 'guest-mount'))
         self.mounts.append(guest)
         self.assertTrue(guest.ready.get('ok'), guest.ready)
         os.mkdir(f'{here}/closed', 0o700)
@@ -95,9 +95,9 @@ class Handles(mount_test.Mounting):
         self.assertIn(line, self.run_pactfs('volume', 'show', 'v', '--home', self.nodes[0].home))
 
     def run_pactfs(self, *words):
-        done = cell.subprocess.run([mount_test.PACTFS, *words], stdout=cell.subprocess.PIPE, text=True, timeout=cell.PATIENCE_S, check=True)
+        done = subprocess.run([cell.PACTFS, *words], stdout=subprocess.PIPE, text=True, timeout=cell.PATIENCE_S, check=True)
         return done.stdout
 
 
 if __name__ == '__main__':
-    cell.unittest.main(verbosity=2)
+    cell.main(verbosity=2)

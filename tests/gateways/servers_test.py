@@ -13,16 +13,14 @@ import subprocess
 import sys
 import threading
 
-TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..')
-sys.path[:0] = [os.path.join(TESTS, 'cell')]
-import cell  # noqa: E402
-import mount_test  # noqa: E402
-import nfs  # noqa: E402
+from harness import cell
+import nfs
 
+TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..')
 INSIDE = 'PACTFS_TEST_INSIDE'
 PROGRAMS = ('ganesha.nfsd', 'smbd', 'smbclient')
 PACKAGES = ('nfs-ganesha', 'nfs-ganesha-vfs', 'libnfs-utils', 'samba', 'smbclient')
-UNPACKED = os.path.join(os.path.dirname(os.path.abspath(mount_test.PACTFS)), 'gateway-packages')
+UNPACKED = os.path.join(os.path.dirname(os.path.abspath(cell.PACTFS)), 'gateway-packages')
 ENTRIES = 1000
 
 GANESHA = '''
@@ -101,7 +99,7 @@ class Others(threading.Thread):
             self.error = error
 
 
-class Served(mount_test.Mounting):
+class Served(cell.Mounting):
     def setUp(self):
         super().setUp()
         node = self.first()
@@ -261,7 +259,7 @@ def enter():
 def main():
     if os.environ.get(INSIDE):
         enter()
-        cell.unittest.main(verbosity=2)
+        cell.main(namespaces=False, verbosity=2)
     if os.geteuid() != 0 or not os.path.exists('/dev/fuse'):
         print('skipped: needs root and /dev/fuse')
         sys.exit(77)

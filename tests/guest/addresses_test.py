@@ -199,4 +199,4 @@ class Addresses(Hosts):
 
 
 if __name__ == '__main__':
-    unittest.main(verbosity=2, warnings='ignore')  # machines.py ends nodes by their ids, which Popen does not notice
+    mm.main(namespaces=False, verbosity=2, warnings='ignore')

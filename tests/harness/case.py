@@ -50,6 +50,7 @@ def remove_folder(top):
 class Case(unittest.TestCase):
     """Has a folder, `top`. Its processes, mounts and files are gone afterwards. If it fails it prints the end of each log, and with
     PACTFS_TEST_LOGS=FOLDER it keeps them there."""
+    patience_s = PATIENCE_S
 
     def setUp(self):
         self.top = os.path.realpath(tempfile.mkdtemp(prefix='pactfs-case-'))
@@ -80,8 +81,11 @@ class Case(unittest.TestCase):
         if kept := os.environ.get('PACTFS_TEST_LOGS'):
             save_logs(self.top, os.path.join(kept, f'{type(self).__name__}.{self._testMethodName}.{os.getpid()}'))
 
-    def wait_for(self, what, true, seconds=PATIENCE_S):
-        return until(what, true, seconds)
+    def wait_for(self, what, true, seconds=None):
+        try:
+            return until(what, true, seconds or self.patience_s)
+        except TimeoutError as error:
+            raise supervisor.Late(str(error)) from error
 
 
 class Result(unittest.TextTestResult):

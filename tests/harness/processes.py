@@ -68,8 +68,8 @@ def process_state(pid):
     return text_of(f'/proc/{pid}/stat').rpartition(')')[2][1:2] or None
 
 
-def command_line(pid):
-    return text_of(f'/proc/{pid}/cmdline').split('\0')[:-1]
+def has_home(pid, home):
+    return not {home, os.path.realpath(home)}.isdisjoint(text_of(f'/proc/{pid}/cmdline').split('\0'))
 
 
 def children_of(pid):
@@ -116,7 +116,7 @@ def node_pid(home):
     """The process that serves this home, or 0. The state file of a crashed or copied home names none, or another."""
     with contextlib.suppress(ValueError, KeyError):
         pid = json.loads(text_of(f'{home}/state.json'))['pid']
-        if os.path.realpath(home) in map(os.path.realpath, command_line(pid)):
+        if has_home(pid, home):
             return pid
     return 0
 
@@ -128,7 +128,7 @@ def mount_pids(home, where=None):
         if '.' not in os.path.basename(path):
             with contextlib.suppress(ValueError, KeyError):
                 entry = json.loads(text_of(path))
-                if where in (None, entry['dir']) and os.path.realpath(home) in map(os.path.realpath, command_line(entry['pid'])):
+                if where in (None, entry['dir']) and has_home(entry['pid'], home):
                     found.append(entry['pid'])
     return found
 

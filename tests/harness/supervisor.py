@@ -19,7 +19,7 @@ import sys
 import tempfile
 import traceback
 
-from .processes import PACTFS, detach, family_of, kill_all, libc, mounts_below, run, signal_all, text_of, wait_gone
+from .processes import PACTFS, PATIENCE_S, detach, family_of, kill_all, libc, mounts_below, run, signal_all, text_of, wait_gone
 
 SETUP_TIMED_OUT = os.EX_TEMPFAIL  # the only exit code after which scripts/test runs a test again
 SKIPPED = 77
@@ -33,6 +33,10 @@ ancestor = os.getpid()  # of all the test's processes
 watched = {}   # pid -> description
 
 
+class Late(AssertionError):
+    """A test case has waited in vain."""
+
+
 class SetupTimeout(TimeoutError):
     """The machine was too slow to prepare the test, which has not begun."""
 
@@ -41,7 +45,7 @@ class SetupTimeout(TimeoutError):
 def setting_up():
     try:
         yield
-    except (TimeoutError, subprocess.TimeoutExpired) as error:
+    except (Late, TimeoutError, subprocess.TimeoutExpired) as error:
         raise SetupTimeout(str(error)) from error
 
 
@@ -73,6 +77,35 @@ def expect_exit(pid):
 def release_all():
     for pid in list(watched):
         release(pid)
+
+
+class Child(subprocess.Popen):
+    """A node or a mount that has to run until the test signals its end, or waits for its exit code."""
+
+    def __init__(self, what, words, **options):
+        super().__init__(words, stdin=subprocess.DEVNULL, **options)
+        self.what = what
+        watch(self.pid, what)
+
+    def send_signal(self, sig):
+        if sig in ENDINGS:
+            release(self.pid)
+        super().send_signal(sig)
+
+    def wait(self, timeout=PATIENCE_S):
+        code = super().wait(timeout)
+        watched.pop(self.pid, None)
+        if code < 0 and -code not in ENDINGS:
+            report('signal', self.pid, f'{self.what} died of signal {-code}')
+        return code
+
+    def end(self, number):
+        """Returns the exit code, which must not be that of a failure."""
+        self.send_signal(number)
+        code = self.wait()
+        if code > 0:
+            report('exit', self.pid, f'{self.what} ended with exit code {code}')
+        return code
 
 
 def reports():
@@ -155,6 +188,7 @@ def supervise(namespaces=True):
     os.environ['PACTFS_CRASH_DIR'] = str(folder)
     for name in ('ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS'):
         os.environ[name] = f'{os.environ.get(name, "")}:log_path={folder}/sanitizer'
+    os.environ['UBSAN_OPTIONS'] += ':halt_on_error=1:abort_on_error=1'  # beside ASan, gcc's UBSan ignores log_path
     libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     sys.stdout.flush()
     if test := os.fork():

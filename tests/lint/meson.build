@@ -1,15 +1,16 @@
+# The suite `linters` depends on the versions of its tools, so `make test` leaves it out.
 # The house style and the proof that its check can fail.
-test('style', python, suite: 'lint', args: [files('lint.py'), meson.project_source_root()], timeout: 120)
-test('lint_test', python, suite: 'lint', args: files('lint_test.py'))
+test('style', python, suite: 'linters', args: [files('lint.py'), meson.project_source_root()], timeout: 120)
+test('lint_test', python, suite: 'linters', args: files('lint_test.py'))
 # Second tries and the last lines of scripts/test.
 test('runner_test', python, suite: 'lint', args: files('runner_test.py'))
 test('deps_test', python, suite: 'lint', args: files('deps_test.py'))
 # The usual linters, on the files that exempt.txt does not list. clang-tidy needs the generated headers.
 foreach tool : ['clang-tidy', 'shellcheck', 'pyflakes', 'mypy']
-  test(tool, python, suite: 'lint', depends: pactfs, timeout: 300, priority: 1,
+  test(tool, python, suite: 'linters', depends: pactfs, timeout: 300, priority: 1,
     args: [files('linters.py'), tool, meson.project_source_root(), meson.project_build_root()])
 endforeach
-test('linters_test', python, suite: 'lint', args: files('linters_test.py'), timeout: 120)
+test('linters_test', python, suite: 'linters', args: files('linters_test.py'), timeout: 120)
 # The manual's lists of presets and keys are those of the parser.
 test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])
 test('includes', python, suite: 'lint', args: [files('includes.py'), meson.project_source_root()])

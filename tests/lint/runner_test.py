@@ -22,7 +22,7 @@ def load():
 
 
 class Pretended:
-    """A build whose tests end one way the first time, and maybe another way the second."""
+    """A build whose tests end one way the first time, and maybe another way the second. SLOW: the set-up timed out."""
     folder = 'pretended'
 
     def __init__(self, **outcomes):
@@ -35,7 +35,9 @@ class Pretended:
 
     def result(self, name):
         suite, _, test = name.partition('/')
-        return {'name': f'pactfs:{suite} / {test}', 'result': self.outcomes[name].pop(0), 'duration': 1.0, 'stdout': f'log of {test}'}
+        outcome = self.outcomes[name].pop(0)
+        return {'name': f'pactfs:{suite} / {test}', 'result': outcome.replace('SLOW', 'FAIL'), 'duration': 1.0, 'stdout': f'log of {test}',
+                'returncode': os.EX_TEMPFAIL if outcome == 'SLOW' else int(outcome != 'OK')}
 
     def run(self, _, computing):
         return [self.result(name) for name in self.outcomes if computing in (None, name.startswith('fuzz/'))]
@@ -58,23 +60,22 @@ class Runner(unittest.TestCase):
         self.assertNotIn('needed a second try', '\n'.join(lines))
 
     def test_second_try(self):
-        build = Pretended(cell__a=['FAIL', 'OK'], cluster__b=['TIMEOUT', 'OK'], cli__c=['OK'])
+        build = Pretended(cell__a=['SLOW', 'OK'], cluster__b=['SLOW', 'OK'], cli__c=['OK'])
         code, lines = self.run_all(build)
         self.assertEqual((code, lines[-2:]), (0, ['needed a second try: cell/a, cluster/b', '3 passed, 0 failed']))
         self.assertEqual(build.alone, [('a', 1), ('b', 1)])
         self.assertIn('log of a', '\n'.join(lines))
 
     def test_fails_twice(self):
-        code, lines = self.run_all(Pretended(registry__a=['FAIL', 'FAIL'], programs__b=['OK']))
+        code, lines = self.run_all(Pretended(registry__a=['SLOW', 'SLOW'], programs__b=['OK']))
         self.assertEqual((code, lines[-1]), (1, '1 passed, 1 failed'))
         self.assertNotIn('needed a second try', '\n'.join(lines))
 
     def test_no_second_try(self):
-        """What is the same each time gets none."""
-        for suite in ('unit', 'fuzz', 'sim', 'check', 'lint', 'crash', 'posix'):
-            build = Pretended(**{f'{suite}__a': ['FAIL', 'OK']})
+        for suite in ('unit', 'sim', 'posix', 'cell', 'cluster', 'cli', 'registry', 'compat', 'chaos', 'sanitized', 'recovery'):
+            build = Pretended(**{f'{suite}__a': ['FAIL', 'OK'], f'{suite}__b': ['TIMEOUT', 'OK']})
             code, lines = self.run_all(build)
-            self.assertEqual((code, lines[-1], build.alone), (1, '0 passed, 1 failed', []))
+            self.assertEqual((code, lines[-1], build.alone), (1, '0 passed, 2 failed', []))
 
     def test_skipped_cases_do_not_pass(self):
         """unittest and cmocka exit with 0 when they skip."""
@@ -107,7 +108,7 @@ class Runner(unittest.TestCase):
 
     def test_two_builds(self):
         """Each test of both counts once, in whichever thread it ran; so does a build that fails."""
-        first, second = Pretended(cell__a=['FAIL', 'OK'], fuzz__b=['OK']), Pretended(unit__c=['OK'], fuzz__d=['FAIL'])
+        first, second = Pretended(cell__a=['SLOW', 'OK'], fuzz__b=['OK']), Pretended(unit__c=['OK'], fuzz__d=['FAIL'])
         code, lines = self.run_all(first, second)
         self.assertEqual((code, lines[-1], first.made_idle, second.made_idle), (1, '3 passed, 1 failed', False, True))
         for builds in ([Pretended(), Pretended(unit__a=['OK'], fuzz__b=['OK'])], [Pretended(unit__a=['OK'], fuzz__b=['OK']), Pretended()]):
@@ -131,8 +132,10 @@ class Runner(unittest.TestCase):
 
     def test_progress_names_failures_only(self):
         meson = [' 1/30 pactfs:posix+quick / posix open     OK          1.62s\n', '>>> MALLOC_PERTURB_=7 /bin/false\n',
-                 ' 2/30 pactfs:cell / cell_boot             FAIL       11.00s   exit status 1\n', 'Ok:    28\n']
-        self.assertEqual(list(load().progress(meson)), ['ran 1 of 30: posix open, 2 s', 'ran 2 of 30: cell_boot, 11 s, FAIL'])
+                 ' 2/30 pactfs:cell / cell_boot             FAIL       11.00s   exit status 1\n', 'the cause\n', 'Ok:    28\n']
+        failure = ['ran 2 of 30: cell_boot, 11 s, FAIL', '     | the cause']
+        self.assertEqual(list(load().progress(meson, every_test=False)), failure)
+        self.assertEqual(list(load().progress(meson, every_test=True)), ['ran 1 of 30: posix open, 2 s', *failure])
 
     def test_the_scale_of_a_soak_is_a_number(self):
         for scale in ('0', 'yes'):

@@ -13,7 +13,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools'))
 import handles  # noqa: E402
-import volume  # noqa: E402
+from harness import supervise, volume  # noqa: E402
 
 FOLDERS, FILES = 100, 100
 
@@ -188,4 +188,5 @@ if __name__ == '__main__':
     if sys.argv[1] == '--sides':
         sides(*sys.argv[2:4])
     else:
+        supervise()
         local(sys.argv[1])

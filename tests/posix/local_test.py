@@ -15,8 +15,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools'))
-import volume  # noqa: E402
+from harness import processes, supervise, volume
 
 LOOKERS = 4
 SECONDS = 30
@@ -67,7 +66,7 @@ def main():
     one = volume.Volume(sys.argv[1], volume.make_folder())
     control = os.path.join(one.where, 'control')
     os.mkdir(control)
-    if volume.libc.mount(b'fusectl', os.fsencode(control), b'fusectl', 0, None) != 0:
+    if processes.libc.mount(b'fusectl', os.fsencode(control), b'fusectl', 0, None) != 0:
         print(f'skipped: the control file system of FUSE cannot be mounted: {os.strerror(ctypes.get_errno())}')
         one.remove()
         return 77
@@ -85,9 +84,10 @@ def main():
         one.stop()
         return not good
     finally:
-        volume.libc.umount2(os.fsencode(control), volume.UMOUNT_DETACH)
+        processes.detach(control)
         one.remove()
 
 
 if __name__ == '__main__':
+    supervise()
     sys.exit(main())

@@ -9,8 +9,6 @@ import os
 import subprocess
 import sys
 
-import sanitized
-
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SKIPPED = 77
 
@@ -27,8 +25,8 @@ def main(build, *test):
         print('skipped: PACTFS_SOAK=1')
         return SKIPPED
     program = os.environ.get('PACTFS_TSAN') or built(os.path.join(os.path.abspath(build), 'tsan'))
-    os.environ.update(PACTFS=program, PACTFS_NODE=program)
-    return sanitized.main(test or [os.path.join(TOP, 'tests', 'cell', 'threads_test.py'), 'Everything'])
+    os.environ.update(PACTFS=program)
+    return subprocess.call([sys.executable, *(test or [os.path.join(TOP, 'tests', 'cell', 'threads_test.py'), 'Everything'])])
 
 
 if __name__ == '__main__':

@@ -19,9 +19,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.normpath(os.path.join(HERE, '..', '..', '..'))
 os.environ.setdefault('PACTFS', os.path.join(os.environ.get('PACTFS_BUILD', os.path.join(TOP, 'build')), 'pactfs'))
 os.environ['PACTFS_WAYS'] = 'kept'
-sys.path += [os.path.join(TOP, 'tests', folder) for folder in ('cluster', 'docs')]
-import machines as mm  # noqa: E402
-from tutorial_test import steps  # noqa: E402
+sys.path.append(os.path.join(TOP, 'tests'))
+from harness import machines as mm  # noqa: E402
+from harness.manual import steps  # noqa: E402
 
 VOLUME = 'guests'
 PATIENCE_S = 120
@@ -141,7 +141,7 @@ class Hosts(unittest.TestCase):
     @staticmethod
     def end_strays(*machines):
         """Ends the daemons that commands of a guide have left in these machines' namespaces."""
-        ours = set(mm.family_of(os.getpid()))
+        ours = set(mm.supervisor.all_processes())
         for machine in machines:
             for pid in ours & set(map(int, mm.run('ip', 'netns', 'pids', machine.space).split())) - set(machine.agents()):
                 with contextlib.suppress(ProcessLookupError):  # it ended with its parent

@@ -8,10 +8,8 @@ A machine's network is cut with the queueing discipline `blackhole`, which drops
 what it sends, at the bridge's end for what it would receive. Machines are cut off together by a bridge of their own. A disk is frozen with
 fsfreeze: whoever writes or syncs there waits.
 
-The processes that pactfs leaves in the background become children of this one (a subreaper), which kills and waits for them by id.
 Nothing outside the namespaces and the folder is touched; all of it goes at close(), also after a failure or a SIGTERM.
 """
-import ctypes
 import json
 import os
 import shutil
@@ -21,10 +19,13 @@ import sys
 import tempfile
 import time
 
-BINARY = os.path.abspath(os.environ.get('PACTFS', 'build/pactfs'))
-TIMEOUT = 90
+from . import case, supervisor
+from .processes import PACTFS, PATIENCE_S, family_of, kill_all, mount_pids, mounts_below, run, signal_all, text_of, until, wait_gone
+
+main, supervise = case.main, supervisor.supervise
+BINARY = PACTFS  # a test may name another program
+TIMEOUT = PATIENCE_S
 TOOLS = ('ip', 'tc', 'nsenter', 'mount', 'umount', 'fsfreeze', 'mkfs.ext4')
-PR_SET_CHILD_SUBREAPER = 36
 DISK_BYTES = 4 << 30
 
 
@@ -47,68 +48,6 @@ def why_not():
         return 'no traffic control here: ' + done.stderr.strip() if done.returncode else None
     finally:
         subprocess.run(['ip', 'netns', 'del', probe], check=False)
-
-
-def run(*words, timeout=TIMEOUT):
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout,
-                          check=False)
-    if done.returncode:
-        raise RuntimeError(f'{" ".join(words)}: {done.stdout.strip()}')
-    return done.stdout
-
-
-def process_state(pid):
-    """The letter of /proc/PID/stat; None: there is no such process."""
-    try:
-        with open(f'/proc/{pid}/stat', encoding='utf-8', errors='replace') as file:
-            return file.read().rpartition(')')[2].split()[0]
-    except OSError:
-        return None
-
-
-def children_of(pid):
-    found = []
-    try:
-        for task in os.listdir(f'/proc/{pid}/task'):
-            with open(f'/proc/{pid}/task/{task}/children', encoding='utf-8') as file:
-                found += [int(word) for word in file.read().split()]
-    except OSError:
-        pass
-    return found
-
-
-def family_of(pid):
-    """The process and all below it."""
-    found = [pid]
-    for child in found:
-        found += children_of(child)
-    return found
-
-
-def wait_gone(pid, seconds=20):
-    """Until the process has ended; it is reaped when it is a child of ours. False: it did not end."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        try:
-            if os.waitpid(pid, os.WNOHANG)[0] == pid:
-                return True
-        except ChildProcessError:
-            if process_state(pid) is None:
-                return True
-        time.sleep(0.005)  # lint: sleep-ok a process that may be nobody's child is looked at until it has gone
-    return False
-
-
-def until(what, true, seconds=TIMEOUT):
-    """What true() returns, as soon as it is something."""
-    deadline = time.monotonic() + seconds
-    while True:
-        found = true()
-        if found:
-            return found
-        if time.monotonic() > deadline:
-            raise TimeoutError(f'waited {seconds} s for: {what}')
-        time.sleep(0.05)  # lint: sleep-ok other processes are looked at until they are ready
 
 
 class Machine:
@@ -229,6 +168,8 @@ class Machine:
 
     def run(self, *words, code=0, timeout=TIMEOUT):
         """pactfs on this machine; what it printed."""
+        if words[0] == 'down' and self.home in words:
+            supervisor.release(self.pid)
         done = subprocess.run([*self.inside(), BINARY, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                               text=True, timeout=timeout, check=False)
         if code is not None and done.returncode != code:
@@ -253,7 +194,7 @@ class Machine:
     def up(self):
         """Starts the node as a child of this process; returns when it takes messages."""
         log = os.open(os.path.join(self.machines.top, self.name + '.log'), os.O_CREAT | os.O_APPEND | os.O_WRONLY | os.O_CLOEXEC)
-        child = self.popen(BINARY, 'serve', self.home, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        child = supervisor.Child(f'node {self.name}', [*self.inside(), BINARY, 'serve', self.home], stdout=log, stderr=log)
         os.close(log)
         self.pid = child.pid
         self.child = child
@@ -266,33 +207,33 @@ class Machine:
         self.child = None
         with open(os.path.join(self.home, 'state.json'), encoding='utf-8') as file:
             self.pid = json.load(file)['pid']
+        supervisor.watch(self.pid, f'node {self.name}')
 
     def answers(self):
         return subprocess.run([BINARY, 'status', self.home], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False,
                               timeout=TIMEOUT).returncode == 0
 
     def log(self):
-        try:
-            with open(os.path.join(self.machines.top, self.name + '.log'), encoding='utf-8', errors='replace') as file:
-                return file.read()
-        except OSError:
-            return ''
+        return text_of(os.path.join(self.machines.top, self.name + '.log'))
+
+    def end(self, number):
+        """Returns the node's exit code, unless it was adopted. Its etcd ends with it."""
+        family, code = family_of(self.pid), None
+        if self.child:
+            code = self.child.end(number)
+        else:
+            supervisor.release(self.pid)
+            signal_all([self.pid], number)
+        self.pid = 0
+        for pid in family:
+            wait_gone(pid, 20)
+        return code
 
     def kill(self):
-        """The node dies, and its etcd with it."""
-        family = family_of(self.pid)
-        os.kill(self.pid, signal.SIGKILL)
-        self.child.wait(TIMEOUT)
-        for pid in reversed(family[1:]):
-            wait_gone(pid)
-        self.pid = 0
+        self.end(signal.SIGKILL)
 
     def down(self):
-        """The node is asked to end; its exit code, unless it was adopted."""
-        os.kill(self.pid, signal.SIGTERM)
-        code = self.child.wait(TIMEOUT) if self.child else wait_gone(self.pid, TIMEOUT) and None
-        self.pid = 0
-        return code
+        return self.end(signal.SIGTERM)
 
     def move(self, address):
         """The machine is switched off, and on again with another address."""
@@ -314,17 +255,13 @@ class Machine:
             os.kill(pid, signal.SIGSTOP)
 
     def go_on(self):
-        for pid in self.stopped:
-            try:
-                os.kill(pid, signal.SIGCONT)
-            except ProcessLookupError:
-                pass
+        signal_all(self.stopped, signal.SIGCONT)
         self.stopped = []
 
     # --- mounts ---
 
     def mount(self, volume, name):
-        """Returns the directory. The process behind it becomes a child of this one."""
+        """Returns the directory."""
         where = os.path.join(self.machines.top, name)
         self.run('mount', volume, where, '--home', self.home)
         return where
@@ -340,35 +277,15 @@ class Machine:
         return time.monotonic() - began
 
     def agents(self, where=None):
-        found = []
-        folder = os.path.join(self.home, 'mounts')
-        try:
-            names = os.listdir(folder)
-        except OSError:
-            return found
-        for name in names:
-            try:
-                with open(os.path.join(folder, name), encoding='utf-8') as file:
-                    entry = json.load(file)
-                if '.' not in name and where in (None, entry['dir']):
-                    found.append(entry['pid'])
-            except (OSError, ValueError, KeyError):
-                continue
-        return found
+        return mount_pids(self.home, where)
 
     def close(self):
         self.thaw()
         self.go_on()
         self.heal_network()
-        pids = family_of(self.pid)[::-1] if self.pid else []
-        ours = set(family_of(os.getpid()))
-        for pid in [pid for pid in self.agents() if pid in ours] + pids[::-1]:
-            try:
-                os.kill(pid, signal.SIGKILL)
-            except ProcessLookupError:
-                pass
-            wait_gone(pid)
-        self.pid = 0
+        kill_all(self.agents())
+        if self.pid:
+            self.kill()
 
 
 class Machines:
@@ -380,7 +297,6 @@ class Machines:
         self.switch = self.prefix + 's'
         self.top = tempfile.mkdtemp(prefix='pactfs-machines-', dir=parent)
         self.machines = []
-        ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
     def __enter__(self):
@@ -403,6 +319,7 @@ class Machines:
         machine.__init__(self, name, len(self.machines), disk)
         return machine
 
+    @supervisor.setting_up()
     def cell(self, nodes, clients=0, disk=False):
         """A cell of so many nodes (a, b, ...) and clients (x, y, ...); both lists."""
         made = [self.add(name, disk) for name in 'abcdefgh'[:nodes]]
@@ -414,22 +331,13 @@ class Machines:
             user.join(made[0], '--client')
         return made, users
 
-    def mounts_below(self):
-        found = []
-        with open('/proc/self/mounts', encoding='utf-8') as lines:
-            for line in lines:
-                point = line.split(' ')[1].encode().decode('unicode_escape')
-                if point.startswith(self.top + '/'):
-                    found.append(point)
-        return found
-
     def close(self):
         for machine in self.machines:
             try:
                 machine.close()
             except (OSError, RuntimeError, subprocess.SubprocessError) as error:
                 print(f'closing {machine.name}: {error}', file=sys.stderr)
-        for point in reversed(self.mounts_below()):
+        for point in reversed(mounts_below(self.top)):
             if subprocess.run(['umount', point], stderr=subprocess.DEVNULL, check=False).returncode:
                 subprocess.run(['umount', '-l', point], stderr=subprocess.DEVNULL, check=False)
         for space in [machine.space for machine in self.machines if hasattr(machine, 'space')] + [self.switch]:
