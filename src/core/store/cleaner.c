@@ -25,6 +25,9 @@
  *   G7  Versions that are kept for a time go soon after it, also when commits never pause.
  *   G8  So do segments in which nothing is left: they cost no more than a checkpoint.
  *   G9  A cleaning that was asked for begins when deduplication has ended, and frees its pages too.
+ *   G10 While a segment that is mostly dead has many deletions, such segments go oldest first, and
+ *       that one after the files of the older ones. G4 would never reach it under steady churn, and
+ *       the deletions of the others would be moved (V2), so that the index grew without end.
  */
 #include "core/store/cleaner.h"
 
@@ -45,7 +48,8 @@
 #define SWEEP_MOST  250u                 /* and versions that are forgotten, of one of them */
 #define FREED_NS    UINT64_C(1000000000) /* what was deleted is given back within that time */
 #define DOOMED_MOST 8u                   /* files that wait for a checkpoint on a full disk */
-#define WORTH       8u /* part of a segment, on a full disk: the head has room for it */
+#define WORTH       8u   /* part of a segment, on a full disk: the head has room for it */
+#define TOMBS_MANY  256u /* deletions in a segment that are worth a checkpoint */
 #define SWEEP_NS    UINT64_C(30000000000) /* between two sweeps, at least */
 #define EMPTY_NS    UINT64_C(15000000000) /* between two looks for empty segments beside commits */
 #define SWEEP_PART  16u /* or so much of the time for which versions are kept: each looks at all */
@@ -241,6 +245,36 @@ static struct segment *before_guard(const struct store *store, const struct segm
     return NULL;
 }
 
+/* G10. NULL: the order does not matter. */
+static struct segment *oldest_mostly_dead(const struct store *store)
+{
+    struct segment *oldest = NULL;
+    uint32_t held = tail_held_from(store);
+    for (uint32_t i = 0; i < store->segments.count; i++) {
+        struct segment *s = store->segments.items[i];
+        if (s->number >= held || s->number >= store->checkpoint_place.segment) /* G5, G1 */
+            break;
+        if (!cleanable(store, s) || hides(store, s) || segment_reclaimable(s) * 2 < s->bytes)
+            continue;
+        oldest = oldest ? oldest : s;
+        if (s->tombs >= TOMBS_MANY)
+            return oldest;
+    }
+    return NULL;
+}
+
+/* Would a checkpoint remove the file of a segment before this one? */
+static bool follows_doomed(const struct store *store, const struct segment *segment)
+{
+    INVARIANT(segments_find(&store->segments, segment->number) == segment);
+    for (uint32_t i = 0; store->segments.items[i] != segment; i++) {
+        const struct segment *s = store->segments.items[i];
+        if (s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number)
+            return true;
+    }
+    return false;
+}
+
 /* The segment that gives back the greatest share; `later`: a checkpoint would let more be cleaned
  * or removed. */
 static struct segment *choose(const struct store *store, bool *later)
@@ -248,7 +282,10 @@ static struct segment *choose(const struct store *store, bool *later)
     struct segment *best = NULL, *tombs = NULL, *guard = NULL;
     uint32_t held = tail_held_from(store);
     uint64_t behind = 0; /* what a checkpoint would let be given back */
-    *later = false;
+    struct segment *oldest = store->full || store->frozen ? NULL : oldest_mostly_dead(store);
+    *later = oldest && oldest->tombs >= TOMBS_MANY && follows_doomed(store, oldest);
+    if (oldest)
+        return *later ? NULL : oldest;
     for (uint32_t i = 0; i < store->segments.count; i++) {
         struct segment *s = store->segments.items[i];
         if (s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number)

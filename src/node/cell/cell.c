@@ -30,6 +30,7 @@
 #include "node/service.h"
 
 #define HOUSEKEEPING_MS 1000u
+#define TRIM_NS         UINT64_C(30000000000)
 #define GRACE_MS        1000u
 
 uint64_t cell_now(const struct cell *cell)
@@ -68,10 +69,20 @@ static void save_file(struct cell *cell)
         journal_error("%s", error.text);
 }
 
+/* By itself glibc returns only the top of a heap, so each thread's heap would stay at its peak. */
+static void return_free_memory(struct cell *cell)
+{
+    if (cell_now(cell) - cell->trimmed_ns < TRIM_NS)
+        return;
+    cell->trimmed_ns = cell_now(cell);
+    malloc_trim(0);
+}
+
 static void keep_house(uv_timer_t *timer)
 {
     struct cell *cell = timer->data;
     save_file(cell);
+    return_free_memory(cell);
     journal_rotate(&cell->home, cell->options.background);
 }
 

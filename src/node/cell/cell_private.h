@@ -165,8 +165,9 @@ struct cell {
     uint32_t waiter_count;
     struct cell_refused refused;
     uint64_t started_ns;
-    int64_t started;   /* since 1970, in seconds */
-    int64_t not_after; /* of this node's certificate */
+    uint64_t trimmed_ns; /* when free memory was last returned to the kernel */
+    int64_t started;     /* since 1970, in seconds */
+    int64_t not_after;   /* of this node's certificate */
     bool certificates_listed;
     uint64_t guests_due_ns; /* guests.c */
     struct signer *signer;  /* volumes/trusted.h; NULL: nobody needed it yet */

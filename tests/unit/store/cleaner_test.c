@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "core/store/frame.h"
+#include "core/store/store_private.h"
 #include "world.h"
 
 #define LONG_NS UINT64_C(60000000000)
@@ -147,6 +148,37 @@ static void what_is_empty_goes_without_a_rest(void **state)
     world_free(&w);
 }
 
+/* G10 */
+static void churn_leaves_no_old_deletions(void **state)
+{
+    const uint64_t first = 100, last = 60000, alive = 1000;
+    struct world w;
+    struct version version;
+    (void)state;
+    world_new_with_segments(&w, 5, 256u << 10);
+    w.options.limits.overlay_bytes = 1u << 20;
+    open_store(&w);
+    for (uint64_t ino = first; ino < last; ino++) {
+        while (!store_has_room(w.store) && sim_step(w.sim))
+            ;
+        commit(&w, ino, 'x', 200);
+        while (!store_has_room(w.store) && sim_step(w.sim))
+            ;
+        if (ino >= first + alive)
+            commit(&w, ino - alive, 0, 0);
+        sim_advance(w.sim, UINT64_C(2000000));
+    }
+    uint64_t kept = 0;
+    for (uint64_t ino = first; ino < last / 3; ino++) {
+        struct object_key key = key_of(ino);
+        kept += lookup(w.store, &key, STAMP_MAX, &version) == OK;
+    }
+    assert_int_equal(kept, 0);
+    store_check(w.store);
+    assert_int_equal(world_close(&w), OK);
+    world_free(&w);
+}
+
 /* Nothing was written since the start: the last segment is not the head, and no checkpoint changes
  * where the log ends. */
 static void cleaning_ends_after_a_start(void **state)
@@ -244,6 +276,7 @@ int main(void)
         cmocka_unit_test(cleaning_ends_after_a_start),
         cmocka_unit_test(a_full_disk_can_be_emptied),
         cmocka_unit_test(what_is_empty_goes_without_a_rest),
+        cmocka_unit_test(churn_leaves_no_old_deletions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
