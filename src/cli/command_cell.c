@@ -468,10 +468,10 @@ int command_invite(const struct arguments *arguments)
 
 static void print_nodes(const json_t *answer)
 {
-    static const char *const heads[] = {"NODE",     "NAME",     "ADDRESS", "STATE",
-                                        "REGISTRY", "REPLICAS", "FREE",    "LABELS"};
+    static const char *const heads[] = {"NODE",     "NAME", "ADDRESS", "STATE", "REGISTRY",
+                                        "REPLICAS", "FREE", "VERSION", "LABELS"};
     bool labelled = labels_any(json_object_get(answer, "nodes"));
-    struct table table = {.columns = labelled ? 8 : 7};
+    struct table table = {.columns = labelled ? 9 : 8};
     struct text labels = {0};
     char a[32], b[32];
     size_t i;
@@ -492,6 +492,10 @@ static void print_nodes(const json_t *answer)
                        print_bytes(answer_number(node, "disk_total"), b, sizeof b));
         else
             table_cell(&table, "%s", "");
+        if (answer_text(node, "version")[0])
+            table_cell(&table, "%s", answer_text(node, "version"));
+        else /* a node before 0.4 has answered */
+            table_cell(&table, "0.%llu", answer_number(node, "wire_version"));
         if (labelled)
             table_cell(&table, "%s", labels_text(node, &labels));
     }

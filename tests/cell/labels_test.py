@@ -91,7 +91,7 @@ class Labels(Case):
             self.assertEqual(self.listed('volume', 'list', *[f'--where={one}' for one in selectors]), names)
         self.assertRegex(self.pactfs('volume', 'list'), r'LABELS\nopen .* project=apollo,tier=cold\n')
         self.assertIn('labels    project=apollo,tier=cold\n', self.pactfs('volume', 'show', 'open'))
-        self.assertRegex(self.pactfs('nodes', '--where', 'rack'), r'LABELS\n1 .* rack=b\n')
+        self.assertRegex(self.pactfs('nodes', '--where', 'rack'), r'VERSION +LABELS\n1 .* 0\.\d+(\.\d+)? +rack=b\n')
         for words, code, says in ((('volume', 'label', 'work', 'a=1', 'tier='), 2, 'tier-'), (('volume', 'label', 'wrok', 'a=1'), 1, "'work'"),
                                   (('volume', 'list', '--where', 'a b'), 2, "'a b'"), (('nodes', 'label'), 2, 'NODE'),
                                   (('volume', 'label', 'work', *[f'k{i}=v' for i in range(30)]), 1, 'at most 32'),

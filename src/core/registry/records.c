@@ -206,6 +206,7 @@ struct bytes record_encode_node(const struct record_node *node, struct arena *ar
     m.name = data_of_text(node->name);
     m.address = data_of_text(node->address);
     m.wire_version = node->wire_version;
+    m.release = data_of_text(node->release);
     m.registry = node->registry;
     m.leaving = node->leaving;
     m.joined = node->joined;
@@ -218,13 +219,15 @@ static bool node_of(const Pactfs__NodeRecord *m, struct record_node *out)
 {
     out->number = m->number;
     out->wire_version = m->wire_version;
+    out->release[0] = '\0';
     out->registry = m->registry;
     out->leaving = m->leaving;
     out->joined = m->joined;
     out->disk_total = m->disk_total;
     out->disk_available = m->disk_available;
     return number_sound(m->number) && take_name(&m->name, out->name) && m->wire_version > 0 &&
-           take_text(&m->address, out->address, RECORD_ADDR_MAX) && address_sound(out->address);
+           take_text(&m->address, out->address, RECORD_ADDR_MAX) && address_sound(out->address) &&
+           (!m->release.len || take_name(&m->release, out->release));
 }
 
 enum err record_decode_node(struct bytes value, struct record_node *out)

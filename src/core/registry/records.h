@@ -48,8 +48,9 @@ struct record_node {
     uint32_t number;
     char name[RECORD_NAME_MAX], address[RECORD_ADDR_MAX];
     uint32_t wire_version;
-    bool registry; /* runs a member of the registry */
-    bool leaving;  /* gets no replicas any more */
+    char release[RECORD_NAME_MAX]; /* of its program; empty before 0.4.0 */
+    bool registry;                 /* runs a member of the registry */
+    bool leaving;                  /* gets no replicas any more */
     int64_t joined;
     uint64_t disk_total, disk_available; /* as of its last start or change */
 };

@@ -57,6 +57,7 @@ uint32_t nodes_for_placement(const struct cell *cell, const struct contract *con
 static bool current(const struct cell *cell, const struct cell_node *self)
 {
     return self->record.wire_version == wire_version() &&
+           strcmp(self->record.release, PACTFS_VERSION) == 0 &&
            strcmp(self->record.address, cell->file.listen) == 0;
 }
 
@@ -68,6 +69,7 @@ static enum err refresh_make(struct edit *edit)
         return OK;
     struct record_node record = self->record;
     record.wire_version = wire_version();
+    memcpy(record.release, PACTFS_VERSION, sizeof PACTFS_VERSION);
     memcpy(record.address, cell->file.listen, sizeof record.address);
     edit_put_node(edit, &record, self->revision);
     return OK;

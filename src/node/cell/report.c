@@ -72,6 +72,12 @@ static const char *name_of(struct cell *cell, uint32_t node)
 
 /* --- nodes --- */
 
+/* Releases before 0.4 record only their wire version, which is their minor number. */
+static json_t *release_json(const struct record_node *node)
+{
+    return node->release[0] ? json_string(node->release) : json_sprintf("0.%u", node->wire_version);
+}
+
 json_t *report_nodes(struct cell *cell)
 {
     json_t *nodes = json_array();
@@ -79,7 +85,7 @@ json_t *report_nodes(struct cell *cell)
         const struct cell_node *node = &cell->nodes[i];
         json_array_append_new(
             nodes,
-            json_pack("{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o}", "number",
+            json_pack("{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "number",
                       json_number(node->record.number), "name", node->record.name, "address",
                       node->record.address, "alive", node_alive(cell, node->record.number),
                       "registry", node->record.registry, "leaving", node->record.leaving,
@@ -87,7 +93,8 @@ json_t *report_nodes(struct cell *cell)
                       json_number(node->total ? node->total : node->record.disk_total),
                       "disk_available",
                       json_number(node->total ? node->available : node->record.disk_available),
-                      "replicas", json_number(replicas_of(cell, node->record.number))));
+                      "replicas", json_number(replicas_of(cell, node->record.number)), "version",
+                      release_json(&node->record)));
     }
     return nodes;
 }
