@@ -26,8 +26,6 @@ class Fault:
     halts = False  # no program runs on the victim
     at_rest = False  # it strikes before the programs start
     forgets = False  # the victim loses what it had stored
-    breaks_locks = False  # programs that lock files are stopped first
-    splits_appends = False  # appended lines may be in a conflict copy
     large_files = 0  # so many are written before it ends
 
     def __init__(self, deployment, name, target, options):

@@ -62,8 +62,7 @@ class Round:
         self.add(Commands, 'commands-1', first)
         self.add(Commands, 'commands-2', last)
         self.add(Git, 'git', first)
-        if not fault.breaks_locks:
-            self.add(SQLite, 'sqlite', first)
+        self.add(SQLite, 'sqlite', first)
         self.add(LargeFiles, LARGE, users[:1])
         self.add(Browser, 'browser', users[-1:])
         names = [name for name in chores if self.suits(name)]

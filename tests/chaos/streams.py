@@ -48,10 +48,7 @@ class Appender(Activity):
 
     def verify(self, copy, strays):
         lines = shell.sh(copy, 'cat ../log || :').decode(errors='replace').splitlines()
-        aside = set()
-        if self.round.fault.splits_appends:
-            aside = set(shell.sh(copy, 'cat ../log.* || :').decode(errors='replace').splitlines()) - set(lines)
-        return oracle.appended([line for line in self.acknowledged if line not in aside], self.attempted, lines)
+        return oracle.appended(self.acknowledged, self.attempted, lines)
 
 
 class Browser(Activity):

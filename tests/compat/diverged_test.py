@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A cell that the latest release left in a partition starts with this version, and merges the conflicting changes that were never sent."""
+"""A cell that a release left in a partition starts with this version, and merges the conflicting changes that were never sent."""
 import os
 import pathlib
 import re
@@ -9,7 +9,6 @@ import time
 import unittest
 
 import diverged
-import releases
 from stored_test import AWAY_MAX_S, HERE, mm, renew
 
 
@@ -22,13 +21,13 @@ def summary(pairs):
     return sorted((re.sub(r'/f\..*', '/f*', path), len(data), data[:16], hash(data)) for path, data in pairs)
 
 
-class Diverged(unittest.TestCase):
-    maxDiff = None
+class Release02(unittest.TestCase):
+    release, maxDiff = '0.2', None
 
     def test_unsent_conflicts_merge(self):
         with mm.Machines() as machines:
             *nodes, laptop = (machines.add(name) for name in 'abcx')
-            mm.run('tar', '-x', '-f', f'{HERE}/fixtures/{releases.LATEST}/diverged.tar.xz', '-C', machines.top)
+            mm.run('tar', '-x', '-f', f'{HERE}/fixtures/{self.release}/diverged.tar.xz', '-C', machines.top)
             late = time.time() - os.stat(f'{laptop.home}/taken').st_mtime > AWAY_MAX_S
             renew(machines.top)
             for node in nodes:
@@ -54,14 +53,18 @@ class Diverged(unittest.TestCase):
             self.assertIn(diverged.merged()['large/in/f'], found.values())
             return
         expected = diverged.merged()
-        if found['appended/in/f'] == b'old\naway\n':  # the traces of 0.2 do not tell an append from a write
+        if self.release == '0.2' and found['appended/in/f'] == b'old\naway\n':  # the traces of 0.2 do not tell an append from a write
             expected.update({'appended/in/f': b'old\naway\n', 'appended/in/f*': b'old\ncell\n'})
-        if name != 'offline':  # gossip updates of 0.2 merge write by write, as they do on a replica of 0.2: one version is whole
+        if self.release == '0.2' and name != 'offline':  # gossip updates of 0.2 merge write by write, as they do on a replica of 0.2: one version is whole
             self.assertIn(found['large/in/f'], (expected['large/in/f'], expected['large/in/f*']))
             found, expected = ({path: data for path, data in tree.items() if not path.startswith('large/')} for tree in (found, expected))
         self.assertEqual(summary(found.items()), summary(expected.items()))
         listed = {line['path'] for line in node.json('conflicts', name)['conflicts']}
         self.assertLessEqual({'/' + path for path in found.keys() - expected.keys()}, listed)
+
+
+class Release03(Release02):
+    release = '0.3'
 
 
 if __name__ == '__main__':

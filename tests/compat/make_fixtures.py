@@ -16,12 +16,13 @@ import time
 
 import diverged
 import releases
+import storage
 import trees
 from harness import machines as mm
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCHEMES = ('primary', 'quorum', 'write-all', 'available', 'virtual-partition', 'active', 'gossip', 'bayou', 'available-optimistic', 'byzantine')
-LEFT_OUT = ('mounts', 'log', '*.log', '*.log.old', 'lock', 'control', 'state.json')
+LEFT_OUT = ('mounts', 'log', 'registry/*.log', '*.log.old', 'lock', 'control', 'state.json')
 
 
 def pack(archive, top, paths):
@@ -39,6 +40,7 @@ def make_diverged(archive, machines):
     mounts = []
     for name, contract in diverged.VOLUMES.items():
         first.run('volume', 'create', name, *contract, '--home', first.home)
+        first.run('volume', 'show', name, '--watch', '--home', first.home)
         pair = [(machine, machine.mount(name, f'{name}-{machine.name}')) for machine in (first, laptop if name == 'offline' else last)]
         diverged.fill(pair[0][1])
         mm.until('both sides have the files', lambda pair=pair: trees.describe(pair[0][1]) == trees.describe(pair[1][1]))
@@ -60,7 +62,6 @@ class Maker:
     def __init__(self, release, machines):
         self.first_release, self.machines = release == '0.1', machines
         self.folder = os.path.join(HERE, 'fixtures', release)
-        os.makedirs(self.folder)
         # name -> which tree it holds; a laptop's changes are in `laptop`, those of a partitioned replica in `unsent`
         self.expected = {'local': {}, 'volumes': {}, 'snapshots': [], 'laptop': [], 'unsent': [], 'backups': [], 'trees': {},
                          'made': int(time.time())}
@@ -161,16 +162,19 @@ def main():
         sys.exit(__doc__)
     release = sys.argv[1]
     fixtures = os.path.join(HERE, 'fixtures', release)
-    steps = [] if os.path.exists(fixtures) else [lambda machines: Maker(release, machines).run()]
+    steps = [] if os.path.exists(f'{fixtures}/expected.json') else [lambda machines: Maker(release, machines).run()]
     if release != '0.1' and not os.path.exists(f'{fixtures}/diverged.tar.xz'):
         steps.append(lambda machines: make_diverged(f'{fixtures}/diverged.tar.xz', machines))
+    if release not in ('0.1', '0.2') and not os.path.exists(f'{fixtures}/storage.tar.xz'):
+        steps.append(lambda machines: pack(f'{fixtures}/storage.tar.xz', machines.top, storage.make(machines)))
     if not steps:
         sys.exit(f'fixtures/{release} exists; remove it first if it really has to be made again')
     os.umask(0o022)
+    os.makedirs(fixtures, exist_ok=True)
     os.environ['PACTFS_WAYS'] = 'kept'
     with tempfile.TemporaryDirectory() as folder:
         mm.BINARY = os.path.abspath(sys.argv[2]) if sys.argv[2:] else releases.build(release, folder)
-        if not mm.run(mm.BINARY, '--version').startswith(f'pactfs {release}.'):
+        if not mm.run(mm.BINARY, '--version').startswith(f'pactfs {releases.PRINTED.get(release, release)}.'):
             sys.exit(f'{mm.BINARY} is not release {release}')
         for step in steps:
             with mm.Machines() as machines:

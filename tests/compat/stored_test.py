@@ -16,6 +16,7 @@ import time
 import unittest
 
 import releases
+import storage
 import trees
 from harness import machines as mm
 
@@ -37,6 +38,10 @@ def renew(top):
         signature = subprocess.run(['openssl', 'pkeyutl', '-sign', '-rawin', '-inkey', f'{top}/a/home/tls/ca.key', '-in', path],
                                    stdout=subprocess.PIPE, check=True).stdout
         path.write_text(ssl.DER_cert_to_PEM_cert(der[:-64] + signature))
+
+
+def wait_healthy(node, name):
+    mm.until(f'{name} is healthy', lambda: 'healthy' in node.run('volume', 'show', name, '--watch', '--home', node.home, code=None))
 
 
 class Stored:
@@ -115,7 +120,7 @@ class Stored:
     def volume(self, nodes, name, tree):
         # Node a has the owner's key, and was the only one with the unsent changes.
         node = nodes[1] if name in self.expected['unsent'] else nodes[0]
-        mm.until(f'{name} is healthy', lambda: 'healthy' in node.run('volume', 'show', name, '--watch', '--home', node.home, code=None))
+        wait_healthy(node, name)
         mount = node.mount(name, name)
         if name in self.expected['laptop'] and time.time() - self.expected['made'] > AWAY_MAX_S:
             self.written_files_arrive(mount)
@@ -153,9 +158,56 @@ class Release02(Stored, unittest.TestCase):
                 self.holds(f'{self.top}/restored-{name}', 'changed')
 
 
+class Release03(Release02):
+    release = '0.3'
+
+    def test_storage(self):
+        nodes = [self.machines.add(name) for name in 'abc']
+        for node in nodes:
+            storage.attach_disk(node)
+        self.unpack('storage')
+        self.assertLessEqual({5, 6}, self.formats())
+        self.assertTrue(glob.glob(f'{self.top}/*/disk/chunks/*/*'))
+        renew(self.top)
+        with storage.object_store(self.machines) as server:
+            storage.settle(self.top, server)
+            self.assertTrue(server.objects)
+            for node in nodes:
+                node.up()
+            checks = {**dict.fromkeys(storage.CHUNKED, self.chunks), 'versions': self.versions, 'jobs': self.queue, 'cached': self.cache}
+            for name, check in checks.items():
+                with self.subTest(volume=name):
+                    wait_healthy(nodes[0], name)
+                    mount = nodes[0].mount(name, name)
+                    check(nodes[0], pathlib.Path(mount))
+                    nodes[0].run('scrub', name, '--home', nodes[0].home)
+                    nodes[0].umount(mount)
+
+    def chunks(self, _, mount):
+        self.assertTrue((mount / 'image').read_bytes() == storage.PATCHED)
+        self.assertTrue((mount / '.snapshots/before/image').read_bytes() == storage.IMAGE)
+
+    def versions(self, _, mount):
+        self.assertTrue(sorted(path.read_bytes() for path in mount.glob('image*')) == storage.VERSIONS)
+
+    def queue(self, node, mount):
+        (waiting,) = os.listdir(mount / 'queue/waiting')
+        with storage.worker(node, f'{mount}/queue'):
+            node.run('jobs', f'{mount}/queue', '--wait', waiting)
+        self.assertEqual(sorted(path.read_text() for path in mount.glob('queue/*/*/result/out/word')), ['earlier\n', 'later\n'])
+
+    def cache(self, node, mount):
+        (cache,) = node.json('cache')['caches']
+        self.assertGreaterEqual(cache['used_bytes'], len(storage.IMAGE))
+        self.assertTrue((mount / 'image').read_bytes() == storage.IMAGE)
+        (draft,) = cache['unpublished']
+        node.run('cache', '--recover', draft['id'], f'{self.top}/recovered', '--home', node.home)
+        self.assertEqual(pathlib.Path(self.top, 'recovered').read_bytes(), storage.DRAFT)
+
+
 class Complete(unittest.TestCase):
     def test_each_release_is_tested(self):
-        self.assertEqual({case.release for case in Stored.__subclasses__()}, set(releases.COMMITS))
+        self.assertEqual({case.release for case in (Release01, Release02, Release03)}, set(releases.COMMITS))
 
 
 if __name__ == '__main__':

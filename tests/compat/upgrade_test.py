@@ -30,16 +30,6 @@ class Upgrade(faults.Fault):
     """As the manual says: restart one node, wait until the volume is healthy, go to the next."""
     harmless = False  # an administrator's command may meet a node that is down
 
-    @property
-    def breaks_locks(self):
-        """The manual says to stop programs that lock files on a multi-site volume's mounts of release 0.2."""
-        return self.deployment.promise.multi_writer
-
-    @property
-    def splits_appends(self):
-        """The manual says that concurrent appends can conflict when the last replica changes its rules."""
-        return self.deployment.promise.multi_writer
-
     def strike(self):
         mm.BINARY = NEW
         for node in self.deployment.nodes:
@@ -70,10 +60,7 @@ def upgrade(old, case):
     with deployments.running(preset, RECOVERY_S) as deployment:
         chores, known = features.usable(deployment), {'barriers'}
         during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
-        # The scrub of release 0.2 takes a node that stops for damage, so it runs at the end. Its backups of a
-        # multi-site volume fail under load even without an upgrade; the manual says to make a new one.
-        later = ('move', 'scrub', *(['backup'] if deployment.promise.multi_writer else []))
-        during.run([name for name in chores if name not in later], known)
+        during.run([name for name in chores if name != 'move'], known)
         yield from during.findings
         if during.findings:
             return

@@ -112,9 +112,9 @@ class Server(http.server.ThreadingHTTPServer):
     """`faults` are for the next requests, one each; or replace `fault`. A tuple is a status and an error code."""
     request_queue_size = 64
 
-    def __init__(self):
-        super().__init__(('127.0.0.1', 0), Handler)
-        self.endpoint = f'http://127.0.0.1:{self.server_port}'
+    def __init__(self, address=('127.0.0.1', 0)):
+        super().__init__(address, Handler)
+        self.endpoint = f'http://{address[0]}:{self.server_port}'
         self.objects, self.requests, self.faults, self.page_keys, self.secret = {}, [], [], 1000, SECRET
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
