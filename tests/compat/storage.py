@@ -9,15 +9,11 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import trees
+from harness import machines as mm
 from harness import s3_server
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'cluster'))
-import machines as mm  # noqa: E402
 
 CLONE_NEWNET = 0x40000000
 S3_ADDRESS = ('10.47.0.254', 9000)
