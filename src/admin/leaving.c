@@ -7,9 +7,9 @@
  */
 #include "admin/leaving.h"
 
-#include <poll.h>
 #include <string.h>
 
+#include "admin/wait.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 
@@ -48,14 +48,14 @@ bool leaving_now(struct client *client, const char *home, bool same_namespace)
 void leaving_await(const char *home)
 {
     struct client client;
-    for (unsigned waited = 0; waited < WAIT_MS && client_open(&client, home); waited += LOOK_MS) {
+    struct wait wait = {.interval_ms = LOOK_MS, .deadline_ms = WAIT_MS};
+    while (wait_next(&wait) && client_open(&client, home)) {
         bool leaving = leaving_now(&client, home, false);
         client_close(&client);
         if (!leaving)
             return;
-        if (waited == SILENT_MS)
+        if (wait_announce(&wait, SILENT_MS))
             complain("waiting up to %u s for the volume in %s: it is unmounting, or stopping",
                      WAIT_MS / 1000, home);
-        poll(NULL, 0, LOOK_MS);
     }
 }

@@ -2,12 +2,12 @@
  *
  * mount_volume.c: mounts a volume of a cell, for pactfs mount and for mount(8). See mounts.h.
  */
-#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin/caches.h"
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "core/base/line.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
@@ -51,15 +51,17 @@ static enum mount_state look(const struct mount_start *start, struct mount_entry
 /* The same once it is no longer about to change, or has taken too long for that. */
 static enum mount_state await_outcome(const struct mount_start *start, struct mount_entry *entry)
 {
-    enum mount_state state = look(start, entry);
-    uint64_t looks = (OUTCOME_MS + start->wait_s * UINT64_C(1000)) / LOOK_MS;
-    for (uint64_t i = 0; i < looks && (state == MOUNT_STARTING || state == MOUNT_ENDING); i++) {
-        if (i == SILENT_MS / LOOK_MS)
+    enum mount_state state = MOUNT_STARTING;
+    struct wait wait = {.interval_ms = LOOK_MS,
+                        .deadline_ms = OUTCOME_MS + start->wait_s * UINT64_C(1000)};
+    while (wait_next(&wait)) {
+        state = look(start, entry);
+        if (state != MOUNT_STARTING && state != MOUNT_ENDING)
+            break;
+        if (wait_announce(&wait, SILENT_MS))
             complain("waiting: another process is %s '%s' at %s",
                      state == MOUNT_STARTING ? "mounting" : "unmounting", entry->volume,
                      start->dir);
-        poll(NULL, 0, LOOK_MS);
-        state = look(start, entry);
     }
     return state;
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
 
@@ -168,6 +169,12 @@ static void heard(void *ctx, uint32_t from, const struct message *message)
     source->replica = from;
 }
 
+static void say_waiting(void *ctx, const char *why)
+{
+    (void)ctx;
+    fprintf(stderr, "waiting: %s\n", why);
+}
+
 static enum err open_cell(struct source *source, const char *home, const char *volume)
 {
     struct connection *c = &source->connection;
@@ -176,6 +183,8 @@ static enum err open_cell(struct source *source, const char *home, const char *v
                              .env = source->env,
                              .quiet = true,
                              .isolated = true,
+                             .outage_ns = WAIT_FAILOVER_MS * UINT64_C(1000000),
+                             .waits = say_waiting,
                              .heard = heard,
                              .ready = answered,
                              .events = {.ctx = source}};

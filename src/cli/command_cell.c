@@ -3,7 +3,6 @@
  * command_cell.c: making a cell and letting machines in: init, invite, join, nodes, leave,
  * certificates.
  */
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/progress.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/volume_migrate.h"
@@ -231,15 +231,18 @@ static bool registry_grows(const struct cell_home *home, const struct joining_st
 /* Until the cell knows the new node, and the registry has grown; PROGRESS_MS for each step. */
 static int wait_until_joined(const struct cell_home *home)
 {
-    uint64_t progressed = uv_hrtime(), all_ran = progressed;
-    for (unsigned best = 0;; poll(NULL, 0, KNOWN_STEP_MS)) {
-        struct joining_state state = joining_state(home);
+    struct joining_state state = {0};
+    uint64_t all_ran = uv_hrtime();
+    unsigned best = 0;
+    struct wait wait = {.interval_ms = KNOWN_STEP_MS, .silence_ms = PROGRESS_MS};
+    while (wait_next(&wait)) {
+        state = joining_state(home);
         uint64_t now = uv_hrtime();
         if (state.known && !registry_grows(home, &state))
             return EXIT_DONE;
         if (state.known + state.running + state.members > best) {
             best = state.known + state.running + state.members;
-            progressed = now;
+            wait_heard(&wait);
         }
         if (!state.known || state.running >= REGISTRY_MEMBERS)
             all_ran = now;
@@ -249,16 +252,14 @@ static int wait_until_joined(const struct cell_home *home)
                      state.running);
             return EXIT_DONE;
         }
-        if ((now - progressed) / 1000000 <= PROGRESS_MS)
-            continue;
-        if (!state.known)
-            return complain("the node has joined and runs, but does not reach the cell's registry. "
-                            "It keeps trying; see: pactfs status");
-        return complain("the node has joined and runs, but only %u of the registry's three members "
-                        "vote, so no node may fail yet. Look at registry/etcd.log in the nodes' "
-                        "homes, and see: pactfs nodes",
-                        state.members);
     }
+    if (!state.known)
+        return complain("the node has joined and runs, but does not reach the cell's registry. "
+                        "It keeps trying; see: pactfs status");
+    return complain("the node has joined and runs, but only %u of the registry's three members "
+                    "vote, so no node may fail yet. Look at registry/etcd.log in the nodes' "
+                    "homes, and see: pactfs nodes",
+                    state.members);
 }
 
 static int wait_for_node(const struct arguments *arguments, const char *path)
@@ -656,19 +657,17 @@ static void warn_of_mount(void *ctx, const struct mount_entry *entry)
 /* A node answers after a while, also if the other has not left yet. */
 static json_t *ask_until_left(const struct cell_home *home, uint32_t number, bool quiet)
 {
-    struct progress progress = {0};
-    struct cell_work work = {
-        .line = quiet ? NULL : progress_show, .ctx = &progress, .timeout_ms = CELL_WORK_MS};
-    json_t *answer = NULL;
-    do {
-        if (answer && !quiet)
-            progress_show(&progress, answer);
-        json_decref(answer);
-        answer = cell_ask_work(
-            home, json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number), &work);
-    } while (answer_ok(answer) && json_is_false(json_object_get(answer, "left")));
-    progress_clear(&progress);
-    return answer;
+    const struct operation leaving = {
+        .request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number),
+        .done_member = "left",
+        .quiet = quiet,
+        .timeout_ms = CELL_WORK_MS,
+        .hint = "pactfs nodes"};
+    json_t *answer = cell_await(home, &leaving);
+    if (refusal_code(answer) != ERR_NOENT)
+        return answer;
+    json_decref(answer); /* it has left between two requests */
+    return json_pack("{s:b, s:b}", "ok", 1, "left", 1);
 }
 
 static int leave(const struct arguments *arguments, const struct cell_home *home)

@@ -8,10 +8,9 @@
 
 #include "admin/cell_client.h"
 #include "admin/progress.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "io/json.h"
-
-#define POLL_US 300000u
 
 /* --- list --- */
 
@@ -94,18 +93,17 @@ static int add(const struct arguments *arguments, const struct cell_home *home, 
 static int drain(const struct arguments *arguments, const struct cell_home *home, const char *path)
 {
     bool json = option_given(arguments, "--json");
-    struct progress progress = {0};
     json_t *answer = ask_node(home, cell_request("disk-remove", "path", path));
-    while (answer_ok(answer) && !json_get_true(answer, "removed")) {
+    if (answer_ok(answer) && !json_get_true(answer, "removed")) {
         json_t *again = cell_request("disk-remove", "path", path);
         json_object_set_new(again, "again", json_true());
-        if (!json)
-            progress_show(&progress, answer);
         json_decref(answer);
-        usleep(POLL_US);
-        answer = ask_node(home, again);
+        answer = cell_await(home, &(struct operation){.request = again,
+                                                      .done_member = "removed",
+                                                      .begun = true,
+                                                      .quiet = json,
+                                                      .hint = "pactfs disk list"});
     }
-    progress_clear(&progress);
     if (json || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);

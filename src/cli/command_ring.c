@@ -2,16 +2,15 @@
  *
  * command_ring.c: pactfs ring invite, join, show, leave.
  */
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "io/json.h"
-#include "io/os/clock.h"
 
 #define CHANGE_MS 20000
 #define JOIN_MS   30000u
@@ -107,17 +106,16 @@ static int do_invite(const struct arguments *arguments, const struct cell_home *
 /* Until others reach the cell, and store its record. */
 static int wait_for_ring(const struct arguments *arguments, const struct cell_home *home)
 {
-    for (uint64_t end_ms = monotonic_ms() + JOIN_MS;; poll(NULL, 0, POLL_MS)) {
+    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = JOIN_MS}; wait_next(&wait);) {
         json_t *ring = ask(home, cell_request("ring-show", NULL, NULL));
-        if (!answer_ok(ring) ||
+        if ((!answer_ok(ring) && !refusal_is_transient(ring)) ||
             (json_get_true(ring, "reached") && answer_number(ring, "replicas") >= 2))
             return print_state(arguments, ring);
         json_decref(ring);
-        if (monotonic_ms() >= end_ms)
-            return complain("the cell is admitted, but it and the other cells do not reach each "
-                            "other. Their nodes' ports must be open in both directions. It keeps "
-                            "trying; see: pactfs ring show");
     }
+    return complain("the cell is admitted, but it and the other cells do not reach each "
+                    "other. Their nodes' ports must be open in both directions. It keeps "
+                    "trying; see: pactfs ring show");
 }
 
 static int do_join(const struct arguments *arguments, const struct cell_home *home)

@@ -12,6 +12,7 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/snapshot.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "core/registry/records.h"
 #include "io/json.h"
@@ -19,8 +20,8 @@
 #include "node/client/errand.h"
 #include "node/mount/time_text.h"
 
-#define BUSY_TRIES 40u /* a large transaction is over by then */
-#define BUSY_NS    250000000
+#define BUSY_MS  10000u /* a large transaction is over by then */
+#define RETRY_MS 250u
 
 /* --- errors --- */
 
@@ -90,10 +91,8 @@ static int say_json(json_t *answer)
 static enum err change(struct errand *errand, enum fs_code code, const char *name)
 {
     enum err err = ERR_BUSY;
-    for (unsigned i = 0; i < BUSY_TRIES && err == ERR_BUSY; i++) {
-        const struct timespec rest = {.tv_nsec = BUSY_NS};
-        if (i)
-            nanosleep(&rest, NULL);
+    struct wait wait = {.interval_ms = RETRY_MS, .deadline_ms = BUSY_MS};
+    while (err == ERR_BUSY && wait_next(&wait)) {
         snapshot_ask(errand, code, name);
         err = errand_do(errand);
     }

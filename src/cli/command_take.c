@@ -3,7 +3,6 @@
  * command_take.c: pactfs take: this machine keeps a copy of a volume, and works on where the cell
  * is out of reach. The process of the volume's mount does it: node/mount/copy_host.h.
  */
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/paths_now.h"
 #include "cli/take_lost.h"
@@ -145,7 +145,7 @@ static void show_progress(const struct subject *subject, const json_t *taken, ui
 /* Until the copy has everything. The caller's, or NULL after saying what is wrong. */
 static json_t *await_copy(const struct subject *subject, uint64_t size)
 {
-    for (unsigned silent = 0; silent < SILENT_MS / LOOK_MS; poll(NULL, 0, LOOK_MS)) {
+    for (struct wait wait = {.interval_ms = LOOK_MS, .silence_ms = SILENT_MS}; wait_next(&wait);) {
         json_t *taken = taken_ask(subject->home, &subject->entry);
         bool over = taken && strcmp(answer_text(taken, "state"), "copying") != 0;
         bool full = json_get_true(taken, "full");
@@ -160,7 +160,8 @@ static json_t *await_copy(const struct subject *subject, uint64_t size)
             complain("%s", trouble);
         else if (over)
             return taken;
-        silent = taken ? 0 : silent + 1;
+        if (taken)
+            wait_heard(&wait);
         bool failed = trouble[0] != 0;
         json_decref(taken);
         if (failed)

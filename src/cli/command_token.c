@@ -3,10 +3,10 @@
  * command_token.c: pactfs token: prints a mount's causality token, or makes a mount include one.
  */
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/xattr.h>
 
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "core/client/routing/causal_token.h"
 #include "io/os/clock.h"
@@ -33,14 +33,18 @@ static int await_part(const char *path, const char *part, uint64_t deadline_ms)
 {
     char name[256];
     snprintf(name, sizeof name, CAUSAL_AWAIT_PREFIX "%s", part);
-    while (getxattr(path, name, NULL, 0) < 0) {
+    uint64_t now = monotonic_ms();
+    struct wait wait = {.interval_ms = PAUSE_MS,
+                        .deadline_ms = deadline_ms > now ? deadline_ms - now : 1};
+    while (wait_next(&wait)) {
+        if (getxattr(path, name, NULL, 0) >= 0)
+            return 0;
         if (errno != ETIMEDOUT && errno != EBUSY && errno != EINTR)
             return errno;
-        if (monotonic_ms() >= deadline_ms)
-            return ETIMEDOUT;
-        poll(NULL, 0, PAUSE_MS);
+        if (monotonic_ms() >= deadline_ms) /* a last attempt would overrun the user's timeout */
+            break;
     }
-    return 0;
+    return ETIMEDOUT;
 }
 
 /* A mount that includes every part of a vector clock includes the whole. */

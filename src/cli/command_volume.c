@@ -3,7 +3,6 @@
  * command_volume.c: pactfs volume create, list, show, set, label, delete, restore, move.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/taken.h"
@@ -27,7 +27,6 @@
 #include "io/whole_file.h"
 
 #define CREATE_MS 60000
-#define WATCH_MS  500
 
 /* --- create --- */
 
@@ -342,35 +341,38 @@ static int do_label(const struct arguments *arguments, const struct cell_home *h
     return labels_command(arguments, home, "volume");
 }
 
+struct watched {
+    char health[128]; /* that was printed last */
+};
+
+static enum operation_state show_health(void *ctx, const json_t *answer)
+{
+    struct watched *last = ctx, now;
+    volume_health(answer, now.health, sizeof now.health);
+    if (isatty(STDOUT_FILENO)) {
+        fputs("\033[H\033[J", stdout);
+        volume_print(answer);
+    } else if (strcmp(now.health, last->health) != 0) {
+        printf("%s\n", now.health);
+    }
+    fflush(stdout);
+    *last = now;
+    return volume_whole(answer) ? OPERATION_ENDED : OPERATION_RUNS;
+}
+
 /* Shows the volume again and again until it has all its copies. */
 static int watch(const struct cell_home *home, const char *name, bool json)
 {
-    char last[128] = "", health[128];
-    bool terminal = isatty(STDOUT_FILENO);
-    for (;;) {
-        json_t *answer = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
-        if (!answer_ok(answer)) {
-            int code = complain_answer(answer);
-            json_decref(answer);
-            return code;
-        }
-        bool whole = volume_whole(answer);
-        if (whole && json)
-            return print_answer(answer);
-        volume_health(answer, health, sizeof health);
-        if (terminal)
-            fputs("\033[H\033[J", stdout);
-        if (terminal)
-            volume_print(answer);
-        else if (strcmp(health, last) != 0)
-            printf("%s\n", health);
-        fflush(stdout);
-        snprintf(last, sizeof last, "%s", health);
-        json_decref(answer);
-        if (whole)
-            return EXIT_DONE;
-        poll(NULL, 0, WATCH_MS);
-    }
+    struct watched last = {""};
+    const struct operation repair = {.request = cell_request("volume-show", "volume", name),
+                                     .judge = show_health,
+                                     .ctx = &last,
+                                     .quiet = true};
+    json_t *answer = cell_await(home, &repair);
+    if (json || !answer_ok(answer))
+        return print_answer(answer);
+    json_decref(answer);
+    return EXIT_DONE;
 }
 
 static int do_show(const struct arguments *arguments, const struct cell_home *home)

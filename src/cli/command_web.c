@@ -3,7 +3,6 @@
  * command_web.c: pactfs web: starts the dashboard of this home unless it runs, and prints a link.
  */
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,13 +12,14 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "dashboard/web.h"
 #include "io/json.h"
 
-#define START_MS  10000
-#define LOOK_MS   20
-#define END_LOOKS 250u
+#define START_MS 10000
+#define LOOK_MS  20
+#define END_MS   5000u
 
 /* Options that only matter when it starts, with the value as another process understands it. */
 struct start {
@@ -131,8 +131,10 @@ json_t *web_revoke(const char *home)
     json_t *answer = ask(home, "revoke");
     snprintf(path, sizeof path, "%s/" WEB_LOCK, home);
     int lock = json_get_true(answer, "ends") ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    for (unsigned i = 0; lock >= 0 && i < END_LOOKS && flock(lock, LOCK_EX | LOCK_NB) != 0; i++)
-        poll(NULL, 0, LOOK_MS);
+    struct wait wait = {.interval_ms = LOOK_MS, .deadline_ms = END_MS};
+    while (lock >= 0 && wait_next(&wait))
+        if (flock(lock, LOCK_EX | LOCK_NB) == 0)
+            break;
     if (lock >= 0)
         close(lock);
     return answer;

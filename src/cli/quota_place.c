@@ -80,7 +80,7 @@ enum err quota_place_offers(const struct quota_place *place, struct store_error 
         return errand_offers(place->errand, FEATURE_QUOTAS, why);
     snprintf(dir, sizeof dir, "%s", place->path);
     struct errand *errand = mounts_above(place->arguments, dir, home, &entry)
-                                ? errand_open(home, entry.volume, why)
+                                ? errand_open_within(home, entry.volume, 0, why)
                                 : NULL;
     enum err err = errand ? errand_offers(errand, FEATURE_QUOTAS, why) : OK;
     errand_close(errand);

@@ -224,7 +224,7 @@ void travellers_leave(const char *path, const char *volume, uint32_t number)
         return;
     json_t *there = cell_ask(home, cell_request("volume-show", "volume", volume), LOOK_MS);
     if (answer_ok(there))
-        errand = errand_open(path, volume, &error);
+        errand = errand_open_within(path, volume, 0, &error);
     if (errand)
         (void)dismiss(errand, number, true);
     errand_close(errand);

@@ -5,7 +5,6 @@
  */
 #include "cli/volume_migrate.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/cli.h"
 #include "cli/volume.h"
@@ -20,7 +20,6 @@
 #include "core/base/assert.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
-#include "io/os/clock.h"
 #include "node/cell/migration/migration.h"
 #include "node/discovery/ring_peer.h"
 
@@ -237,9 +236,8 @@ static json_t *outcome(const struct moving *moving, const char *phase)
 static json_t *watch(const struct moving *moving)
 {
     char phase[32] = "", shown[32] = "";
-    uint64_t alive = monotonic_ms();
-    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 &&
-           monotonic_ms() - alive < SILENT_S * UINT64_C(1000)) {
+    struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_S * UINT64_C(1000)};
+    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 && wait_next(&wait)) {
         json_t *answer = ask_source(moving, "migration-state", json_object());
         const json_t *state = json_object_get(answer, "migration");
         uint64_t ticket = answer_number(state, "ticket");
@@ -248,11 +246,10 @@ static json_t *watch(const struct moving *moving)
             snprintf(phase, sizeof phase, "%s",
                      ticket == moving->ticket ? answer_text(state, "phase") : "cancelled");
         if (out && ticket == moving->ticket && !json_get_true(state, "stalled"))
-            alive = monotonic_ms();
+            wait_heard(&wait);
         if (ticket == moving->ticket && json_object_get(state, "bytes") && !moving->json)
             show_progress(state, shown);
         json_decref(answer);
-        poll(NULL, 0, POLL_MS);
     }
     backup_progress(NULL);
     return outcome(moving, phase);

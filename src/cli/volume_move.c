@@ -5,13 +5,12 @@
  */
 #include "cli/volume_move.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/volume.h"
 #include "core/contract/traits.h"
@@ -19,8 +18,6 @@
 
 #define REQUEST_MS      60000
 #define HAND_OVER_TRIES 4u
-#define POLL_MS         200
-#define SILENT_S        60u /* without news of the move, the command gives up watching */
 #define BAR             "####################"
 
 /* --- progress --- */
@@ -69,30 +66,31 @@ static bool same_move(const json_t *a, const json_t *b)
            strcmp(answer_text(a, "to"), answer_text(b, "to")) == 0;
 }
 
-/* The first report without the move, or a refusal; the caller's. */
-static json_t *await_end(const struct watch *watch)
+static enum operation_state judge_move(void *ctx, const json_t *volume)
 {
-    for (uint64_t heard = uv_hrtime();; poll(NULL, 0, POLL_MS)) {
-        json_t *volume =
-            cell_ask(watch->home, cell_request("volume-show", "volume", watch->uuid), CELL_ASK_MS);
-        const json_t *move = json_object_get(volume, "move");
-        bool current = answer_ok(volume) && answer_number(volume, "revision") >= watch->revision;
-        if (current && !same_move(move, watch->move))
-            return volume;
-        if (current)
-            heard = uv_hrtime();
-        if (current && !watch->json)
-            volume_move_progress(move);
-        json_decref(volume);
-        if (uv_hrtime() - heard > SILENT_S * UINT64_C(1000000000))
-            break;
-    }
-    struct store_error why;
-    err_say(&why, ERR_TIMEOUT,
-            "The cell has said nothing about the move for %u s. It continues without this command; "
-            "see: pactfs volume show %s",
-            SILENT_S, watch->name);
-    return json_refusal(ERR_TIMEOUT, why.text);
+    const struct watch *watch = ctx;
+    const json_t *move = json_object_get(volume, "move");
+    if (answer_number(volume, "revision") < watch->revision)
+        return OPERATION_SILENT;
+    if (!same_move(move, watch->move))
+        return OPERATION_ENDED;
+    if (!watch->json)
+        volume_move_progress(move);
+    return OPERATION_RUNS;
+}
+
+/* The first report without the move, or a refusal; the caller's. */
+static json_t *await_end(struct watch *watch)
+{
+    char hint[RECORD_NAME_MAX + 32];
+    snprintf(hint, sizeof hint, "pactfs volume show %s", watch->name);
+    const struct operation move = {.request = cell_request("volume-show", "volume", watch->uuid),
+                                   .judge = judge_move,
+                                   .ctx = watch,
+                                   .begun = true,
+                                   .quiet = true,
+                                   .hint = hint};
+    return cell_await(watch->home, &move);
 }
 
 static bool has_replica(const json_t *volume, const json_t *node)
@@ -164,12 +162,12 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     json_t *answer = cell_ask(home, request, REQUEST_MS);
     if (!answer_ok(answer))
         return print_answer(answer);
-    const struct watch watch = {.home = home,
-                                .name = answer_text(volume, "name"),
-                                .uuid = answer_text(volume, "uuid"),
-                                .move = json_object_get(answer, "move"),
-                                .revision = answer_number(answer, "revision"),
-                                .json = option_given(arguments, "--json")};
+    struct watch watch = {.home = home,
+                          .name = answer_text(volume, "name"),
+                          .uuid = answer_text(volume, "uuid"),
+                          .move = json_object_get(answer, "move"),
+                          .revision = answer_number(answer, "revision"),
+                          .json = option_given(arguments, "--json")};
     if (!watch.json && !cancels)
         say_hint("moving '%s' from %s to %s. The move continues if you end this command.\n"
                  "To stop it: pactfs volume move %s --cancel\n",

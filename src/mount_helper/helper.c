@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +20,7 @@
 #include "admin/leaving.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
+#include "admin/wait.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 #include "mount_helper/joined.h"
@@ -162,7 +162,8 @@ static bool is_held(const char *home)
 /* The node of the home, once it answers and can mount; false: none runs. */
 static bool find_node(struct asked *asked, const char *home, struct client *client)
 {
-    for (uint32_t waited = 0; waited <= asked->wait_s * (1000 / LOOK_MS); waited++) {
+    struct wait wait = {.interval_ms = LOOK_MS, .deadline_ms = asked->wait_s * UINT64_C(1000) + 1};
+    while (wait_next(&wait)) {
         bool runs = client_open(client, home);
         if (runs && !leaving_now(client, home, true))
             return true;
@@ -170,10 +171,9 @@ static bool find_node(struct asked *asked, const char *home, struct client *clie
             client_close(client);
         else if (!is_held(home))
             return false;
-        if (waited == SILENT_MS / LOOK_MS)
+        if (wait_announce(&wait, SILENT_MS))
             complain("waiting for the node of %s, %u s at most: it is starting, or ending", home,
                      asked->wait_s);
-        poll(NULL, 0, LOOK_MS);
     }
     return false;
 }

@@ -3,7 +3,6 @@
  * make.c: from nothing to a mounted volume, and back.
  */
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,6 +15,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/demo/demo.h"
 #include "cli/taken.h"
@@ -116,16 +116,18 @@ static bool refused_with(const json_t *answer, enum err err)
 /* As ask() of the first node, again and again while that runs and its registry is too slow. */
 static json_t *ask_patiently(const struct demo *demo, json_t *request)
 {
-    for (uint64_t began = monotonic_ms();; poll(NULL, 0, RETRY_MS)) {
-        json_t *answer = ask(demo, 0, json_incref(request), PROGRESS_MS);
+    json_t *answer = NULL;
+    for (struct wait wait = {.interval_ms = RETRY_MS, .deadline_ms = PROGRESS_MS};
+         wait_next(&wait);) {
+        json_decref(answer);
+        answer = ask(demo, 0, json_incref(request), PROGRESS_MS);
         bool slow = refused_with(answer, ERR_TIMEOUT) || refused_with(answer, ERR_REGISTRY) ||
                     refused_with(answer, ERR_CONFLICT);
-        if (!slow || interrupted || monotonic_ms() - began > PROGRESS_MS) {
-            json_decref(request);
-            return answer;
-        }
-        json_decref(answer);
+        if (!slow || interrupted)
+            break;
     }
+    json_decref(request);
+    return answer;
 }
 
 static int make_node(struct demo *demo, unsigned node)
@@ -233,18 +235,21 @@ static bool all_run(const struct demo *demo)
 static unsigned wait_for(const struct demo *demo, unsigned (*counted)(const struct demo *demo),
                          unsigned wanted)
 {
-    unsigned best = 0;
-    for (uint64_t progressed = monotonic_ms();;) {
-        unsigned count = counted(demo);
+    unsigned best = 0, count = 0;
+    for (struct wait wait = {.interval_ms = STEP_MS, .silence_ms = PROGRESS_MS};
+         wait_next(&wait);) {
+        count = counted(demo);
+        if (count >= wanted || interrupted)
+            break;
         if (count > best) {
             best = count;
-            progressed = monotonic_ms();
+            wait_heard(&wait);
         }
-        uint64_t waited = monotonic_ms() - progressed;
-        if (count >= wanted || interrupted || waited > (all_run(demo) ? PROGRESS_MS : WAIT_MS))
-            return count;
-        poll(NULL, 0, waited < STOP_MS ? STEP_MS : RETRY_MS); /* slow nodes have other work */
+        wait.silence_ms = all_run(demo) ? PROGRESS_MS : WAIT_MS;
+        if (wait_announce(&wait, STOP_MS))
+            wait.interval_ms = RETRY_MS; /* slow nodes have other work */
     }
+    return count;
 }
 
 /* The same, or says that `what` is missing: "nodes found the others". */
@@ -374,13 +379,11 @@ void demo_await_hoard(const struct demo *demo, unsigned node)
         return;
     printf("waiting until the hoard of '%s' has caught up\n", demo_name(node));
     fflush(stdout);
-    for (uint64_t end = monotonic_ms() + HOARD_MS; hoard_lags(demo, node); poll(NULL, 0, STEP_MS)) {
-        if (monotonic_ms() > end) {
-            say_hint("it still lags: programs in %s will wait until pactfs demo heal\n",
-                     demo->mounts[node].dir);
+    for (struct wait wait = {.interval_ms = STEP_MS, .deadline_ms = HOARD_MS}; wait_next(&wait);)
+        if (!hoard_lags(demo, node))
             return;
-        }
-    }
+    say_hint("it still lags: programs in %s will wait until pactfs demo heal\n",
+             demo->mounts[node].dir);
 }
 
 /* The mount gets a whole copy of the volume, with which it works when it is cut off. */
@@ -395,17 +398,17 @@ static int hoard(const struct demo *demo, unsigned number)
     int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
     client_close(&client);
     json_decref(answer);
-    for (uint64_t end = monotonic_ms() + PROGRESS_MS; code == EXIT_DONE && !interrupted;) {
+    if (code != EXIT_DONE)
+        return code;
+    for (struct wait wait = {.interval_ms = STEP_MS, .deadline_ms = PROGRESS_MS};
+         wait_next(&wait);) {
         json_t *taken = taken_ask(home, &entry);
         bool safe = json_get_true(taken, "safe");
         json_decref(taken);
-        if (safe)
-            break;
-        if (monotonic_ms() > end)
-            code = complain("the volume was not hoarded in time; the log is in %s/mounts", home);
-        poll(NULL, 0, STEP_MS);
+        if (safe || interrupted)
+            return EXIT_DONE;
     }
-    return code;
+    return complain("the volume was not hoarded in time; the log is in %s/mounts", home);
 }
 
 /* --- all of it --- */

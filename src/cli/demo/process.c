@@ -2,12 +2,12 @@
  *
  * process.c: the demo's processes, which are nobody's children once the command has ended.
  */
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/wait.h"
 #include "cli/demo/demo.h"
 #include "io/whole_file.h"
 #include "node/cell/corrupt.h"
@@ -63,12 +63,11 @@ bool demo_signal(const struct demo_process *process, int number)
 
 bool demo_wait(const struct demo_process *process, enum demo_life life, int timeout_ms)
 {
-    for (int waited = 0; demo_life(process) != life; waited += STEP_MS) {
-        if (waited >= timeout_ms)
-            return false;
-        poll(NULL, 0, STEP_MS);
-    }
-    return true;
+    struct wait wait = {.interval_ms = STEP_MS, .deadline_ms = (uint64_t)timeout_ms};
+    while (wait_next(&wait))
+        if (demo_life(process) == life)
+            return true;
+    return false;
 }
 
 void demo_find(struct demo_node *node)

@@ -3,12 +3,12 @@
  * state.c: DIR/demo.json.
  */
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "admin/wait.h"
 #include "cli/demo/demo.h"
 #include "io/json.h"
 #include "node/discovery/homes.h"
@@ -130,15 +130,12 @@ bool demo_save(const struct demo *demo)
 bool demo_lock(const struct demo *demo)
 {
     int fd = open(demo->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    for (int waited = 0; fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0; waited += STEP_MS) {
-        if (waited >= LOCK_MS) {
-            complain("another pactfs demo is at work in %s; wait until it is done", demo->dir);
-            close(fd);
-            return false;
-        }
-        poll(NULL, 0, STEP_MS);
-    }
-    return true;
+    for (struct wait wait = {.interval_ms = STEP_MS, .deadline_ms = LOCK_MS}; wait_next(&wait);)
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0)
+            return true;
+    complain("another pactfs demo is at work in %s; wait until it is done", demo->dir);
+    close(fd);
+    return false;
 }
 
 void demo_remove(const struct demo *demo)

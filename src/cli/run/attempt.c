@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/wait.h"
 #include "cli/run/worker.h"
 #include "core/base/assert.h"
 #include "io/os/clock.h"
@@ -88,10 +89,10 @@ static void drop_output(struct attempt *attempt)
             ftruncate(attempt->streams[i], HEAD_MAX) != 0)
             return;
     }
-    uint64_t begun = monotonic_ms();
-    while (!fields_store(attempt->dir, "status", &attempt->status) &&
-           (monotonic_ms() - begun) / 1000 < ROOM_S)
-        poll(NULL, 0, POLL_MS);
+    struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = ROOM_S * UINT64_C(1000)};
+    while (wait_next(&wait))
+        if (fields_store(attempt->dir, "status", &attempt->status))
+            return;
 }
 
 static void lose(struct attempt *attempt, const char *what)

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/run/worker.h"
 #include "core/base/assert.h"
@@ -142,8 +143,9 @@ static bool has_handler(pid_t pid, int number)
  * does. */
 static void signal_command(const struct init *init, int number)
 {
-    while (monotonic_ms() - init->started_ms < HANDLER_MS && !has_handler(init->command, number))
-        poll(NULL, 0, 10);
+    for (struct wait wait = {.interval_ms = 10, .deadline_ms = HANDLER_MS}; wait_next(&wait);)
+        if (monotonic_ms() - init->started_ms >= HANDLER_MS || has_handler(init->command, number))
+            break;
     kill(init->command, number);
 }
 

@@ -5,15 +5,16 @@
  */
 #include <ctype.h>
 #include <errno.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/run/queue.h"
 
 #define POLL_MS  50
-#define START_MS 3000 /* for a free worker to take the job */
+#define IMAGE_MS 3600000 /* to write or to read a checkpoint */
+#define START_MS 3000    /* for a free worker to take the job */
 
 void add_machine_name(struct fields *fields, const char *key, const char *name)
 {
@@ -26,13 +27,14 @@ void add_machine_name(struct fields *fields, const char *key, const char *name)
 static void await_start(struct job *job, struct fields *status)
 {
     char name[JOB_NAME_MAX];
-    for (int waited = 0; job_look(job); waited += POLL_MS) {
+    struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = START_MS};
+    *status = (struct fields){0};
+    while (wait_next(&wait) && job_look(job)) {
         bool runs = job_runs(job);
-        job_status(job, job_latest(job, name), status);
-        if (job->state.finished || (runs && status->count) || waited >= START_MS)
-            return;
         fields_free(status);
-        poll(NULL, 0, POLL_MS);
+        job_status(job, job_latest(job, name), status);
+        if (job->state.finished || (runs && status->count))
+            return;
     }
 }
 
@@ -55,11 +57,20 @@ static int check_movable(const struct job *job, const struct fields *wish)
     return EXIT_DONE;
 }
 
+static int overdue(const struct job *job)
+{
+    return complain("job %s is still moving after an hour. That continues without this command; "
+                    "see: pactfs jobs %s --why %s",
+                    job->id, shell_word(job->queue->name), job->id);
+}
+
 static int await_checkpoint(struct job *job, int attempt, uint32_t number)
 {
     struct fields refusal;
     bool runs = true;
-    for (; runs; poll(NULL, 0, POLL_MS)) {
+    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = IMAGE_MS}; runs;) {
+        if (!wait_next(&wait))
+            return overdue(job);
         if (fields_load(attempt, "refused", &refusal)) {
             complain("job %s goes on where it is: %s", job->id, fields_get(&refusal, "error"));
             fields_free(&refusal);
@@ -98,8 +109,10 @@ static int report(struct job *job, bool as_json)
     uint32_t lost = job->state.lost;
     await_start(job, &status);
     fields_free(&status);
+    struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = IMAGE_MS};
     while (job_look(job) && job->state.lost == lost && is_being_restored(job))
-        poll(NULL, 0, POLL_MS);
+        if (!wait_next(&wait))
+            return overdue(job);
     job_look(job);
     if (job->state.lost > lost)
         return complain("job %s is saved, but a worker has failed to resume it; it will be tried "

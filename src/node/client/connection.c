@@ -82,10 +82,12 @@ static void lost(void *ctx, uint32_t peer)
 static bool try_again(struct connection *connection)
 {
     uint64_t now = connection->env->ops->mono_ns(connection->env);
-    if (now - connection->begun_ns >= connection->patience_ns)
+    uint64_t waited = now - connection->begun_ns;
+    if (waited >= connection->patience_ns && (!connection->told || waited >= connection->outage_ns))
         return false;
     connection->again_ns = now + AGAIN_NS;
-    connection->waits(connection->events.ctx, connection->error.text);
+    if (connection->waits)
+        connection->waits(connection->events.ctx, connection->error.text);
     connection->error.text[0] = 0;
     return true;
 }

@@ -58,7 +58,7 @@ struct question {
 };
 
 /* Zero, but for these, which stay the caller's: home, volume, loop, env, events, quiet,
- * patience_ns, waits, known, heard, knows. */
+ * patience_ns, outage_ns, waits, known, heard, knows. */
 struct connection {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     uv_loop_t *loop;
@@ -69,6 +69,8 @@ struct connection {
     /* The cell, or the replicas, may only be starting: so long they are looked for before `ready`
      * hears of it. Whenever nobody serves the volume, `waits` may run, with a sentence. */
     uint64_t patience_ns;
+    /* Likewise, but only once the cell has said where the volume is: time for a failover. */
+    uint64_t outage_ns;
     void (*waits)(void *ctx, const char *why);
     /* For connection_begin: what the nodes said of the volume another time, as `told`. Then `ready`
      * comes at once, and the session when it comes. NULL: they are asked. */

@@ -130,7 +130,8 @@ enum err errand_close(struct errand *errand)
     return err;
 }
 
-struct errand *errand_open(const char *home, const char *name, struct store_error *error)
+struct errand *errand_open_within(const char *home, const char *name, uint32_t outage_ms,
+                                  struct store_error *error)
 {
     struct errand *errand = zalloc(sizeof *errand);
     struct connection *connection = &errand->connection;
@@ -142,6 +143,7 @@ struct errand *errand_open(const char *home, const char *name, struct store_erro
     connection->loop = &errand->loop;
     connection->quiet = connection->isolated = true;
     connection->ready = ready;
+    connection->outage_ns = outage_ms * UINT64_C(1000000);
     connection->events = (struct remote_options){.ctx = errand};
     snprintf(connection->volume, sizeof connection->volume, "%s", name);
     request_begin(&errand->request);
@@ -155,4 +157,9 @@ struct errand *errand_open(const char *home, const char *name, struct store_erro
     *error = connection->error;
     end(errand);
     return NULL;
+}
+
+struct errand *errand_open(const char *home, const char *name, struct store_error *error)
+{
+    return errand_open_within(home, name, PATIENCE_S * 1000, error);
 }

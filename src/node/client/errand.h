@@ -13,8 +13,11 @@
 struct errand;
 
 /* A session with the volume `name`, as the user who runs the process. `home`: absolute, of this
- * machine in the cell. NULL after some seconds at most: `error` says why. */
+ * machine in the cell. NULL after half a minute without a primary: `error` says why. */
 struct errand *errand_open(const char *home, const char *name, struct store_error *error);
+/* The same with another limit; 0: one attempt of some seconds. */
+struct errand *errand_open_within(const char *home, const char *name, uint32_t outage_ms,
+                                  struct store_error *error);
 /* As contract_offers, of the errand's volume. */
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why);
 /* To be filled with an operation; its cred is set. Until the next one, or the end. */
