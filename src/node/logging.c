@@ -71,7 +71,7 @@ uint64_t logging_slow_ns(void)
 void logging_slow(const char *volume, const char *who, const struct activity_event *event)
 {
     char op[700];
-    enum wait most = waited_most(event->waited);
+    enum wait_cause most = waited_most(event->waited);
     char waited[120] = "";
     if (most != WAIT_NONE)
         snprintf(waited, sizeof waited, ", of which it waited %u ms for %s",

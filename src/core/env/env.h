@@ -91,6 +91,7 @@ struct env_space {
 struct env_ops {
     /* clock and chance */
     uint64_t (*wall_ns)(struct env *env);
+    uint64_t (*expiry_ns)(struct env *env); /* may be NULL: see env_expiry_ns */
     uint64_t (*mono_ns)(struct env *env);
     uint64_t (*random)(struct env *env); /* 64 uniform bits */
     /* A hash that nobody can make who does not have the key. */
@@ -181,5 +182,12 @@ struct env_ops {
 struct env {
     const struct env_ops *ops;
 };
+
+/* The time by which data expires. It is never ahead of wall_ns, and does not follow a jump at once
+ * (core/membership/cell_time.h). */
+static inline uint64_t env_expiry_ns(struct env *env)
+{
+    return env->ops->expiry_ns ? env->ops->expiry_ns(env) : env->ops->wall_ns(env);
+}
 
 #endif

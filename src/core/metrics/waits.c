@@ -19,20 +19,20 @@ static const struct {
     [WAIT_ANSWER] = {"answer", "the volume's replica to answer"},
 };
 
-const char *wait_name(enum wait wait)
+const char *wait_name(enum wait_cause wait)
 {
     return waits[wait].name;
 }
 
-const char *wait_text(enum wait wait)
+const char *wait_text(enum wait_cause wait)
 {
     return waits[wait].text;
 }
 
-enum wait waited_most(const struct waited *waited)
+enum wait_cause waited_most(const struct waited *waited)
 {
-    enum wait most = WAIT_NONE;
-    for (enum wait i = WAIT_NONE + 1; i < WAIT_COUNT; i++)
+    enum wait_cause most = WAIT_NONE;
+    for (enum wait_cause i = WAIT_NONE + 1; i < WAIT_COUNT; i++)
         if (waited->us[i] > waited->us[most])
             most = i;
     return most;

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-enum wait {
+enum wait_cause {
     WAIT_NONE,
     WAIT_READ,     /* the disk, to read */
     WAIT_SYNC,     /* the disk, until what was written is safe on it */
@@ -25,16 +25,16 @@ enum wait {
 struct waited {
     uint64_t since_ns;
     uint32_t us[WAIT_COUNT];
-    uint32_t now; /* enum wait; NONE: it does not wait */
+    uint32_t now; /* enum wait_cause; NONE: it does not wait */
 };
 
-static inline void waited_add(struct waited *waited, enum wait what, uint64_t ns)
+static inline void waited_add(struct waited *waited, enum wait_cause what, uint64_t ns)
 {
     uint64_t us = waited->us[what] + ns / 1000;
     waited->us[what] = us < UINT32_MAX ? (uint32_t)us : UINT32_MAX;
 }
 
-static inline void waited_begin(struct waited *waited, enum wait what, uint64_t now_ns)
+static inline void waited_begin(struct waited *waited, enum wait_cause what, uint64_t now_ns)
 {
     waited->now = (uint32_t)what;
     waited->since_ns = now_ns;
@@ -43,13 +43,13 @@ static inline void waited_begin(struct waited *waited, enum wait what, uint64_t 
 static inline void waited_end(struct waited *waited, uint64_t now_ns)
 {
     if (waited->now != WAIT_NONE)
-        waited_add(waited, (enum wait)waited->now, now_ns - waited->since_ns);
+        waited_add(waited, (enum wait_cause)waited->now, now_ns - waited->since_ns);
     waited->now = WAIT_NONE;
 }
 
 /* What it has waited for longest; NONE: not for a microsecond. */
-enum wait waited_most(const struct waited *waited);
-const char *wait_name(enum wait wait); /* "sync": a label of figures; static */
-const char *wait_text(enum wait wait); /* "the disk to have it"; static */
+enum wait_cause waited_most(const struct waited *waited);
+const char *wait_name(enum wait_cause wait); /* "sync": a label of figures; static */
+const char *wait_text(enum wait_cause wait); /* "the disk to have it"; static */
 
 #endif

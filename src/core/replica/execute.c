@@ -54,7 +54,7 @@ static void resume(struct request *request);
 
 /* --- what a request waits for, for whoever wants to know why it takes long --- */
 
-static enum wait awaits(const struct request *request)
+static enum wait_cause awaits(const struct request *request)
 {
     if (request->stage == STAGE_DURABLE)
         return WAIT_SYNC;

@@ -212,7 +212,7 @@ static void add_requests(struct figures *figures, const struct figure_label *vol
 static void add_waits(struct figures *figures, const struct figure_label *volume,
                       const struct activity *activity, const struct rm_status *status)
 {
-    for (enum wait wait = WAIT_NONE + 1; wait < WAIT_PRIMARY; wait++) {
+    for (enum wait_cause wait = WAIT_NONE + 1; wait < WAIT_PRIMARY; wait++) {
         struct more_labels labels = more_labels(volume, "for", wait_name(wait));
         figures_add(figures, &replica_waited, labels.list, (double)activity->waited_us[wait] / 1e6);
         figures_add(figures, &replica_awaits, labels.list, status->awaits[wait]);

@@ -119,9 +119,9 @@ static json_t *kinds_json(const struct busiest_window *window)
 static void add_running(json_t *json, const struct mount *mount)
 {
     struct mount_status status;
-    enum wait most = WAIT_NONE;
+    enum wait_cause most = WAIT_NONE;
     mount_status(mount, &status);
-    for (enum wait wait = WAIT_NONE + 1; wait < WAIT_COUNT; wait++)
+    for (enum wait_cause wait = WAIT_NONE + 1; wait < WAIT_COUNT; wait++)
         if (status.awaits[wait] > (most == WAIT_NONE ? 0 : status.awaits[most]))
             most = wait;
     json_object_set_new(json, "running", json_number(status.in_flight));

@@ -117,7 +117,7 @@ void figures_of_mount(struct figures *figures, const struct figure_label *labels
     figures_add_members(figures, labels, of_mount, &status);
     figures_add_members(figures, labels, of_activity, activity);
     figures_add(figures, &mount_oldest, labels, (double)status.oldest_ns / 1e9);
-    for (enum wait i = WAIT_NONE + 1; i < WAIT_COUNT; i++) {
+    for (enum wait_cause i = WAIT_NONE + 1; i < WAIT_COUNT; i++) {
         struct more_labels more = more_labels(labels, "for", wait_name(i));
         figures_add(figures, &mount_waited, more.list, (double)activity->waited_us[i] / 1e6);
         figures_add(figures, &mount_awaits, more.list, status.awaits[i]);

@@ -58,7 +58,7 @@ static void every_operation_has_a_kind(void **state)
     }
     for (enum act act = 0; act < ACT_COUNT; act++)
         assert_non_null(act_name(act));
-    for (enum wait wait = 0; wait < WAIT_COUNT; wait++)
+    for (enum wait_cause wait = 0; wait < WAIT_COUNT; wait++)
         assert_true(wait_name(wait) && wait_text(wait));
 }
 

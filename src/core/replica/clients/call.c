@@ -44,7 +44,7 @@ struct call *call_of(struct clients *c, uint32_t from, const struct message *m)
     return call;
 }
 
-static enum wait awaits(const struct clients *c, const struct call_list *list)
+static enum wait_cause awaits(const struct clients *c, const struct call_list *list)
 {
     if (list == &c->waiting)
         return WAIT_REPLICAS;

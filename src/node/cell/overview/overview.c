@@ -134,7 +134,7 @@ static struct totals count(const struct cell *cell)
             totals.calls += histogram_count(&activity->took[act]);
             totals.took_us += activity->took[act].sum_ns / 1000;
         }
-        for (enum wait wait = 0; wait < WAIT_COUNT; wait++)
+        for (enum wait_cause wait = 0; wait < WAIT_COUNT; wait++)
             totals.waited_us[wait] += activity->waited_us[wait];
         totals.bytes += activity->bytes_read + activity->bytes_written;
         rm_status(host_manager(v), &status);
@@ -171,7 +171,7 @@ static void note_figures(struct overview *overview)
         hour_note(&overview->history, wall_ms(cell) / 1000, values);
         follow(&rates->calls, last->calls, now.calls, seconds);
         follow(&rates->took_us, last->took_us, now.took_us, seconds);
-        for (enum wait wait = 0; wait < WAIT_COUNT; wait++)
+        for (enum wait_cause wait = 0; wait < WAIT_COUNT; wait++)
             follow(&rates->waited_us[wait], last->waited_us[wait], now.waited_us[wait], seconds);
     }
     overview->last = now;
@@ -181,8 +181,8 @@ static void note_figures(struct overview *overview)
 json_t *overview_load(const struct overview *overview)
 {
     const struct rates *rates = &overview->rates;
-    enum wait most = WAIT_NONE;
-    for (enum wait wait = WAIT_NONE + 1; wait < WAIT_COUNT; wait++)
+    enum wait_cause most = WAIT_NONE;
+    for (enum wait_cause wait = WAIT_NONE + 1; wait < WAIT_COUNT; wait++)
         if (rates->waited_us[wait] > rates->waited_us[most])
             most = wait;
     json_t *json = json_pack("{s:I}", "calls", (json_int_t)(rates->calls + 0.5));
