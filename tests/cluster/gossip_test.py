@@ -24,6 +24,7 @@ class Gossip(unittest.TestCase):
         self.machines.__enter__()
         self.nodes, _ = self.machines.cell(3)
         self.nodes[0].run('volume', 'create', 'work', '--contract', 'edge', 'failover=500ms', '--home', self.nodes[0].home)
+        self.assertEqual([self.shown(node)['writes'] for node in self.nodes], [True] * 3, 'volume create waits for every replica')
         self.dirs = [node.mount('work', node.name + '-work') for node in self.nodes]
 
     def shown(self, node):
@@ -63,7 +64,7 @@ class Gossip(unittest.TestCase):
                 file.write(text)
         os.unlink(f'{two}/removed')
         mm.run('cp', '-a', many, f'{two}/copied too')
-        mm.until('the others have it', lambda: len(os.listdir(f'{one}/copied too')) == FILES)
+        mm.until('the others have it', lambda: os.path.isdir(f'{one}/copied too') and len(os.listdir(f'{one}/copied too')) == FILES)
         self.assertGreater(self.shown(self.nodes[2])['unsent'], FILES)
 
         self.nodes[2].heal_network()

@@ -21,6 +21,7 @@
 #include "node/cell/volumes/cold.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
+#include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
 #define CREATE_MS    30000u /* to wait for all replicas */
@@ -42,6 +43,7 @@ struct order {
     struct env_timer timer;
     uint64_t until_ns;
     uint32_t told;
+    struct survey survey;
     struct record_volume record;
     struct contract contract;
     struct placement_on on; /* volume-set: as well */
@@ -326,6 +328,46 @@ static void created(struct order *order, const struct cell_volume *volume)
     order_free(order);
 }
 
+static void watch_creation(struct env_timer *timer);
+
+static void watch_again(struct order *order)
+{
+    struct env *env = order->ask->cell->env;
+    order->timer.fire = watch_creation;
+    env->ops->timer_start(env, &order->timer, CREATE_STEP);
+}
+
+static bool is_late(const struct order *order)
+{
+    return cell_now(order->ask->cell) >= order->until_ns || order->ask->cell->stopping;
+}
+
+/* A running node whose replica takes no changes yet, or NULL. */
+static const struct cell_node *unready_node(const struct survey *survey)
+{
+    for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
+        if (!row->writes && node_alive(survey->cell, row->node))
+            return cell_node(survey->cell, row->node);
+    return NULL;
+}
+
+static void creation_surveyed(struct survey *survey)
+{
+    struct order *order = OWNER(survey, struct order, survey);
+    const struct cell_node *unready = unready_node(survey);
+    if (!unready) {
+        created(order, volume_of(survey->cell, order->uuid));
+    } else if (is_late(order)) {
+        ask_fail(order->ask, ERR_TIMEOUT,
+                 "The volume was made, but its replica on %s is not ready; see: pactfs volume "
+                 "show %s",
+                 unready->record.name, order->name);
+        order_free(order);
+    } else {
+        watch_again(order);
+    }
+}
+
 /* Until all replicas are in the view, or for so long. */
 static void watch_creation(struct env_timer *timer)
 {
@@ -333,8 +375,13 @@ static void watch_creation(struct env_timer *timer)
     struct cell *cell = order->ask->cell;
     const struct cell_volume *volume = volume_of(cell, order->uuid);
     uint32_t members = volume ? volume->view.count : 0, of = order->record.replica_count;
-    bool late = cell_now(cell) >= order->until_ns || cell->stopping;
-    if (members >= of || (late && members > 0)) {
+    bool late = is_late(order);
+    if (volume && members >= of && contract_is_lazy(&order->contract) && !cell->stopping) {
+        /* These replicas enter the view before they have a copy. One that is partitioned in
+         * between cannot serve its site. */
+        order->survey = (struct survey){.cell = cell, .done = creation_surveyed};
+        survey_begin(&order->survey, volume);
+    } else if (members >= of || (late && members > 0)) {
         created(order, volume);
     } else if (late) {
         ask_fail(order->ask, ERR_NO_VIEW,
@@ -347,8 +394,7 @@ static void watch_creation(struct env_timer *timer)
                          json_pack("{s:{s:s, s:i, s:i}}", "progress", "text",
                                    "a replica has joined", "members", (int)members, "of", (int)of));
         order->told = members;
-        order->timer.fire = watch_creation;
-        cell->env->ops->timer_start(cell->env, &order->timer, CREATE_STEP);
+        watch_again(order);
     }
 }
 
