@@ -91,7 +91,7 @@ class Joint(Mounting):
 
     def test_money(self):
         """The sum is the same at every look, also while clients die in their commits, and a node that has a primary."""
-        self.good(self.nodes[0], 'volume-move', volume='two', to=3)
+        self.move('two', 3)
         self.wait_for('a registry of three', lambda: len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)
         ended, problems, looks = threading.Event(), [], 0
         self.moved = self.killed = 0
@@ -148,7 +148,7 @@ class Joint(Mounting):
 
     def test_recorded(self):
         """What transactions over all volumes were answered is strictly serialisable, also while clients are killed, and a node that has a primary."""
-        self.good(self.nodes[0], 'volume-move', volume='two', to=3)
+        self.move('two', 3)
         self.wait_for('a registry of three', lambda: len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)
         chance = random.Random(1)
         self.killed = 0

@@ -167,7 +167,7 @@ class Locks(Mounting):
         """Locks outlive the primary; so does who waits. A machine that is gone gives its own to others."""
         primary = self.good(self.nodes[2], 'volume-show', volume='v')['view']['primary']
         if primary != 3:
-            self.good(self.nodes[0], 'volume-move', volume='v', to=3)
+            self.move('v', 3)
             self.wait_for('the primary is node 3', lambda: self.good(self.nodes[0], 'volume-show', volume='v')['view']['primary'] == 3)
         a, b, c = self.program(0), self.program(1), self.program(1)
         self.assertEqual(a.lock(), 'OK')

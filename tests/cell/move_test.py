@@ -65,9 +65,13 @@ class Moves(Mounting):
 
     def stall(self, target, name='work', **options):
         """Starts a move that cannot end, because its target hears nothing; returns the command."""
+        # The source of the last move leaves the view after the record. As a member it would need no copy.
+        self.wait_for('the target is no member', lambda: target.number not in self.members(name, self.gamma))
         self.good(target, 'isolate', on=True)
         child = self.start('volume', 'move', name, target.name, **options)
-        self.wait_for('the copy begins', lambda: self.show(name).get('move', {}).get('phase') == 'copying')
+        self.wait_for('the copy begins', lambda: child.poll() is not None or self.show(name).get('move', {}).get('phase') == 'copying')
+        if child.poll() is not None:
+            self.fail(child.stdout.read())
         return child
 
     def test_guide_and_refusals(self):
@@ -108,7 +112,6 @@ class Moves(Mounting):
         small = os.path.join(self.top, 'small')
         os.mkdir(small)
         subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'none', small], check=True)
-        self.addCleanup(subprocess.run, ['umount', '-l', small], check=False)
         epsilon = cell.Node(small, 'epsilon')
         self.nodes.append(epsilon)
         self.tool('join', epsilon.home, self.invite(), epsilon.address, 'epsilon')

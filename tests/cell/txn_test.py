@@ -82,7 +82,7 @@ class Transactions(Mounting):
 
     def test_money(self):
         """The sum is the same at every look, also while the primary is killed."""
-        self.good(self.nodes[0], 'volume-move', volume='v', to=3)
+        self.move('v', 3)
         self.wait_for('a registry of three', lambda: len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)
         for i in range(ACCOUNTS):
             self.write(f'a{i}', f'{BALANCE}\n')

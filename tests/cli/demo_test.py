@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest.mock
 
-from harness import volume
+from harness import supervisor, volume
 
 ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
           'bft': 'a Byzantine fault; what you read is right'}
@@ -334,6 +334,7 @@ class Interrupted(Shown):
             self.assertEqual((child.returncode, error), (1, 'pactfs: interrupted before all was made\n'), line)
             self.gone()
 
+    @supervisor.orphans_may_fail()
     def test_killed(self):
         """What was started is found again, by `down` or by the next one."""
         for line in ('node 1', 'mounted'):

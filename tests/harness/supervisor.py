@@ -74,6 +74,15 @@ def expect_exit(pid):
         (folder / f'expected.{pid}').touch()
 
 
+@contextlib.contextmanager
+def orphans_may_fail():
+    """For a test that kills a command while it starts daemons. These may then fail to start. A crash still counts."""
+    earlier = reports()
+    yield
+    for pid in all_processes() + [int(name.split('.')[1]) for name in reports() if name.startswith('exit.') and name not in earlier]:
+        (folder / f'expected.{pid}').touch()
+
+
 def release_all():
     for pid in list(watched):
         release(pid)
@@ -138,15 +147,17 @@ def isolate():
 
 
 def reap(pid):
-    """Returns the exit code of a child that has ended; negative: a signal."""
+    """Returns the exit code of a child that has ended; negative: a signal. The report exists before the process vanishes."""
     head, _, tail = text_of(f'/proc/{pid}/stat').rpartition(')')
     name, is_daemon = head.partition('(')[2], tail.split()[3:4] == [str(pid)]
-    code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+    end = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+    code = end.si_status if end.si_code == os.CLD_EXITED else -end.si_status
     if name.startswith('pactfs') or name == 'exe':  # pactfs starts its daemons as /proc/self/exe
         if code < 0 and -code not in ENDINGS:
             report('signal', pid, f'pactfs (process {pid}) died of signal {-code}')
         elif code > 0 and is_daemon:
             report('exit', pid, f'a daemon of pactfs (process {pid}) ended with exit code {code}')
+    os.waitpid(pid, 0)
     return code
 
 

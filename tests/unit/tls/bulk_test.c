@@ -193,7 +193,7 @@ static void closing_sends_what_is_queued(void **state)
 {
     (void)state;
     send_data(one, 2, 2);
-    ends_close(one);
+    ends_close_when_sent(one);
     ENDS_UNTIL(two->got == 2);
 }
 

@@ -167,7 +167,7 @@ static void closing_sends_what_is_queued(void **state)
     assert_int_equal(send_kind(one, 2, MESSAGE_CHUNK_REQUEST, 100), OK);
     ENDS_UNTIL(two->got == 1);
     assert_int_equal(send_kind(one, 2, MESSAGE_CHUNK_REQUEST, 200), OK);
-    ends_close(one);
+    ends_close_when_sent(one);
     ENDS_UNTIL(two->got == 2 && two->lost == 1);
 }
 

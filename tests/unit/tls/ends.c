@@ -150,12 +150,22 @@ static void on_done(void *ctx)
     end->closed = true;
 }
 
-void ends_close(struct end *end)
+static void close_within(struct end *end, uint64_t grace_ms)
 {
     end->closed = false;
-    transport_close(end->t, 1000, on_done, end);
+    transport_close(end->t, grace_ms, on_done, end);
     end->t = NULL;
     ENDS_UNTIL(end->closed);
+}
+
+void ends_close(struct end *end)
+{
+    close_within(end, 1000);
+}
+
+void ends_close_when_sent(struct end *end)
+{
+    close_within(end, PATIENCE_MS);
 }
 
 enum err ends_send(struct end *from, uint32_t to, const char *text)

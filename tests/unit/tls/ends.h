@@ -53,6 +53,8 @@ struct end *ends_open_with(int which, const struct transport_options *options);
 /* Tells `from` where `to` is. */
 void ends_place(struct end *from, struct end *to, uint32_t number);
 void ends_close(struct end *end);
+/* With a grace in which a loaded machine sends all that is queued. */
+void ends_close_when_sent(struct end *end);
 
 enum err ends_send(struct end *from, uint32_t to, const char *text);
 /* `len` bytes of a pattern, in two pieces. */

@@ -200,6 +200,14 @@ static void agents_are_guests(void **state)
     assert_int_equal(back->joined, 2);
 }
 
+/* A retired connection has `handshake_ms` to deliver the rest, and this machine may be busy. */
+static struct end *open_patient(int which, const char *name, uint32_t self)
+{
+    struct transport_options options = ends_options(&ends.end[which], name, self);
+    options.handshake_ms = 60000;
+    return ends_open_with(which, &options);
+}
+
 /* Now and then more than a socket takes at once. */
 static enum err both_send(struct end *from, uint32_t to, int i, int round)
 {
@@ -213,7 +221,7 @@ static void both_at_once(void **state)
 {
     (void)state;
     for (int round = 0; round < 40; round++) {
-        struct end *one = ends_open(0, "node-1", 1), *two = ends_open(1, "node-2", 2);
+        struct end *one = open_patient(0, "node-1", 1), *two = open_patient(1, "node-2", 2);
         memset(one->from, 0, sizeof one->from);
         one->got = two->got = one->joined = two->joined = one->lost = two->lost = 0;
         ends_place(one, two, 2);
@@ -317,13 +325,13 @@ static void names_and_nonsense(void **state)
 static void closing_sends(void **state)
 {
     (void)state;
-    struct end *one = ends_open(0, "node-1", 1), *two = ends_open(1, "node-2", 2);
+    struct end *one = open_patient(0, "node-1", 1), *two = open_patient(1, "node-2", 2);
     ends_place(one, two, 2);
     assert_int_equal(ends_send(one, 2, "x"), OK);
     ENDS_UNTIL(two->got == 1);
     for (int i = 0; i < 10; i++)
         assert_int_equal(ends_send_bytes(one, 2, 1 << 20), OK);
-    ends_close(one);
+    ends_close_when_sent(one);
     ENDS_UNTIL(two->lost == 1);
     assert_int_equal(two->got, 11);
     assert_int_equal(one->lost, 0); /* nothing is told after transport_close */
