@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring s3 leave disk volume quota snapshot restore trash salvage versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -39,6 +39,7 @@ _pactfs() {
     nodes) options='--where --zone --home --json --help' ;;
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
+    salvage) options='--volume --rebuild-index --json --help' ;;
     leave | disk | ring | trash | agree | apply) options='--home --json --help' ;;
     s3) options='--endpoint --bucket --prefix --region --keys --force --home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;

@@ -8,7 +8,7 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash versions \
+set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash salvage versions \
     cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
@@ -161,6 +161,10 @@ complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subco
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from create set" -f -a "(__pactfs_names keys)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from move" -f -a "(__pactfs_names nodes)"
 complete -c pactfs -n "__fish_seen_subcommand_from mount where explain scrub clean backup snapshot trash take conflicts agree top metrics log" -a "(__pactfs_names volumes)"
+complete -c pactfs -n "__fish_seen_subcommand_from salvage" -a "(__fish_complete_directories)"
+complete -c pactfs -n "__fish_seen_subcommand_from salvage" -x -l volume -d "name or UUID"
+complete -c pactfs -n "__fish_seen_subcommand_from salvage" -l rebuild-index -d "ignore the stored index"
+complete -c pactfs -n "__fish_seen_subcommand_from salvage" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l user -a "(__fish_complete_users)" -d "for all files of a user"
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l group -a "(__fish_complete_groups)" -d "for all files of a group"
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l files -d "how many"

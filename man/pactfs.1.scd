@@ -45,6 +45,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
 *pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--home* _HOME_]++
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
+*pactfs* *salvage* _DIR_... _MOUNT_ [*--volume* _NAME_] [*--rebuild-index*] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
 *pactfs* *cache* [_VOLUME_] [*--clear*] [*--home* _HOME_] [*--json*]++
 *pactfs* *cache* *--recover* _ID_ _FILE_ [*--force*]|*--discard* _ID_ [*--home* _HOME_] [*--json*]++
@@ -266,6 +267,10 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *versions*
 	List the latest 50 versions of _FILE_, or *--all*. *--show* writes one to standard output, and *--restore* makes it current.
+
+*salvage*
+	Mount the newest stopped replica in the homes, data disks or quarantine entries _DIR_ read-only, without changing them.
+	*--volume* chooses among volumes; *--rebuild-index* ignores the stored index. Exit code 4: it is mounted, but incomplete.
 
 *backup*
 	Write a full or incremental backup to the directory _TARGET_. With *-* it writes a full backup to standard output, or an

@@ -11,6 +11,7 @@ subdir('node/discovery')
 subdir('node/cell')
 subdir('node/client')
 subdir('node/mount')
+subdir('node/salvage')
 subdir('lib')
 subdir('record')
 # The one binary, at the top of the build folder.

@@ -14,6 +14,7 @@
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
 #include "cli/cli.h"
+#include "cli/command_salvage.h"
 #include "cli/volume.h"
 #include "core/registry/records.h"
 #include "io/fuse/mount.h"
@@ -193,6 +194,8 @@ static int unmount(const struct arguments *arguments)
     const char *word = arguments->words[0];
     bool named = option_given(arguments, "--home");
     int code;
+    if (umount_salvaged(arguments, &code))
+        return code;
     if (!named && is_volume_home(word))
         return umount_local(arguments, word);
     struct cell_home *home = named ? cell_home_find(arguments, NULL) : cell_home_look(arguments);

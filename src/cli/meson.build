@@ -19,6 +19,7 @@ cli_sources += files(
   'command_restore.c',
   'command_ring.c',
   'command_s3.c',
+  'command_salvage.c',
   'command_scrub.c',
   'command_sim.c',
   'command_snapshot.c',
@@ -60,5 +61,5 @@ subdir('top')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   '-DPACTFS_DATADIR="@0@"'.format(get_option('prefix') / get_option('datadir'))]
-cli_io_deps = [archive_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep, sqlite]
+cli_io_deps = [archive_dep, salvage_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep, sqlite]
 cli_deps = [sim_dep] + cli_io_deps

@@ -4,6 +4,7 @@
  * transactions, offline work.
  */
 #include "cli/command_cache.h"
+#include "cli/command_salvage.h"
 #include "cli/commands/private.h"
 #include "core/rule/rule.h"
 
@@ -68,6 +69,8 @@ static const struct option for_backup[] = {{"--restore", NULL},
                                            JSON,
                                            HELP,
                                            END};
+static const struct option for_salvage[] = {
+    {"--volume", "work"}, REBUILD_INDEX, {"--ready-fd", "3"}, JSON, HELP, END};
 static const struct option for_snapshot[] = {{"--mkdir", "root"}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_restore[] = {
     {"--at", "'10m ago'"}, {"--over", NULL}, HOME_OPTION, HELP, END};
@@ -171,6 +174,18 @@ const struct command data_commands[] = {
      "  pactfs backup work - | ssh other 'cat > work.pactfs'\n"
      "  pactfs backup --check /media/usb/backups",
      for_backup, 0, 2, command_backup},
+    {"salvage", "salvage DIR... MOUNT [--volume NAME] [--rebuild-index] [--json]",
+     "mount stopped replicas read-only, without a cell",
+     "Each DIR is a home, a data disk, a replica's directory or a quarantine entry. Nothing in\n"
+     "them is changed. The newest replica is mounted, with its chunks and .snapshots; the others\n"
+     "supply what it cannot read. Their nodes cannot start until pactfs umount MOUNT.\n"
+     "--volume: the name or UUID, if the directories hold several volumes.\n"
+     "--rebuild-index: ignores the stored index, as when that is missing or damaged, and builds\n"
+     "a temporary one in $TMPDIR or /var/tmp.\n"
+     "Exit code 4: the volume is mounted, but a part of it is known to be missing.\n"
+     "\n"
+     "  pactfs salvage /media/disk1/pactfs /media/disk2/pactfs ~/rescued --volume work",
+     for_salvage, 2, SALVAGE_WORDS_MAX, command_salvage},
     {"txn", "txn [--retry N] [--timeout S] [--home HOME] MOUNT... -- COMMAND...",
      "run a command as a transaction: all of its changes, or none",
      "MOUNT is the mount point of a cell's volume. COMMAND and its children see the volume as\n"

@@ -69,8 +69,10 @@ void chunk_call(struct chunk_client *client, struct chunk_call *call,
     call->disk = request->disk;
     call->active = true;
     call->expired = false;
-    call->failed =
-        chunk_packet_send(client->net, call->node, &message, request, &client->out) != OK;
+    if (client->serve)
+        client->serve(client, call->serial, request);
+    call->failed = !client->serve && chunk_packet_send(client->net, call->node, &message, request,
+                                                       &client->out) != OK;
     chunk_peer(client, call->node, call->disk)->calls++;
     TAILQ_INSERT_TAIL(&client->calls, call, link);
 }

@@ -74,6 +74,8 @@ struct chunk_client {
     uint64_t serial;
     uint64_t session; /* of a client that borrows chunks */
     bool of_server;   /* its serials have CHUNK_SERVER_SERIAL */
+    /* Takes each request in place of the net (local.h); or NULL. */
+    void (*serve)(struct chunk_client *client, uint64_t serial, const struct chunk_packet *request);
     struct arena in, out;
 };
 

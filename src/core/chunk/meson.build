@@ -1,5 +1,5 @@
 core_sources += files('account.c', 'blocks.c', 'client.c', 'collect.c', 'copy_file.c', 'keeper.c', 'migrate.c',
   'packet.c', 'placement.c', 'queue.c', 'reader.c', 'server.c')
-core_sources += files('direct.c', 'loans.c')
+core_sources += files('direct.c', 'loans.c', 'local.c')
 core_sources += files('audit.c', 'census.c', 'clone.c', 'health.c', 'planner.c', 'scrubber.c')
 core_sources += files('cold/bucket.c', 'cold/cooling.c', 'cold/erasure.c', 'cold/objects.c', 'cold/read.c', 'cold/transcode.c')

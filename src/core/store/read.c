@@ -208,7 +208,12 @@ static void finish_pieces(struct read_job *job)
 
 static void conclude(struct read_job *job)
 {
-    job->read->err = job->err;
+    if (job->err && job->err != ERR_SNAPSHOT_GONE && store_is_salvaged(job->store)) {
+        job->read->err = read_around(job->store, job->read);
+        job->err = job->read->err ? job->err : OK;
+    } else {
+        job->read->err = job->err;
+    }
     if (!job->err)
         return;
     if (job->err == ERR_CORRUPT) {

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/gaps.h"
 #include "core/store/store_private.h"
 
 #define WINDOW (1u << 20)
+#define SECTOR 4096u
 
 void reader_init(struct segment_reader *reader, const struct store *store, uint32_t number,
                  struct env_file *file, uint64_t end)
@@ -29,19 +31,32 @@ void reader_free(struct segment_reader *reader)
 
 enum err reader_open(struct segment_reader *reader, const struct store *store, uint32_t number)
 {
-    const struct env_ops *ops = store->env->ops;
+    const struct log_files log = {store->env, store->path, store->identity.uuid};
+    return reader_open_file(reader, &log, number);
+}
+
+enum err reader_open_file(struct segment_reader *reader, const struct log_files *log,
+                          uint32_t number)
+{
+    const struct env_ops *ops = log->env->ops;
     char path[STORE_PATH_MAX];
     struct env_file *file;
     uint64_t size = 0;
-    segment_path(store->path, number, path, sizeof path);
-    enum err err = ops->file_open(store->env, path, ENV_READ, &file);
+    segment_path(log->path, number, path, sizeof path);
+    enum err err = ops->file_open(log->env, path, ENV_READ, &file);
     if (err)
         return err;
     err = ops->file_size(file, &size);
     if (err)
         ops->file_close(file);
     else
-        reader_init(reader, store, number, file, size);
+        *reader = (struct segment_reader){.env = log->env,
+                                          .uuid = log->uuid,
+                                          .number = number,
+                                          .file = file,
+                                          .end = size,
+                                          .at = SEGMENT_HEADER,
+                                          .skips_bad_sectors = true};
     return err;
 }
 
@@ -49,6 +64,23 @@ void reader_close(struct segment_reader *reader)
 {
     reader->env->ops->file_close(reader->file);
     reader_free(reader);
+}
+
+enum err reader_read(const struct segment_reader *reader, uint64_t at, uint8_t *into, size_t len,
+                     size_t *got)
+{
+    const struct env_ops *ops = reader->env->ops;
+    enum err err = ops->file_read(reader->file, at, into, len, got);
+    if (err != ERR_IO || !reader->skips_bad_sectors)
+        return err;
+    for (*got = 0; *got < len;) {
+        size_t part = SECTOR - (at + *got) % SECTOR, read = 0;
+        part = part < len - *got ? part : len - *got;
+        if (ops->file_read(reader->file, at + *got, into + *got, part, &read) != OK || read < part)
+            memset(into + *got, 0, part);
+        *got += part;
+    }
+    return OK;
 }
 
 /* Makes bytes [at, at + len) of the file available; NOENT when the file ends before. */
@@ -68,7 +100,7 @@ static enum err fill(struct segment_reader *reader, uint64_t at, uint64_t len,
         }
         size_t got = 0;
         reader->window_len = 0;
-        enum err err = reader->env->ops->file_read(reader->file, at, reader->window, want, &got);
+        enum err err = reader_read(reader, at, reader->window, want, &got);
         if (err)
             return err;
         reader->window_at = at;

@@ -10,6 +10,8 @@
 #include "core/store/frame.h"
 #include "core/store/store.h"
 
+struct log_files; /* gaps.h */
+
 struct segment_reader {
     const struct env *env;
     const uint8_t *uuid;
@@ -18,13 +20,20 @@ struct segment_reader {
     uint8_t *window;
     uint64_t window_at, window_len, window_room, end;
     uint64_t at; /* offset of the next record */
+    bool skips_bad_sectors;
 };
 void reader_init(struct segment_reader *reader, const struct store *store, uint32_t number,
                  struct env_file *file, uint64_t end);
 void reader_free(struct segment_reader *reader);
-/* The same with a file of its own, from the segment's first record to the end. Blocking. */
+/* The same with a file of its own, from the segment's first record to the end. Sectors that the
+ * disk cannot read appear as zeros, so that the records around them are found. Blocking. */
 enum err reader_open(struct segment_reader *reader, const struct store *store, uint32_t number);
+enum err reader_open_file(struct segment_reader *reader, const struct log_files *log,
+                          uint32_t number);
 void reader_close(struct segment_reader *reader);
+/* As env.file_read, but for such sectors. */
+enum err reader_read(const struct segment_reader *reader, uint64_t at, uint8_t *into, size_t len,
+                     size_t *got);
 /* The record at reader->at: OK with its frame, its bytes (valid until the next call); NOENT where
  * there is none (zeros or the end); DAMAGED_RECORD; IO. Moves on behind it when OK. Blocking. */
 struct reader_record {

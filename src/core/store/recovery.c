@@ -110,7 +110,7 @@ static enum err open_verified(struct store *store, const char *path)
         ops->index_close(store->index);
         store->index = NULL;
     }
-    return err;
+    return err && store_is_salvaged(store) ? ERR_INDEX : err;
 }
 
 static enum err open_index(struct replay *replay)
@@ -204,7 +204,8 @@ static enum err load_segments(struct replay *replay)
         if (segment_decode(value, segment))
             return ERR_INDEX;
         err = check_segment_file(replay, segment);
-        if (err)
+        store->losses.segments += err != OK;
+        if (err && !store_is_salvaged(store))
             return err;
     }
     segments_sum(&store->segments);
@@ -279,6 +280,8 @@ static enum err load_checkpoint(struct replay *replay)
                    ? err
                    : err_say(replay->error, err, "The index of %s cannot be read: %s.", store->path,
                              err_text(err));
+    if (!found && store_is_salvaged(store) && !store->rebuild)
+        return ERR_INDEX;
     replay->rebuild = !found;
     return found ? snapshots_load(store) : discard_remains(replay);
 }
@@ -366,9 +369,10 @@ static enum err settle_tail(struct replay *replay, bool cut)
 static enum err spill(struct replay *replay)
 {
     struct store *store = replay->store;
-    if (store->active->bytes < store->limits.overlay_bytes || store->read_only || store->frozen)
+    bool writable = !store->read_only || (store_is_salvaged(store) && store->rebuild);
+    if (store->active->bytes < store->limits.overlay_bytes || !writable || store->frozen)
         return OK;
-    enum err err = settle_tail(replay, false);
+    enum err err = store->read_only ? OK : settle_tail(replay, false);
     if (err)
         return err;
     MARK(recovery_spilled);
@@ -503,12 +507,13 @@ static enum verdict judge(struct replay *replay, uint32_t index, struct segment_
         MARK(recovery_torn_record);
         return END_OF_LOG; /* R1 */
     }
-    if (!replay->rebuild) {
+    if (!replay->rebuild && !replay->store->skips_damage) {
         replay->err = damaged(replay, at);
         return STOP;
     }
     MARK(recovery_passed_over);
     store_note_problem(replay->store, "a damaged record was passed over", at);
+    replay->store->losses.records += replay->rebuild; /* otherwise the next record tells */
     return reader_resync(reader) ? GO_ON : NEXT_SEGMENT;
 }
 
@@ -521,7 +526,7 @@ static bool fits(const struct replay *replay, const struct frame *frame)
 
 /* A record that does not continue the log: left over from before a crash, or a gap (R1, R2). */
 static enum verdict judge_misfit(struct replay *replay, uint32_t index,
-                                 const struct segment_reader *reader, const struct frame *frame)
+                                 struct segment_reader *reader, const struct frame *frame)
 {
     if (frame->sequence <= replay->sequence || frame->incarnation < replay->incarnation)
         return NEXT_SEGMENT;
@@ -529,6 +534,12 @@ static enum verdict judge_misfit(struct replay *replay, uint32_t index,
         !proven_durable(replay, index, reader, replay->at)) {
         MARK(recovery_gap);
         return END_OF_LOG;
+    }
+    if (replay->store->skips_damage) {
+        replay->store->losses.records++;
+        replay->sequence = frame->sequence;
+        reader->at -= frame_record_len(frame);
+        return GO_ON;
     }
     replay->err = damaged(replay, replay->at);
     return STOP;
@@ -578,7 +589,7 @@ static bool header_ok(struct replay *replay, struct segment_reader *reader, uint
 /* Of a segment that has records: they say themselves where they belong. */
 static enum verdict bad_header(struct replay *replay, struct place start)
 {
-    if (!replay->rebuild) {
+    if (!replay->rebuild && !replay->store->skips_damage) {
         replay->err = damaged(replay, start);
         return STOP;
     }
@@ -595,8 +606,9 @@ static enum verdict replay_segment(struct replay *replay, uint32_t index)
     if (!replay->rebuild && number < replay->at.segment)
         return NEXT_SEGMENT;
     replay->err = open_segment(replay, number, &reader);
+    store->losses.segments += replay->err != OK;
     if (replay->err)
-        return STOP;
+        return store_is_salvaged(store) ? NEXT_SEGMENT : STOP;
     if (!replay->rebuild && number == replay->at.segment)
         reader.at = replay->at.offset;
     if (reader.at >= reader.end) { /* after an orderly stop: nothing in it is needed here */
@@ -715,7 +727,7 @@ static void start_log(struct replay *replay)
     if (!replay->rebuild)
         return;
     store->kept_from = store->last_stamp;
-    if (store->snapshots.count && !replay->recalled) {
+    if (store->snapshots.count && !replay->recalled && !store_is_salvaged(store)) {
         snapshots_lose(store, store->last_stamp);
         store->snapshots.anew = true;
         store->env->ops->log(store->env,
@@ -773,8 +785,8 @@ enum err recovery_run(struct store *store, struct store_error *error)
     }
     if (!err)
         start_log(&replay);
-    if (!err && !store->read_only &&
-        replay.rebuild) { /* a new store too: from here on the index is known to be whole */
+    /* A new store too: from here on the index is whole, and no start meets the damage. */
+    if (!err && !store->read_only && (replay.rebuild || (store->skips_damage && !store->frozen))) {
         err = checkpoint_blocking(store, true);
         if (err)
             err_say(error, err, "The index of %s cannot be written: %s.", store->path,

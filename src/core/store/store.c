@@ -214,12 +214,16 @@ static enum err resize(struct store *store, uint32_t segment_bytes, struct store
     return OK;
 }
 
-enum err store_load(struct env *env, const struct store_options *options, struct store **out,
-                    struct store_error *error)
+static enum err load(struct store *store, const struct store_options *options, struct store **out,
+                     struct store_error *error)
 {
-    struct store *store = store_new(env, options);
-    enum err err = store_identity_read(env, store->path, &store->identity,
+    enum err err = store_identity_read(store->env, store->path, &store->identity,
                                        &store->limits.segment_bytes, error);
+    if (err && err != ERR_NEWER_FORMAT && store_is_salvaged(store) && options->identity) {
+        store->identity = *options->identity;
+        store->identity.format = FORMAT_DEDUPLICATED; /* which includes the others of a replica */
+        err = OK;
+    }
     if (err == OK && store->identity.format == FORMAT_PARTIAL && !options->partial) /* E4 */
         err = err_say(error, ERR_NOT_A_STORE,
                       "%s is the copy of a machine that hoards a part of a volume: the contents of "
@@ -236,6 +240,20 @@ enum err store_load(struct env *env, const struct store_options *options, struct
     }
     *out = store;
     return OK;
+}
+
+enum err store_load(struct env *env, const struct store_options *options, struct store **out,
+                    struct store_error *error)
+{
+    return load(store_new(env, options), options, out, error);
+}
+
+enum err store_load_damaged(struct env *env, const struct store_options *options,
+                            struct store **out, struct store_error *error)
+{
+    struct store *store = store_new(env, options);
+    store->skips_damage = true;
+    return load(store, options, out, error);
 }
 
 void store_start(struct store *store)

@@ -26,6 +26,7 @@
 #include "core/store/overlay.h"
 #include "core/store/reader.h"
 #include "core/store/replicate.h"
+#include "core/store/salvage.h"
 #include "core/store/segments.h"
 #include "core/store/snapshots.h"
 #include "core/store/store.h"
@@ -160,6 +161,14 @@ void cleaner_segments_done(struct store *store); /* a checkpoint is durable: rem
 bool scrub_busy(const struct store *store);
 void store_note_problem(struct store *store, const char *what, struct place at);
 
+/* --- salvage.c --- */
+
+/* Reads and verifies a page that is in a segment file, and pads it with zeros. False, with zeros,
+ * also for a page without data. */
+bool page_read_blocking(struct store *store, const struct page *page, uint8_t out[PAGE_BYTES]);
+/* Repeats a failed read page by page, with the store's fallbacks. Blocking. */
+enum err read_around(struct store *store, const struct store_read *read);
+
 /* --- store.c --- */
 
 /* A job under way that owns memory: known to the store, so that a store that is abandoned (the
@@ -181,7 +190,10 @@ struct store {
     struct store_limits limits;
     struct version_policy policy;
     bool read_only, rebuild, opening, closing;
-    bool remade; /* the index is being made anew from the log */
+    bool remade;       /* the index is being made anew from the log */
+    bool skips_damage; /* see store_load_damaged */
+    struct store_losses losses;
+    struct store *fallback; /* or NULL */
     struct store_identity identity;
     enum err failed; /* not OK: nothing is written any more */
 
@@ -242,6 +254,11 @@ struct store {
     struct store_status counters;
     struct histogram sync_took;
 };
+
+static inline bool store_is_salvaged(const struct store *store)
+{
+    return store->skips_damage && store->read_only;
+}
 
 void store_fail(struct store *store, enum err err, const char *what);
 /* Calls the room callback when there is room again; goes on with closing when everything rests. */

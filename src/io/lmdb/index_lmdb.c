@@ -75,7 +75,6 @@
 #define NODE_HEADER     8u
 
 struct env_index {
-    struct env *owner;
     MDB_env *env;
     MDB_dbi dbi;
     MDB_txn *reader;
@@ -348,7 +347,9 @@ static int grow_map(struct env_index *index)
 
 static enum err open_any(struct env_index *index, const char *path)
 {
-    int rc = open_env(&index->env, path, MDB_NOTLS | MDB_NOLOCK, MAP_ROOM); /* L7 */
+    int rc = index->read_only
+                 ? EROFS
+                 : open_env(&index->env, path, MDB_NOTLS | MDB_NOLOCK, MAP_ROOM); /* L7 */
     if (rc == EROFS || rc == EACCES) {
         index->read_only = true;
         rc = open_env(&index->env, path, MDB_NOTLS | MDB_RDONLY | MDB_NOLOCK, MAP_ROOM);
@@ -406,7 +407,7 @@ static enum err open_checked(struct env_index *index, const char *path, const ch
     struct lmdb_header header = {0};
     enum err err = lmdb_header_read(file, &header);
     bool missing = err == ERR_NOENT;
-    if (err && !missing)
+    if (err && (!missing || index->read_only))
         return err;
     bool fresh = header.txn == 0; /* also when its making was cut short */
     if (missing)
@@ -442,18 +443,18 @@ static void close_all(struct env_index *index)
     free(index);
 }
 
-enum err index_lmdb_open(struct env *env, const char *path, struct env_index **out)
+static enum err open_index(const char *path, bool read_only, struct env_index **out)
 {
     char file[PATH_MOST];
     enum err err = file_in(path, "data.mdb", file);
     if (err)
         return err;
-    if (mkdir(path, 0700) < 0 && errno != EEXIST)
+    if (!read_only && mkdir(path, 0700) < 0 && errno != EEXIST)
         return err_from_errno(errno);
     struct env_index *index = calloc(1, sizeof *index);
     if (!index)
         return ERR_NOMEM;
-    index->owner = env;
+    index->read_only = read_only;
     index->resident_most = RESIDENT_MOST;
     err = open_checked(index, path, file);
     if (err) {
@@ -462,6 +463,17 @@ enum err index_lmdb_open(struct env *env, const char *path, struct env_index **o
     }
     *out = index;
     return OK;
+}
+
+enum err index_lmdb_open(struct env *env, const char *path, struct env_index **out)
+{
+    (void)env;
+    return open_index(path, false, out);
+}
+
+enum err index_lmdb_open_read_only(const char *path, struct env_index **out)
+{
+    return open_index(path, true, out) == OK ? OK : ERR_INDEX;
 }
 
 void index_lmdb_close(struct env_index *index)

@@ -13,6 +13,8 @@
 #include "core/env/env.h"
 
 enum err index_lmdb_open(struct env *env, const char *path, struct env_index **out);
+/* Changes nothing on the disk. INDEX also when there is no index, or it is unreadable. */
+enum err index_lmdb_open_read_only(const char *path, struct env_index **out);
 void index_lmdb_close(struct env_index *index);
 enum err index_lmdb_remove(struct env *env, const char *path);
 enum err index_lmdb_get(struct env_index *index, struct bytes key, struct bytes *value);

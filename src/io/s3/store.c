@@ -13,7 +13,9 @@
 #include <strings.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "core/base/saved.h"
+#include "core/contract/cold.h"
 #include "io/json.h"
 
 #define ALNUM  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -178,4 +180,13 @@ enum err s3_keys_parse(struct bytes text, struct s3_store *store, struct store_e
                        store->key_id[0] ? "aws_secret_access_key" : "aws_access_key_id");
     INVARIANT(err != OK || (key_sound(store->key_id) && key_sound(store->secret)));
     return err;
+}
+
+void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name)
+{
+    char uuid[33];
+    hex_print(cell, 16, uuid);
+    snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s/", store->prefix,
+             store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name);
+    INVARIANT(store->folder[strlen(store->folder) - 1] == '/'); /* cut short, it may be another's */
 }

@@ -27,6 +27,8 @@ struct s3_store {
  * place of those of *store, and checks the result. USAGE, with a sentence that shows no key. */
 enum err s3_store_take(const json_t *object, struct s3_store *store, struct store_error *error);
 json_t *s3_store_json(const struct s3_store *store, bool with_keys);
+/* Sets `folder` to that of a cell's store with this name. */
+void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name);
 
 /* Reads key_id and secret from a credentials file of the AWS tools with one profile, or from the
  * same two names as shell variables. USAGE, likewise. */

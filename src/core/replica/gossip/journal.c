@@ -14,6 +14,7 @@
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/optimistic/verdict.h"
 #include "core/replica/gossip/removed.h"
+#include "core/replica/gossip/stored.h"
 #include "core/replica/reconcile/log.h"
 
 #define STATE_FORM  1u
@@ -308,27 +309,43 @@ void journal_committed(struct journal *j)
 
 /* --- what a start finds --- */
 
+static enum err decode_state(struct bytes value, struct arena *arena, struct state *state)
+{
+    struct cursor c = cursor_over(value.data, value.len);
+    uint8_t form = get_u8(&c);
+    state->commits = get_u64(&c);
+    state->time = get_u64(&c);
+    state->next = get_u64(&c);
+    state->when = get_u64(&c);
+    state->numbered = get_u64(&c);
+    struct past past = get_past(&c, arena);
+    state->decided = cursor_left(&c) ? get_u64(&c) : 0; /* once there were no decisions */
+    if (c.bad || form != STATE_FORM)
+        return ERR_CORRUPT;
+    state->past.floor = past.floor;
+    state->past.count = past.count;
+    memcpy(state->room, past.last, past.count * sizeof *past.last);
+    return OK;
+}
+
 static enum err load_state(struct journal *j, struct workspace *ws)
 {
     struct object_version version;
     enum err err = look(j, ws, blob_key(BLOB_STATE, 0), &version);
     if (err != OK || !version.present)
         return err;
-    struct cursor c = cursor_over(version.value.data, version.value.len);
-    uint8_t form = get_u8(&c);
-    j->state.commits = get_u64(&c);
-    j->state.time = get_u64(&c);
-    j->state.next = get_u64(&c);
-    j->state.when = get_u64(&c);
-    j->state.numbered = get_u64(&c);
-    struct past past = get_past(&c, &ws->arena);
-    j->state.decided = cursor_left(&c) ? get_u64(&c) : 0; /* once there were no decisions */
-    if (c.bad || form != STATE_FORM)
-        return ERR_CORRUPT;
-    j->state.past.floor = past.floor;
-    j->state.past.count = past.count;
-    memcpy(j->state.room, past.last, past.count * sizeof *past.last);
-    return OK;
+    return decode_state(version.value, &ws->arena, &j->state);
+}
+
+bool journal_stored_clock(struct store *store, struct arena *arena, struct past *out)
+{
+    struct object_version version;
+    struct state *state = ARENA_NEW(arena, struct state);
+    if (store_get(store, blob_key(BLOB_STATE, 0), STAMP_MAX, &version) != OK || !version.present ||
+        decode_state(version.value, arena, state) != OK)
+        return false;
+    *out = (struct past){state->past.floor, state->past.count, state->room};
+    return true;
 }
 
 /* By which decision it has its final place. */

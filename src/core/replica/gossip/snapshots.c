@@ -17,6 +17,7 @@
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/private.h"
+#include "core/replica/gossip/stored.h"
 
 #define TAKES        0x100u /* flags of the update's operation; `length` is the number */
 #define DELETES      0x200u
@@ -61,11 +62,12 @@ static enum err decode(struct workspace *ws, uint64_t number, struct bytes value
     return fs_snapshot_decode(&ws->arena, &key, &version, out);
 }
 
+/* `j` NULL: of a stopped replica. */
 static enum err read_list(struct journal *j, struct workspace *ws, struct list *out)
 {
     const struct ws_range range = {OBJECT_ORPHAN, OBJECT_SNAPSHOTS, 0, UINT64_MAX, LIST_MAX};
     struct ws_scan scan;
-    enum err err = look_range(j, ws, &range, &scan);
+    enum err err = j ? look_range(j, ws, &range, &scan) : ws_scan(ws, &range, &scan);
     if (err != OK)
         return err;
     *out = (struct list){.entries = ARENA_ARRAY(&ws->arena, struct fs_entry, scan.count + 1)};
@@ -167,6 +169,24 @@ static enum err was_answered(struct journal *j, struct workspace *ws,
     return err;
 }
 
+static enum err answer_read(const struct list *list, struct request *request)
+{
+    if (request->op.code == FS_READDIR)
+        return answer_readdir(list, request);
+    const struct fs_entry *there = find(list, request->op.name);
+    if (there)
+        request->result.attr = there->attr;
+    return there ? OK : ERR_NOENT;
+}
+
+enum err lazy_snapshots_read(struct request *request)
+{
+    struct list list;
+    enum err err = read_list(NULL, &request->ws, &list);
+    request->result = (struct fs_result){0};
+    return err ? err : answer_read(&list, request);
+}
+
 static enum err apply(struct journal *j, struct request *request, const struct update_call *call)
 {
     const struct fs_op *op = &request->op;
@@ -175,13 +195,9 @@ static enum err apply(struct journal *j, struct request *request, const struct u
     enum err err = plan_begin(j, &request->ws);
     if (err == OK)
         err = read_list(j, &request->ws, &list);
-    if (err != OK || op->code == FS_READDIR)
-        return err ? err : answer_readdir(&list, request);
+    if (err != OK || op->code == FS_READDIR || op->code == FS_LOOKUP)
+        return err ? err : answer_read(&list, request);
     const struct fs_entry *there = find(&list, op->name);
-    if (op->code == FS_LOOKUP && there)
-        request->result.attr = there->attr;
-    if (op->code == FS_LOOKUP)
-        return there ? OK : ERR_NOENT;
     err = was_answered(j, &request->ws, call, &answered);
     if (err != OK || answered)
         return err;

@@ -50,11 +50,7 @@ const struct mirror_entry *s3_entry(struct cell *cell, const char *name)
 
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store)
 {
-    char uuid[33];
-    record_uuid_print(cell->file.uuid, uuid);
-    snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s/", store->prefix,
-             store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name);
-    INVARIANT(store->folder[strlen(store->folder) - 1] == '/'); /* cut short, it may be another's */
+    s3_store_set_folder(store, cell->file.uuid, name);
 }
 
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
