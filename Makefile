@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all chaos reconcile guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all chaos accidents reconcile guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -31,9 +31,14 @@ test-all: ## every test, also under the sanitizers
 	@scripts/deps build test all
 	@scripts/test
 
-chaos: all ## real cells of every preset under faults; CHAOS=--help lists the options
+chaos: all ## real cells of every preset under faults, then accidents; CHAOS=--help lists the options
 	@scripts/deps build test all
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
+	@$(if $(CHAOS),,tests/chaos/accidents.py --pactfs $(PACTFS) $(ACCIDENTS))
+
+accidents: all ## 100 rounds of accidents, recovered by pactfs doctor; ACCIDENTS=--help lists the options
+	@scripts/deps build test all
+	@tests/chaos/accidents.py --pactfs $(PACTFS) $(ACCIDENTS)
 
 reconcile: all ## random commands on both sides of a partition, 2,000 histories for each scheme; RECONCILE=--help lists the options
 	@scripts/deps build test

@@ -1,4 +1,5 @@
 test('chaos_oracle', python, suite: 'chaos', args: files('oracle_test.py'))
+test('chaos_accident_oracle', python, suite: 'chaos', args: files('accident_oracle_test.py'))
 test('chaos_merge_oracle', python, suite: 'chaos', args: files('merge_oracle_test.py'))
 
 if is_variable('pactfs')
