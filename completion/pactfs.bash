@@ -23,7 +23,8 @@ _pactfs() {
     top) options='--sort --home --json --help' ;;
     metrics) options='--home --help' ;;
     log) options='--log --slow --home --help' ;;
-    status | explain | scrub | clean) options='--home --json --help' ;;
+    scrub) options='--files --home --json --help' ;;
+    status | explain | clean) options='--home --json --help' ;;
     mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;

@@ -27,6 +27,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l log -a "e
 complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l slow -d "what counts as slow, as 500ms"
 complete -c pactfs -n "__fish_seen_subcommand_from top" -x -l sort -a "operations time read written longest" -d "by what"
 complete -c pactfs -n "__fish_seen_subcommand_from up status explain scrub top" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from scrub" -l files -d "list the files that cannot be read"
 complete -c pactfs -n "__fish_seen_subcommand_from down umount" -l force -d "also while programs use it"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l force -d "changes may be lost"
 complete -c pactfs -n "__fish_seen_subcommand_from txn" -x -l retry -d "how often, when others were faster"

@@ -303,23 +303,19 @@ static void add_volumes(json_t *all, const json_t *part, const char *after)
     }
 }
 
-static json_t *list_request(const char *after, const char *selector)
+static json_t *list_request(const char *after, const char *selector, bool health)
 {
-    return json_pack("{s:s, s:s, s:s*}", "request", "volume-list", "after", after, "where",
-                     selector);
+    return json_pack("{s:s, s:s, s:s*, s:b}", "request", "volume-list", "after", after, "where",
+                     selector, "health", health);
 }
 
-json_t *cell_volumes(const struct cell_home *home, int timeout_ms)
+static json_t *list_volumes(const struct cell_home *home, const char *selector, bool health,
+                            int timeout_ms)
 {
-    return cell_volumes_where(home, NULL, timeout_ms);
-}
-
-json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms)
-{
-    json_t *all = cell_ask(home, list_request("", selector), timeout_ms);
+    json_t *all = cell_ask(home, list_request("", selector, health), timeout_ms);
     const char *next; /* nodes of the first release tell everything at once */
     while (answer_ok(all) && (next = json_get_string(all, "next"))) {
-        json_t *part = cell_ask(home, list_request(next, selector), timeout_ms);
+        json_t *part = cell_ask(home, list_request(next, selector, health), timeout_ms);
         if (!answer_ok(part) || (selector && !json_get_true(part, "selected"))) {
             json_decref(all);
             return part;
@@ -330,6 +326,16 @@ json_t *cell_volumes_where(const struct cell_home *home, const char *selector, i
         json_decref(part);
     }
     return all;
+}
+
+json_t *cell_volumes(const struct cell_home *home, int timeout_ms)
+{
+    return list_volumes(home, NULL, false, timeout_ms);
+}
+
+json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms)
+{
+    return list_volumes(home, selector, true, timeout_ms);
 }
 
 /* --- answers --- */

@@ -59,8 +59,8 @@ json_t *cell_ask_work(const struct cell_home *home, json_t *request, const struc
 
 /* All volumes of the cell, however many: the answer to `volume-list`, asked for in parts. */
 json_t *cell_volumes(const struct cell_home *home, int timeout_ms);
-/* Likewise those that match a label selector; NULL: all. The answer has "selected", unless a node
- * was too old to select. */
+/* Likewise, with their health, those that match a label selector; NULL: all. The answer has
+ * "selected", unless a node was too old to select. */
 json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms);
 
 /* {"request": name, key: value} */

@@ -6,57 +6,11 @@
 
 #include "admin/hint.h"
 #include "io/json.h"
+#include "node/volume_health.h"
 
 static const json_t *chunks_of(const json_t *volume)
 {
     return json_object_get(volume, "chunks");
-}
-
-bool chunks_lack(const json_t *volume)
-{
-    return answer_number(chunks_of(volume), "missing") ||
-           answer_number(chunks_of(volume), "misplaced");
-}
-
-static const char *roughly(json_int_t ms, char buf[32])
-{
-    unsigned long long s = ((unsigned long long)ms + 999) / 1000;
-    if (s < 120)
-        snprintf(buf, 32, "%llu s", s);
-    else if (s < 7200)
-        snprintf(buf, 32, "%llu min", (s + 59) / 60);
-    else
-        snprintf(buf, 32, "%llu h", (s + 3599) / 3600);
-    return buf;
-}
-
-bool chunks_health(const json_t *volume, char *buf, size_t size)
-{
-    const json_t *chunks = chunks_of(volume);
-    unsigned long long unreadable = answer_number(chunks, "unreadable");
-    unsigned long long missing = answer_number(chunks, "missing");
-    json_int_t left_ms = json_get_integer(chunks, "left_ms");
-    char time[32];
-    if (unreadable)
-        snprintf(buf, size, "%llu %s NO READABLE COPY", unreadable,
-                 unreadable == 1 ? "chunk has" : "chunks have");
-    else if (json_object_get(chunks, "s3_failure"))
-        snprintf(buf, size, "its S3 store FAILS: see pactfs volume show %s",
-                 answer_text(volume, "name"));
-    else if (missing)
-        snprintf(buf, size, "works; chunks lack %llu %s%s%s", missing,
-                 missing == 1 ? "copy" : "copies", left_ms > 0 ? ", back in about " : "",
-                 left_ms > 0 ? roughly(left_ms, time) : "");
-    else if (json_get_true(volume, "chunks_held"))
-        snprintf(buf, size, "works; rescued, and frees no space until it is released");
-    else if (chunks_lack(volume))
-        snprintf(buf, size, "works; %llu of its chunks' copies have to move",
-                 answer_number(chunks, "misplaced"));
-    else if (json_object_get(chunks, "cold_obstacle"))
-        snprintf(buf, size, "works; old chunks cannot be converted");
-    else
-        return false;
-    return true;
 }
 
 void chunks_outlook(const json_t *volume, struct text *out)
@@ -80,13 +34,13 @@ void chunks_outlook(const json_t *volume, struct text *out)
     else if (wait_ms < 0)
         text_add(out, "nothing is copied while they may return (replace = never)");
     else if (wait_ms > 0)
-        text_add(out, "repair begins in %s", roughly(wait_ms, words));
+        text_add(out, "repair begins in %s", time_roughly((uint64_t)wait_ms, words));
     else
         text_add(out, "%s",
                  answer_number(chunks, "unreadable") ? "there is nothing to copy from"
                                                      : "repair begins");
     if (left_ms > 0)
-        text_add(out, "; done in about %s", roughly(left_ms, words));
+        text_add(out, "; done in about %s", time_roughly((uint64_t)left_ms, words));
 }
 
 static void print_unreadable(const json_t *chunks)
@@ -140,4 +94,7 @@ void chunks_print(const json_t *volume)
            answer_number(chunks, "misplaced"), text_string(&outlook));
     text_free(&outlook);
     print_unreadable(chunks);
+    if (answer_number(chunks, "unreadable"))
+        say_hint("          To list all by path: pactfs scrub %s --files\n",
+                 answer_text(volume, "name"));
 }

@@ -9,10 +9,6 @@
 #include "admin/cell_client.h"
 #include "core/base/text.h"
 
-/* Is a copy missing or misplaced? */
-bool chunks_lack(const json_t *volume);
-/* A few words on what is wrong. False: nothing is. */
-bool chunks_health(const json_t *volume, char *buf, size_t size);
 /* Adds what happens about it: "copying at 80 MiB/s; all are back in about 12s". */
 void chunks_outlook(const json_t *volume, struct text *out);
 /* The lines of pactfs volume show. */

@@ -7,16 +7,13 @@
 #define PACTFS_ADMIN_VOLUME_STATE_H
 
 #include "admin/cell_client.h"
-#include "core/contract/contract.h"
+#include "node/volume_health.h"
 
-/* The contract of an answer; false when its text is not understood (a newer node made it). */
-bool volume_contract(const json_t *volume, struct contract *out);
-/* Those that are there; where replicas vote, or answer alone, who is away stays in the view. */
-uint32_t volume_members(const json_t *volume);
-/* All members are there, and nothing is being repaired or moved. */
-bool volume_whole(const json_t *volume);
-/* "healthy", or a few words on what is not as it should be. */
-const char *volume_health(const json_t *volume, char *buf, size_t size);
+/* Makes a status, volume-list or volume-show request ask the replicas, and returns it. Nodes of
+ * release 0.3 ignore that. */
+json_t *with_health(json_t *request);
+/* The answer to volume-show, with "health" and "health_text". */
+json_t *volume_ask(const struct cell_home *home, const char *name);
 /* What the "move" of a volume is doing: "copying: 1.2 GiB of 3.0 GiB, 41 s left". Returns buf. */
 const char *volume_move_phase(const json_t *move, char *buf, size_t size);
 /* The sentences of a volume, as {"ok": true, "topics": [...]}. NULL: see volume_contract. */

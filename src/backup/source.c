@@ -55,7 +55,7 @@ struct ask *source_ask(struct source *source, const struct fs_op *op)
         ask->room = op->length;
     }
     ask->request.into = op->code == FS_READ ? ask->data : NULL;
-    struct executor *executor = &source->moment.executor;
+    struct executor *executor = source->held ? &source->moment.executor : source->inner;
     if (executor->ops->execute(executor, &ask->request))
         ask->over = true;
     return ask;

@@ -99,7 +99,8 @@ void source_poll(void *source);
 void source_let_go(struct source *source);
 void source_free(struct source *source);
 
-/* `op` needs no credentials; op->name is copied. */
+/* `op` needs no credentials; op->name is copied. A cell's volume that is not held is read as it
+ * is now. */
 struct ask *source_ask(struct source *source, const struct fs_op *op);
 /* Waits for its end. The result's memory is valid until source_done. */
 enum err source_await(struct ask *ask);

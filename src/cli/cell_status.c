@@ -230,6 +230,8 @@ static void print_status(const json_t *status, bool here)
            (unsigned long long)(up % 3600 / 60),
            print_bytes(answer_number(status, "resident_bytes"), memory, sizeof memory));
     print_registry(json_object_get(status, "registry"));
+    if (json_get_true(status, "read_only"))
+        printf("home      its disk REFUSES WRITES; the node gets no new replicas\n");
     print_disks(json_object_get(status, "disks"));
     print_ldap(json_object_get(status, "ldap"));
     if (until)
@@ -256,7 +258,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
 {
     json_t *volumes = json_object_get(answer, "volumes");
     bool here = home->file.node != 0;
-    volume_add_causes(home, volumes);
+    volume_add_health(home, volumes);
     if (option_given(arguments, "--json")) {
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
@@ -308,12 +310,13 @@ static bool has_volume(const json_t *volumes, const char *uuid)
  * an accident, so a client lists all. */
 static json_t *status_for_client(const struct cell_home *home)
 {
-    json_t *status = cell_ask(home, cell_request("status", NULL, NULL), CELL_ASK_MS), *one;
+    json_t *status = cell_ask(home, with_health(cell_request("status", NULL, NULL)), CELL_ASK_MS),
+           *one;
     json_t *volumes = json_object_get(status, "volumes");
     size_t i;
     if (!answer_ok(status) || !volumes || json_get_true(status, "guest"))
         return status;
-    json_t *all = cell_volumes(home, CELL_ASK_MS);
+    json_t *all = cell_volumes_where(home, NULL, CELL_ASK_MS);
     if (!answer_ok(all)) {
         complain("the list of volumes may be incomplete: %s", answer_text(all, "error"));
         json_object_set_new(status, "volumes_incomplete", json_true());
@@ -338,7 +341,8 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     if (!home->file.node) {
         answer = status_for_client(home);
     } else if (client_open(&client, home->path)) {
-        answer = client_ask(&client, "status", ANSWER_MS);
+        answer = client_ask_work(&client, with_health(cell_request("status", NULL, NULL)),
+                                 &(struct cell_work){.timeout_ms = ANSWER_MS});
         client_close(&client);
     } else {
         answer = cell_not_running(home);

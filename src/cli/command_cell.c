@@ -483,7 +483,8 @@ static void print_nodes(const json_t *answer)
         table_cell(&table, "%llu", answer_number(node, "number"));
         table_cell(&table, "%s", answer_text(node, "name"));
         table_cell(&table, "%s", answer_text(node, "address"));
-        table_cell(&table, "%s%s", alive ? "running" : "away",
+        table_cell(&table, "%s%s%s", alive ? "running" : "away",
+                   json_get_true(node, "read_only") ? ", disk REFUSES WRITES" : "",
                    json_get_true(node, "leaving") ? ", leaving" : "");
         table_cell(&table, "%s", json_get_true(node, "registry") ? "member" : "");
         table_cell(&table, "%llu", answer_number(node, "replicas"));

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/hint.h"
 #include "admin/progress.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
+#include "cli/scrub_files.h"
 #include "io/json.h"
 #include "node/local/offline.h"
 
@@ -19,6 +21,7 @@ struct report {
     bool json, bar, drawn;
     json_t *problems;
     uint64_t bytes, records, count;
+    bool unrepaired; /* files may be unreadable */
 };
 
 static void clear_bar(struct report *report)
@@ -86,6 +89,7 @@ static int print_report(struct report *report)
         printf("%llu damaged places in %s; restore the files concerned from a backup: one replica "
                "cannot be repaired\n",
                (unsigned long long)report->count, print_bytes(report->bytes, bytes, sizeof bytes));
+    report->unrepaired = report->count > 0;
     return report->count ? EXIT_DAMAGE : EXIT_DONE;
 }
 
@@ -231,6 +235,8 @@ static int print_volume(struct report *report, json_t *answer)
         print_witnesses(json_object_get(answer, "witnesses"));
     if (!complete)
         complain_undone(json_object_get(answer, "undone"), chunks);
+    report->unrepaired = answer_number(answer, "left") || answer_number(chunks, "left") ||
+                         answer_number(chunks, "skipped");
     return problems || damaged ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -259,6 +265,17 @@ static int scrub_home(const char *word, struct report *report)
     return code;
 }
 
+static int list_files(const struct cell_home *cell, const char *word, bool json)
+{
+    char home[HOME_PATH_MAX];
+    struct store_error error = {""};
+    if (cell)
+        return scrub_files(cell->path, word, json);
+    if (resolve_home(word, home, &error) != OK)
+        return complain("%s", error.text);
+    return scrub_files(home, NULL, json);
+}
+
 int command_scrub(const struct arguments *arguments)
 {
     bool wrong, json = option_given(arguments, "--json");
@@ -267,7 +284,12 @@ int command_scrub(const struct arguments *arguments)
     if (wrong)
         return EXIT_FAILED;
     struct report report = {.json = json, .bar = !json && on_terminal(), .problems = json_array()};
-    int code = cell ? scrub_volume(cell, word, &report) : scrub_home(word, &report);
+    int code = option_given(arguments, "--files") ? list_files(cell, word, json)
+               : cell                             ? scrub_volume(cell, word, &report)
+                                                  : scrub_home(word, &report);
+    if (report.unrepaired && !json)
+        say_hint("to list the files that cannot be read: pactfs scrub --files %s\n",
+                 word ? shell_word(word) : "");
     free(cell);
     json_decref(report.problems);
     return code;

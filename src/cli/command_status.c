@@ -16,6 +16,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/explained.h"
+#include "node/volume_health.h"
 
 static const char *bytes(const json_t *object, const char *name, char *buf)
 {
@@ -59,6 +60,8 @@ static void print_status(const json_t *status)
         printf("state     STOPPED after a disk error: nothing more is written; see the log\n");
     else if (json_get_true(store, "full"))
         printf("state     FULL: only deleting is possible\n");
+    else if (replica_damage(store))
+        printf("state     DAMAGED: some files may be unreadable\n");
     else
         printf("state     healthy\n");
     if (answer_number(store, "problems"))

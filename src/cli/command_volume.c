@@ -306,7 +306,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
     }
     if (answer_ok(answer)) {
         volume_add_sizes(home, json_object_get(answer, "volumes"));
-        volume_add_causes(home, json_object_get(answer, "volumes"));
+        volume_add_health(home, json_object_get(answer, "volumes"));
     }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
@@ -341,19 +341,14 @@ static int do_label(const struct arguments *arguments, const struct cell_home *h
     return labels_command(arguments, home, "volume");
 }
 
-struct watched {
-    char health[128]; /* that was printed last */
-};
-
 static enum operation_state show_health(void *ctx, const json_t *answer)
 {
-    struct watched *last = ctx, now;
-    volume_health(answer, now.health, sizeof now.health);
+    struct volume_health *last = ctx, now = volume_health(answer);
     if (isatty(STDOUT_FILENO)) {
         fputs("\033[H\033[J", stdout);
         volume_print(answer);
-    } else if (strcmp(now.health, last->health) != 0) {
-        printf("%s\n", now.health);
+    } else if (strcmp(now.text, last->text) != 0) {
+        printf("%s\n", now.text);
     }
     fflush(stdout);
     *last = now;
@@ -363,12 +358,15 @@ static enum operation_state show_health(void *ctx, const json_t *answer)
 /* Shows the volume again and again until it has all its copies. */
 static int watch(const struct cell_home *home, const char *name, bool json)
 {
-    struct watched last = {""};
-    const struct operation repair = {.request = cell_request("volume-show", "volume", name),
+    struct volume_health last = {.text = ""};
+    const struct operation repair = {.request =
+                                         with_health(cell_request("volume-show", "volume", name)),
                                      .judge = show_health,
                                      .ctx = &last,
                                      .quiet = true};
     json_t *answer = cell_await(home, &repair);
+    if (answer_ok(answer))
+        volume_health_put(answer, answer);
     if (json || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);
@@ -380,7 +378,7 @@ static int do_show(const struct arguments *arguments, const struct cell_home *ho
     const char *name = arguments->words[1];
     if (option_given(arguments, "--watch"))
         return watch(home, name, option_given(arguments, "--json"));
-    json_t *answer = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    json_t *answer = volume_ask(home, name);
     if (answer_ok(answer)) {
         json_t *taken = taken_find(home->path, answer_text(answer, "uuid"));
         volume_add_exports(home, answer);

@@ -40,6 +40,7 @@ cli_sources += files(
   'main.c',
   'paths_now.c',
   'quota_place.c',
+  'scrub_files.c',
   'take_lost.c',
   'take_paths.c',
   'taken.c',

@@ -19,8 +19,8 @@ void volume_print(const json_t *volume);
 void volume_name_primaries(const struct cell_home *home, json_t *volumes);
 /* Adds how large they are, where the node that answered has no copy. */
 void volume_add_sizes(const struct cell_home *home, json_t *volumes);
-/* Adds "cause" to each quorum volume that is stopped although all its nodes run. */
-void volume_add_causes(const struct cell_home *home, json_t *volumes);
+/* Completes the rows of a list: "health" where an older node gave none, "cause" and "chunks". */
+void volume_add_health(const struct cell_home *home, json_t *volumes);
 void volume_print_list(const json_t *volumes);
 
 /* --- command_volume.c --- */

@@ -15,7 +15,8 @@
 #include "core/membership/view.h"
 #include "io/json.h"
 
-#define ASK_MOST 32u /* volumes, one after another */
+#define ASK_MOST      32u /* volumes, one after another */
+#define FAILURES_MOST 4u
 
 static bool part_is(const json_t *replica, const char *part)
 {
@@ -284,7 +285,8 @@ static void print_move(const json_t *move)
 
 void volume_print(const json_t *volume)
 {
-    char health[128], words[1024], a[32], b[32];
+    struct volume_health health = volume_health(volume);
+    char words[1024], a[32], b[32];
     printf("volume    %s (%s)\n", answer_text(volume, "name"), answer_text(volume, "uuid"));
     if (answer_number(volume, "deleted"))
         say_hint("deleted   it can be had back with: pactfs volume restore %s\n",
@@ -293,10 +295,7 @@ void volume_print(const json_t *volume)
     print_labels(volume);
     if (answer_text(volume, "trouble")[0])
         printf("trouble   %s\n", answer_text(volume, "trouble"));
-    /* Only the primary says whether it serves. */
-    printf("state     %s\n", json_object_get(volume, "serves") || json_object_get(volume, "away")
-                                 ? volume_health(volume, health, sizeof health)
-                                 : "its primary does NOT answer: calls wait");
+    printf("state     %s\n", health.text);
     if (answer_text(volume, "cause")[0])
         printf("cause     %s\n", answer_text(volume, "cause"));
     print_move(json_object_get(volume, "move"));
@@ -321,9 +320,9 @@ void volume_print(const json_t *volume)
     if (json_is_false(json_object_get(volume, "registry")))
         printf("registry  OUT OF REACH: the view stands, but cannot change\n");
     print_liars(volume);
-    if (answer_number(volume, "problems"))
+    if (volume_damage(volume))
         say_hint("damage    %llu places; pactfs scrub repairs them\n",
-                 answer_number(volume, "problems"));
+                 (unsigned long long)volume_damage(volume));
     print_replicas(volume);
     if (answer_text(volume, "exports")[0])
         printf("for NFS, in /etc/exports:\n  %s\n", answer_text(volume, "exports"));
@@ -345,12 +344,12 @@ void volume_name_primaries(const struct cell_home *home, json_t *volumes)
     }
 }
 
-/* The view of a quorum volume stays when no election succeeds, so it looks healthy from afar. */
+/* The view of a quorum volume stays when no election succeeds, so only a survey finds the cause. */
 static bool hides_cause(const json_t *volume)
 {
     const json_t *votes = json_object_get(volume, "votes");
     return votes && !json_array_size(json_object_get(votes, "away")) &&
-           !json_get_true(volume, "writes");
+           strcmp(answer_text(volume, "health"), "healthy") != 0;
 }
 
 /* Only the primary knows them. */
@@ -361,26 +360,27 @@ static bool hides_chunks(const json_t *volume)
            c.data == DATA_CHUNKS;
 }
 
-void volume_add_causes(const struct cell_home *home, json_t *volumes)
+void volume_add_health(const struct cell_home *home, json_t *volumes)
 {
+    static const char *const taken[] = {"cause", "chunks", "size_reached", "health", "health_text"};
+    unsigned failures = 0; /* each costs a timeout */
     size_t i;
     json_t *volume;
     json_array_foreach(volumes, i, volume)
     {
-        if (!(hides_cause(volume) || hides_chunks(volume)) || answer_number(volume, "deleted"))
+        bool judged = json_object_get(volume, "health") != NULL;
+        if (!judged)
+            volume_health_put(volume, volume);
+        if ((judged && !hides_cause(volume) && !hides_chunks(volume)) ||
+            answer_number(volume, "deleted") || json_get_true(volume, "elsewhere") ||
+            failures >= FAILURES_MOST)
             continue;
-        json_t *answer = cell_ask(
-            home, cell_request("volume-show", "volume", answer_text(volume, "uuid")), CELL_ASK_MS);
-        bool answered = answer_ok(answer);
-        if (json_object_get(answer, "cause"))
-            json_object_set(volume, "cause", json_object_get(answer, "cause"));
-        if (json_object_get(answer, "chunks"))
-            json_object_set(volume, "chunks", json_object_get(answer, "chunks"));
-        if (json_get_true(answer, "size_reached"))
-            json_object_set_new(volume, "size_reached", json_true());
+        json_t *answer = volume_ask(home, answer_text(volume, "uuid"));
+        for (size_t k = 0; k < sizeof taken / sizeof *taken; k++)
+            json_object_set(volume, taken[k], json_object_get(answer, taken[k]));
+        failures += !answer_ok(answer) ? FAILURES_MOST
+                                       : strcmp(answer_text(answer, "health"), "unknown") == 0;
         json_decref(answer);
-        if (!answered)
-            return;
     }
 }
 
@@ -426,7 +426,6 @@ void volume_print_list(const json_t *volumes)
     bool labelled = labels_any(volumes);
     struct table table = {.columns = labelled ? 7 : 6};
     struct text labels = {0};
-    char health[128];
     size_t i;
     json_t *one;
     json_array_foreach(volumes, i, one)
@@ -449,10 +448,7 @@ void volume_print_list(const json_t *volumes)
         else
             table_cell(&table, "%s", "");
         table_cell(&table, "%s", known ? contract_name(&c) : "newer");
-        table_cell(&table, "%s",
-                   answer_number(one, "deleted") && !json_get_true(one, "elsewhere")
-                       ? "deleted; pactfs volume restore brings it back"
-                       : volume_health(one, health, sizeof health));
+        table_cell(&table, "%s", answer_text(one, "health_text"));
         if (labelled)
             table_cell(&table, "%s", labels_text(one, &labels));
     }

@@ -228,6 +228,12 @@ static void judge_disk(struct judge *judge, const json_t *node)
     char left[32], all[32];
     uint64_t total = answer_number(node, "disk_total");
     uint64_t available = answer_number(node, "disk_available");
+    if (json_get_true(node, "read_only")) {
+        const char *name = answer_text(node, "name");
+        step_on(matter(judge, LEVEL_LESS, "The disk of %s refuses writes", name),
+                "If the disk cannot be repaired:", "leave", name);
+        return;
+    }
     if (!total || available >= total / DISK_PART)
         return;
     json_t *json =
@@ -358,7 +364,7 @@ static bool is_broken(const json_t *volume)
 
 static bool is_damaged(const json_t *volume)
 {
-    return answer_number(volume, "problems") != 0;
+    return volume_damage(volume) != 0;
 }
 
 static bool lacks_nodes(const json_t *volume)
@@ -539,7 +545,7 @@ static void judge_chunks(struct judge *judge, const json_t *volume)
         answer_number(chunks, "misplaced"), text_string(&outlook));
     text_free(&outlook);
     if (unreadable)
-        step_on(json, "To find the files:", "volume show", name);
+        step_on(json, "To find the files:", "scrub --files", name);
 }
 
 /* Moves between cells, of the volumes in this list of the overview. */
@@ -560,6 +566,26 @@ static void judge_migrations(struct judge *judge, const char *list)
         if (!arrives && !left)
             step_on(json, "To stop it:", "volume move --cancel", name);
     }
+}
+
+static bool is_unhealthy(const json_t *volume)
+{
+    return answer_number(volume, "level") != LEVEL_WELL;
+}
+
+/* The page is all right only if every volume is healthy. */
+static void judge_unexplained(struct judge *judge)
+{
+    struct group group;
+    if (json_array_size(judge->worst) || json_array_size(judge->others))
+        return;
+    if (find_group(judge, is_unhealthy, &group)) {
+        json_t *json = matter(judge, (enum level)answer_number(group.first, "level"),
+                              "Not healthy: %s", end_names(&group.names));
+        say(json, 0, "%s.", answer_text(group.first, "state"));
+        step_on(json, "For details:", "volume show", answer_text(group.first, "name"));
+    }
+    text_free(&group.names.text);
 }
 
 json_t *matters_of(const json_t *overview)
@@ -593,6 +619,7 @@ json_t *matters_of(const json_t *overview)
     judge_migrations(&judge, "elsewhere");
     judge_missing(&judge);
     judge_damage(&judge);
+    judge_unexplained(&judge);
     json_array_extend(judge.worst, judge.others);
     json_decref(judge.others);
     return judge.worst;

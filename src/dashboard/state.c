@@ -14,16 +14,11 @@
 
 #define FEW 6u /* volumes whose promise is told at once */
 
-static enum level volume_level(const json_t *volume)
+static enum level volume_level(const json_t *volume, enum health_state state)
 {
-    if (!json_get_true(volume, "serves") || !json_get_true(volume, "writes") ||
-        json_get_true(volume, "full") || json_get_true(volume, "failed") ||
-        answer_number(json_object_get(volume, "chunks"), "unreadable"))
+    if (state == HEALTH_UNAVAILABLE || !json_get_true(volume, "serves"))
         return LEVEL_WAITS;
-    return volume_whole(volume) && !answer_number(volume, "problems") &&
-                   !json_object_get(volume, "troubles")
-               ? LEVEL_WELL
-               : LEVEL_LESS;
+    return state == HEALTH_HEALTHY ? LEVEL_WELL : LEVEL_LESS;
 }
 
 /* What a terminal is told in capitals, a page says by its signs. */
@@ -57,13 +52,12 @@ static json_t *promise(const struct contract *contract)
 
 static void judge_volume(json_t *volume, bool few)
 {
-    char words[160] = "its primary does not answer: calls wait";
+    struct volume_health health = volume_health(volume);
     struct contract contract;
-    if (json_object_get(volume, "serves"))
-        volume_health(volume, words, sizeof words);
-    calm(words);
-    json_object_set_new(volume, "level", json_integer(volume_level(volume)));
-    json_object_set_new(volume, "state", json_string(words));
+    volume_health_put(volume, volume);
+    calm(health.text);
+    json_object_set_new(volume, "level", json_integer(volume_level(volume, health.state)));
+    json_object_set_new(volume, "state", json_string(health.text));
     if (!volume_contract(volume, &contract))
         return;
     json_object_set_new(volume, "preset", json_string(contract_name(&contract)));
@@ -73,7 +67,8 @@ static void judge_volume(json_t *volume, bool few)
 
 static void judge_node(json_t *node)
 {
-    bool well = json_get_true(node, "answers") && !json_get_true(node, "leaving");
+    bool well = json_get_true(node, "answers") && !json_get_true(node, "leaving") &&
+                !json_get_true(node, "read_only");
     json_object_set_new(node, "level", json_integer(well ? LEVEL_WELL : LEVEL_LESS));
 }
 

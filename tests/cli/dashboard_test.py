@@ -98,6 +98,20 @@ class Dashboard(unittest.TestCase):
         for words in ('Its disk is gone.', 'pactfs invite', 'pactfs scrub', '1 more has to join'):
             self.assertIn(words, text)
 
+    def test_evidence(self):
+        """The primary sees nothing wrong, and each replica's own statement decides."""
+        for statement, health, words in (({}, 'healthy', 'Healthy'), ({'state': 'silent'}, 'unknown', 'c does not answer'),
+                                         ({'state': 'closed'}, 'unknown', 'not open'), ({'state': 'incomplete'}, 'degraded', 'on c catches up'),
+                                         ({'state': 'failed'}, 'degraded', 'on c has failed'), ({'unrepaired': 2}, 'degraded', 'scrub work'),
+                                         ({'state': 'read-only'}, 'degraded', 'refuses writes')):
+            evidence = [{'name': name, 'member': True, 'state': 'complete', 'unrepaired': 0} for name in 'abc']
+            evidence[2].update(statement)
+            state = self.state(volumes=[volume(evidence=evidence, problems=7)])
+            self.assertEqual((state['volumes'][0]['health'], state['level']), (health, health != 'healthy'))
+            self.assertIn(words, state['volumes'][0]['state'])
+        state = self.state(volumes=[volume(text='preset = strong\ndata = chunks', chunks={'counted': False})])
+        self.assertEqual(state['volumes'][0]['health'], 'unknown')
+
     def test_registry(self):
         text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
         self.assertIn('More than half of a, b, c have to run', text)

@@ -47,6 +47,7 @@ int subject_find(const struct arguments *arguments, struct subject *out)
     *out = (struct subject){.cell = NULL};
     if (word && is_at_mount(word, out))
         return EXIT_DONE;
+    out->dir[0] = 0; /* a home may be the mount point of its disk */
     if (!word || is_volume_home(word) || strchr(word, '/') || !record_name_sound(word))
         return find_home(word ? word : home, out);
     out->cell = home ? cell_home_find(arguments, NULL) : cell_home_look(arguments);

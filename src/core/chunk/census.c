@@ -248,6 +248,7 @@ bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *
     if (!k->copies || k->options.owner->reign(k->options.ctx) != k->reign)
         return false;
     *out = (struct chunk_overview){.current = c->current && keeper_is_stable(k, c->upto),
+                                   .counted = c->current,
                                    .counts = c->counted,
                                    .clones = k->repair.running + cold_rebuilds(k->cold),
                                    .balances = c->balances,

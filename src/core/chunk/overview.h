@@ -26,6 +26,7 @@ struct chunk_counts {
 
 struct chunk_overview {
     bool current; /* the counts are stable, and of the disks as they are now */
+    bool counted; /* likewise, but the last changes may not be stable yet */
     struct chunk_counts counts;
     uint32_t clones; /* under way */
     bool balances, holds;

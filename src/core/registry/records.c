@@ -209,6 +209,7 @@ struct bytes record_encode_node(const struct record_node *node, struct arena *ar
     m.release = data_of_text(node->release);
     m.registry = node->registry;
     m.leaving = node->leaving;
+    m.read_only = node->read_only;
     m.joined = node->joined;
     m.disk_total = node->disk_total;
     m.disk_available = node->disk_available;
@@ -222,6 +223,7 @@ static bool node_of(const Pactfs__NodeRecord *m, struct record_node *out)
     out->release[0] = '\0';
     out->registry = m->registry;
     out->leaving = m->leaving;
+    out->read_only = m->read_only;
     out->joined = m->joined;
     out->disk_total = m->disk_total;
     out->disk_available = m->disk_available;

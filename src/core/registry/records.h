@@ -51,6 +51,7 @@ struct record_node {
     char release[RECORD_NAME_MAX]; /* of its program; empty before 0.4.0 */
     bool registry;                 /* runs a member of the registry */
     bool leaving;                  /* gets no replicas any more */
+    bool read_only;                /* in alive/N: the disk of its home refuses writes */
     int64_t joined;
     uint64_t disk_total, disk_available; /* as of its last start or change */
 };

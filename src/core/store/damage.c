@@ -150,6 +150,8 @@ static void conclude(struct discarding *d, enum err err)
     store->scrubs--;
     if (!err && !mark_segments(store))
         err = ERR_CORRUPT;
+    if (!err) /* D3 */
+        store->counters.unrepaired = 0;
     if (err || !store->damage.discards) {
         sync->done(sync, err); /* what can be given up is, all the same */
     } else {

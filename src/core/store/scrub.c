@@ -240,6 +240,7 @@ static void report_index(struct scrubbing *s, const char *what)
     snprintf(path, sizeof path, "%s/index", s->store->path);
     s->scrub->problems++;
     s->store->counters.problems++;
+    s->store->counters.unrepaired++;
     if (s->scrub->problem)
         s->scrub->problem(s->scrub, path, 0, what);
 }
@@ -345,6 +346,7 @@ static void step(struct scrubbing *s)
     if (s->open)
         close_segment(s);
     if (!s->store->closing && !s->verified) {
+        s->store->counters.unrepaired = s->scrub->problems;
         damage_found(s->store, &s->damage);
         s->job.run = verify_run;
         s->job.done = verify_done;

@@ -476,6 +476,7 @@ void store_note_problem(struct store *store, const char *what, struct place at)
 {
     char line[STORE_PATH_MAX + 256], path[STORE_PATH_MAX];
     store->counters.problems++;
+    store->counters.unrepaired++;
     snprintf(line, sizeof line, "%s at offset %u: %s",
              segment_path(store->path, at.segment, path, sizeof path), at.offset, what);
     store->env->ops->log(store->env, line);

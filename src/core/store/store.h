@@ -234,6 +234,7 @@ struct store_status {
     uint64_t index_bytes, overlay_bytes, pending_bytes;
     uint64_t disk_total, disk_available; /* of the disk, as of the last look */
     uint64_t segments, commits, syncs, checkpoints, segments_cleaned, problems;
+    uint64_t unrepaired;               /* damaged places that are known to be still there */
     uint64_t replayed_records;         /* at the last start */
     const struct histogram *sync_took; /* how long the disk takes for a sync; the store's */
     bool full, failed, cleaning, checkpointing;

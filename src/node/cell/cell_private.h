@@ -58,8 +58,9 @@ struct cell_node {
     uint64_t revision;       /* of node/N; 0: known from cell.json only */
     uint64_t alive_revision; /* of alive/N; 0: it does not run, as far as is known */
     uint64_t total, available;
-    bool seen;    /* since the watch was lost */
-    bool greeted; /* since its connection stands */
+    bool read_only; /* as alive/N says: health/home_disk.h */
+    bool seen;      /* since the watch was lost */
+    bool greeted;   /* since its connection stands */
     /* overview.c: whether it was there when that looked last, and since when it is not: ms since
      * 1970, 0: not known */
     bool looked_at, gone;
@@ -164,6 +165,10 @@ struct cell {
     struct control_peer *waiters[CELL_WAITERS_MAX]; /* of the stop */
     uint32_t waiter_count;
     struct cell_refused refused;
+    struct { /* health/home_disk.h */
+        bool read_only, probing;
+        uint32_t probes;
+    } home_disk;
     uint64_t started_ns;
     uint64_t trimmed_ns; /* when free memory was last returned to the kernel */
     int64_t started;     /* since 1970, in seconds */

@@ -10,12 +10,14 @@
 
 #include <stdio.h>
 
+#include "io/json.h"
 #include "io/registry/switch.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/report.h"
+#include "node/cell/health/evidence.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
@@ -23,6 +25,7 @@
 #include "node/cell/volumes/places.h"
 #include "node/metrics/machine.h"
 #include "node/metrics/volume.h"
+#include "node/volume_health.h"
 
 #define END                      \
     {                            \
@@ -47,6 +50,8 @@ static const struct figure node_peers = {"pactfs_node_connections", FIGURE_GAUGE
 static const struct figure node_refused = {
     "pactfs_node_refused_total", FIGURE_COUNTER,
     "Connections and messages that were refused, by what was wrong with them"};
+static const struct figure node_refuses = {"pactfs_node_read_only", FIGURE_GAUGE,
+                                           "1: the disk of the node's home refuses writes"};
 static const struct figure cell_nodes = {"pactfs_cell_nodes", FIGURE_GAUGE,
                                          "Nodes of the cell, as this one knows it"};
 static const struct figure cell_running = {"pactfs_cell_nodes_running", FIGURE_GAUGE,
@@ -101,6 +106,7 @@ static void add_node(const struct cell *cell, struct figures *figures)
     figures_add(figures, &node_info, info, 1);
     figures_add(figures, &node_started, NULL, (double)cell->started);
     figures_add(figures, &node_expires, NULL, (double)cell->not_after);
+    figures_add(figures, &node_refuses, NULL, cell->home_disk.read_only);
     figures_add(figures, &cell_nodes, NULL, cell->node_count);
     figures_add(figures, &cell_running, NULL, running);
     figures_of_process(figures, NULL);
@@ -290,7 +296,42 @@ static void add_volume(struct cell *cell, struct figures *figures, const struct 
     chunks_figures(volume, figures, labels);
 }
 
-void cell_figures(struct cell *cell, struct figures *figures)
+/* --- health --- */
+
+#define HEALTH_MS 1500u /* less than the callers wait for the metrics */
+
+static const struct figure health_state = {"pactfs_volume_health", FIGURE_GAUGE,
+                                           "0: healthy; 1: degraded; 2: unavailable; 3: unknown"};
+
+/* Of the volumes that have a replica here. */
+static void collect_health(struct ask *ask, evidence_done *done)
+{
+    json_t *rows = json_array();
+    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next) {
+        char uuid[33];
+        record_uuid_print(v->record.identity.uuid, uuid);
+        if (v->host && v->text && !v->record.deleted)
+            json_array_append_new(rows, json_pack("{s:s}", "uuid", uuid));
+    }
+    evidence_collect(ask, json_pack("{s:o}", "volumes", rows), HEALTH_MS, done);
+}
+
+/* Consumes `asked`. */
+static void add_health(struct figures *figures, json_t *asked, const json_t *reports)
+{
+    const json_t *row;
+    size_t i;
+    json_array_foreach(json_object_get(asked, "volumes"), i, row)
+    {
+        const json_t *report = json_object_get(reports, json_get_string(row, "uuid"));
+        const struct figure_label label = {"volume", json_get_string(report, "name")};
+        if (label.value && !json_get_true(report, "elsewhere"))
+            add_one(figures, &health_state, &label, volume_health(report).state);
+    }
+    json_decref(asked);
+}
+
+static void add_all(struct cell *cell, struct figures *figures)
 {
     add_node(cell, figures);
     disks_figures(cell, figures);
@@ -298,22 +339,6 @@ void cell_figures(struct cell *cell, struct figures *figures)
     for (const struct cell_volume *volume = cell->volumes; volume; volume = volume->next)
         if (volume->host && volume->text && !volume->record.deleted)
             add_volume(cell, figures, volume);
-}
-
-void cell_figures_text(struct cell *cell, struct text *out)
-{
-    struct figures figures = {0};
-    cell_figures(cell, &figures);
-    figures_print(&figures, out);
-    figures_free(&figures);
-}
-
-void request_metrics(struct ask *ask)
-{
-    struct text text = {0};
-    cell_figures_text(ask->cell, &text);
-    ask_finish(ask, json_pack("{s:b, s:s}", "ok", 1, "text", text_string(&text)));
-    text_free(&text);
 }
 
 /* --- in parts: the node and its volumes, behind "UUID"; then the mounts, behind "/SOCKET" --- */
@@ -331,6 +356,19 @@ static void answer_part(struct ask *ask, struct figures *figures, json_t *next)
     figures_free(figures);
 }
 
+static void answer_whole(struct ask *ask, json_t *asked, const json_t *reports)
+{
+    struct figures figures = {0};
+    add_all(ask->cell, &figures);
+    add_health(&figures, asked, reports);
+    answer_part(ask, &figures, NULL);
+}
+
+void request_metrics(struct ask *ask)
+{
+    collect_health(ask, answer_whole);
+}
+
 /* The first with a replica here whose UUID is greater. */
 static const struct cell_volume *volume_behind(const struct cell *cell, const uint8_t uuid[16])
 {
@@ -343,9 +381,9 @@ static const struct cell_volume *volume_behind(const struct cell *cell, const ui
     return next;
 }
 
-static void volumes_part(struct ask *ask, const char *after)
+/* Adds to `figures`, which it frees. */
+static void volumes_part(struct ask *ask, const char *after, struct figures figures)
 {
-    struct figures figures = {0};
     const struct cell_volume *volume;
     uint8_t uuid[16] = {0};
     char next[33];
@@ -353,16 +391,21 @@ static void volumes_part(struct ask *ask, const char *after)
         ask_fail(ask, ERR_USAGE, "'after' is not the 'next' of an earlier answer.");
         return;
     }
-    if (!after[0]) {
-        add_node(ask->cell, &figures);
-        add_registry(ask->cell, &figures);
-    }
     while ((volume = volume_behind(ask->cell, uuid)) && figures_bytes(&figures) < PART_BYTES) {
         add_volume(ask->cell, &figures, volume);
         memcpy(uuid, volume->record.identity.uuid, sizeof uuid);
     }
     record_uuid_print(uuid, next);
     answer_part(ask, &figures, json_string(volume ? next : "/"));
+}
+
+static void first_part(struct ask *ask, json_t *asked, const json_t *reports)
+{
+    struct figures figures = {0};
+    add_node(ask->cell, &figures);
+    add_registry(ask->cell, &figures);
+    add_health(&figures, asked, reports);
+    volumes_part(ask, "", figures);
 }
 
 struct mounts_part {
@@ -391,8 +434,12 @@ static void mounts_answered(struct env_wait *wait)
 
 void cell_figures_part(struct ask *ask, const char *after)
 {
+    if (!after[0]) {
+        collect_health(ask, first_part);
+        return;
+    }
     if (after[0] != '/') {
-        volumes_part(ask, after);
+        volumes_part(ask, after, (struct figures){0});
         return;
     }
     struct mounts_part *part = zalloc(sizeof *part);

@@ -10,13 +10,6 @@
 #include "core/metrics/figures.h"
 
 struct ask;
-struct cell;
-
-/* On the loop, of which it takes some milliseconds when there are hundreds of volumes. */
-void cell_figures(struct cell *cell, struct figures *figures);
-/* The same as the text that Prometheus reads (Content-Type: text/plain; version=0.0.4), added to
- * `out`. What mounts on this machine have to say is not in it: see node/metrics/machine.h. */
-void cell_figures_text(struct cell *cell, struct text *out);
 
 /* Answers `figures {after}` with one part of the metrics of this node and of its home's mounts: no
  * message carries all of them. "after" is "" at first, then the "next" of the answer before; the

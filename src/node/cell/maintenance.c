@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/cell/chunks/disks.h"
+#include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
@@ -123,6 +124,7 @@ static void tick(struct env_timer *timer)
     cell_s3_tick(cell);
     host_loops_tick(cell);
     hosts_tidy(cell);
+    home_disk_tick(cell);
     disks_tick(cell);
     overview_tick(cell->overview);
     if (leads_cell(cell)) {

@@ -4,6 +4,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'volumes/assignment.c', 'ports.c', 'machines/readdress.c', 'machines/renewal.c', 'report.c', 'requests.c', 'volumes/relocate.c', 'volumes/replace.c', 'volumes/rescue.c', 'volumes/survey.c', 'volumes/scrub.c', 'machines/discovery.c', 'machines/setup.c', 'leader.c', 'maintenance.c', 'overview/events.c', 'overview/gather.c', 'overview/hour.c', 'overview/overview.c', 'machines/users.c',
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
+  'health/evidence.c', 'health/home_disk.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
   's3/define.c', 's3/purge.c', 's3/stores.c', 'volumes/cold.c', 'volumes/loop.c', 'volumes/loop_net.c', 'volumes/relay.c',
   c_args: '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),

@@ -17,6 +17,8 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/report.h"
+#include "node/cell/health/evidence.h"
+#include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/lost.h"
@@ -26,11 +28,13 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/service.h"
+#include "node/volume_health.h"
 #include "node/worker_notes.h"
 
 #define STATE_MS 1500u
@@ -95,6 +99,8 @@ json_t *report_nodes(struct cell *cell)
                       json_number(node->total ? node->available : node->record.disk_available),
                       "replicas", json_number(replicas_of(cell, node->record.number)), "version",
                       release_json(&node->record)));
+        if (node_read_only(cell, node->record.number))
+            json_object_set_new(json_array_get(nodes, i), "read_only", json_true());
     }
     return nodes;
 }
@@ -114,12 +120,34 @@ static json_t *selected_nodes(const struct ask *ask, const char *selector)
     return nodes;
 }
 
+static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
+{
+    json_t *row;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "volumes"), i, row)
+    {
+        const json_t *report = json_object_get(reports, json_get_string(row, "uuid"));
+        if (report)
+            volume_health_put(row, report);
+    }
+    ask_finish(ask, answer);
+}
+
+/* A guest may not make all nodes work at once; it asks for one volume at a time. */
+static void finish_list(struct ask *ask, json_t *answer)
+{
+    if (json_get_true(ask->json, "health") && ask->role != GATE_GUEST)
+        evidence_collect(ask, answer, EVIDENCE_MS, add_health);
+    else
+        ask_finish(ask, answer);
+}
+
 /* "selected" tells the command that this version knows selectors. */
 static void finish_selected(struct ask *ask, json_t *answer, const char *selector)
 {
     if (selector[0])
         json_object_set_new(answer, "selected", json_true());
-    ask_finish(ask, answer);
+    finish_list(ask, answer);
 }
 
 void request_nodes(struct ask *ask)
@@ -479,6 +507,7 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
         json_number(s.problems), "full", s.full, "failed", s.failed);
     if (has_reached_size(store))
         json_object_set_new(live, "size_reached", json_true());
+    json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
     json_object_set_new(live, "recovers", json_true()); /* see volumes/survey.h */
@@ -497,7 +526,8 @@ static uint32_t spares_of(const struct cell *cell, const struct cell_volume *vol
     for (uint32_t i = 0; i < cell->node_count; i++) {
         uint32_t node = cell->nodes[i].record.number;
         if (node_alive(cell, node) && !cell->nodes[i].record.leaving &&
-            !volume_names(volume, node) && placement_allows(&volume->on, node))
+            !node_read_only(cell, node) && !volume_names(volume, node) &&
+            placement_allows(&volume->on, node))
             count++;
     }
     return count;
@@ -518,6 +548,12 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     json_object_set_new(json, "registry", json_boolean(registry_trouble(cell)[0] == '\0'));
     if (host_trouble(volume)[0])
         json_object_set_new(json, "trouble", json_string(host_trouble(volume)));
+    if (volume->host && cell->home_disk.read_only)
+        json_object_set_new(json, "read_only", json_true());
+    if (volume->host && volume->host->damaged)
+        json_object_set_new(json, "damaged_log", json_true());
+    if (view.known && host_scrub_failed(volume->host))
+        json_object_set_new(json, "scrub_failed", json_true());
     if (view.known)
         add_live(json, &view.status, host_store(volume));
     else if (!volume->host)
@@ -548,12 +584,34 @@ static void primary_answered(void *ctx, enum err err, json_t *answer)
                       err == OK ? 0 : volume->view.primary);
 }
 
+static void replicas_answered(struct ask *ask, json_t *asked, const json_t *reports)
+{
+    const json_t *row = json_array_get(json_object_get(asked, "volumes"), 0);
+    const char *uuid = json_get_string(row, "uuid");
+    const struct cell_volume *volume = volume_named(ask->cell, uuid);
+    json_t *report = json_incref(json_object_get(reports, uuid));
+    if (!report)
+        ask_fail(ask, ERR_NO_VOLUME, "The volume is gone.");
+    else if (ask->cell->partition.deaf || ask->cell->partition.mute)
+        ask_finish(ask, report);
+    else
+        survey_answer(ask, volume, report, 0);
+    json_decref(asked);
+}
+
 void request_volume_show(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     struct cell_volume *volume = ask_volume(ask);
     if (!volume)
         return;
+    if (json_get_true(ask->json, "health")) {
+        char uuid[33];
+        record_uuid_print(volume->record.identity.uuid, uuid);
+        evidence_collect(ask, json_pack("{s:[{s:s}]}", "volumes", "uuid", uuid), EVIDENCE_MS,
+                         replicas_answered);
+        return;
+    }
     uint32_t to = volume->view.number ? volume->view.primary : 0;
     if ((is_lazy(volume) || trusts_nobody(volume)) && host_manager(volume))
         to = 0;
@@ -660,6 +718,8 @@ void request_status(struct ask *ask)
         return;
     }
     json_t *volumes = volumes_here(cell, json_get_true(ask->json, "led"));
+    for (size_t i = 0; json_get_true(ask->json, "brief") && i < json_array_size(volumes); i++)
+        evidence_abridge(json_array_get(volumes, i));
     record_uuid_print(cell->file.uuid, uuid);
     json_t *json = json_pack(
         "{s:b, s:b, s:{s:s, s:s}, s:{s:o, s:s, s:s}, s:s, s:I, s:o, s:o, s:o}", "ok", 1, "running",
@@ -675,9 +735,10 @@ void request_status(struct ask *ask)
         "isolated", cell->partition.deaf || cell->partition.mute);
     json_object_update(json, rest);
     json_decref(rest);
+    json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
     json_object_set_new(json, "load", overview_load(cell->overview));
     json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     ldap_sync_report(cell->ldap, json);
-    ask_finish(ask, json);
+    finish_list(ask, json);
 }

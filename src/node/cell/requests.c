@@ -120,7 +120,8 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_found},
 
     /* Reports: see report.c and overview/. "where" is a label selector; "after" asks for a page. */
-    {{"status", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "led")}},
+    {{"status", SINCE_0_1, REQUEST_REPEATABLE,
+      {MAY(FLAG, "led"), MAY(FLAG, "brief"), MAY(FLAG, "health")}},
      GATE_GUEST, AT_ONCE, request_status},
     {{"nodes", SINCE_0_1, REQUEST_REPEATABLE, {MAY(TEXT, "where")}},
      GATE_GUEST, AT_ONCE, request_nodes},
@@ -128,9 +129,10 @@ static const struct row rows[] = {
      GATE_GUEST, AFTER_REGISTRY, request_resolve},
     {{"names", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_GUEST, AFTER_REGISTRY, request_names},
-    {{"volume-list", SINCE_0_1, REQUEST_REPEATABLE, {MAY(TEXT, "after"), MAY(TEXT, "where")}},
+    {{"volume-list", SINCE_0_1, REQUEST_REPEATABLE,
+      {MAY(TEXT, "after"), MAY(TEXT, "where"), MAY(FLAG, "health")}},
      GATE_GUEST, AFTER_REGISTRY, request_volume_list},
-    {{"volume-show", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+    {{"volume-show", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "health")}},
      GATE_GUEST, AFTER_REGISTRY, request_volume_show},
     {{"explain", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_GUEST, AFTER_REGISTRY, request_volume_show},

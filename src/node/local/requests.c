@@ -45,7 +45,7 @@ static json_t *store_json(struct store *store)
     struct store_status s;
     store_status(store, &s);
     return json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, "
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, "
         "s:b, s:b, s:b}",
         "live_bytes", json_number(s.live_bytes), "log_bytes", json_number(s.log_bytes),
         "index_bytes", json_number(s.index_bytes), "overlay_bytes", json_number(s.overlay_bytes),
@@ -53,8 +53,9 @@ static json_t *store_json(struct store *store)
         "disk_available", json_number(s.disk_available), "segments", json_number(s.segments),
         "commits", json_number(s.commits), "syncs", json_number(s.syncs), "checkpoints",
         json_number(s.checkpoints), "segments_cleaned", json_number(s.segments_cleaned), "problems",
-        json_number(s.problems), "replayed_records", json_number(s.replayed_records), "full",
-        s.full, "failed", s.failed, "cleaning", s.cleaning, "checkpointing", s.checkpointing);
+        json_number(s.problems), "unrepaired", json_number(s.unrepaired), "replayed_records",
+        json_number(s.replayed_records), "full", s.full, "failed", s.failed, "cleaning", s.cleaning,
+        "checkpointing", s.checkpointing);
 }
 
 static json_t *service_json(struct node *node)

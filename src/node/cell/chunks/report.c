@@ -100,6 +100,7 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
                   nodes_away(cell, &o), "unreadable_inodes", unreadable_files(n));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         json_object_set_new(json, numbers[i].name, json_number(numbers[i].value));
+    json_object_set_new(json, "counted", json_boolean(o.counted));
     add_fullness(json, &o);
     if (o.s3_failure)
         json_object_set_new(json, "s3_failure", json_string(o.s3_failure));

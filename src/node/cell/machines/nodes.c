@@ -190,7 +190,9 @@ static enum err announce_make(struct edit *edit)
     struct record_node record = self->record;
     cell->env->ops->dir_space(cell->env, cell->home.path, &space);
     record.disk_total = space.total;
-    record.disk_available = space.available;
+    record.read_only = cell->home_disk.read_only;
+    /* Placement goes by the space, in every release. */
+    record.disk_available = record.read_only ? 0 : space.available;
     record.wire_version = wire_version();
     edit_lease(edit, record_key_number(key, "alive", cell->file.node),
                record_encode_node(&record, &edit->arena));
@@ -224,6 +226,7 @@ static void alive_changed(struct registry_watch *watch, const struct registry_it
     if (item->value.data && record_decode_node(item->value, &record) == OK) {
         node->total = record.disk_total;
         node->available = record.disk_available;
+        node->read_only = record.read_only;
     }
 }
 

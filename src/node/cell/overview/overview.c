@@ -11,6 +11,7 @@
 #include "io/json.h"
 #include "node/cell/ask.h"
 #include "node/cell/figures.h"
+#include "node/cell/health/evidence.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/events.h"
 #include "node/cell/overview/gather.h"
@@ -19,6 +20,7 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
+#include "node/volume_health.h"
 
 #define SILENT_MS    5000u /* a node that did not answer counts as gone for so long */
 #define BLIPS        3u    /* the registry has to be lost for so many seconds to be told of */
@@ -244,87 +246,36 @@ static json_t *nodes_now(struct cell *cell, const struct gathered *all, uint32_t
     return nodes;
 }
 
-static json_int_t view_of(const json_t *row)
+static json_t *evidence_in(const struct gathered *all, uint32_t count)
 {
-    return json_get_integer(json_object_get(row, "view"), "number");
+    json_t *evidence = json_object();
+    for (uint32_t i = 0; i < count; i++)
+        if (all[i].answer)
+            evidence_add(evidence, all[i].node, all[i].answer);
+    return evidence;
 }
 
-/* By UUID: what the node says that leads the volume, and whose replica does not run. */
-struct told {
-    json_t *led, *troubles;
-};
-
-static void add_trouble(json_t *troubles, const char *uuid, uint32_t node, const json_t *row)
+/* The volume's combined report, with the replicas that do not run as "troubles". */
+static json_t *told_row(struct cell *cell, const struct cell_volume *volume, const json_t *evidence)
 {
-    json_t *trouble = json_object_get(row, "trouble"), *list = json_object_get(troubles, uuid);
-    if (!trouble)
-        return;
-    if (!list) {
-        list = json_array();
-        json_object_set_new(troubles, uuid, list);
-    }
-    json_array_append_new(list,
-                          json_pack("{s:o, s:O}", "node", json_number(node), "text", trouble));
-}
-
-/* Two may think for a moment that they lead it: then the later view counts. */
-static struct told what_is_told(const struct gathered *all, uint32_t count)
-{
-    struct told told = {json_object(), json_object()};
-    for (uint32_t i = 0; i < count; i++) {
-        const json_t *rows = json_object_get(all[i].answer, "volumes");
-        json_t *row;
-        size_t j;
-        json_array_foreach(rows, j, row)
-        {
-            const char *uuid = json_get_string(row, "uuid");
-            const json_t *other = uuid ? json_object_get(told.led, uuid) : NULL;
-            if (!uuid)
-                continue;
-            add_trouble(told.troubles, uuid, all[i].node, row);
-            if (json_object_get(row, "serves") && (!other || view_of(other) < view_of(row)))
-                json_object_set(told.led, uuid, row);
-        }
-    }
-    return told;
-}
-
-static bool is_well(const json_t *row)
-{
-    const json_t *replicas = json_object_get(row, "replicas"), *one;
+    json_t *row = evidence_report(cell, volume, evidence), *troubles = json_array(), *one;
     size_t i;
-    json_array_foreach(replicas, i, one)
+    json_array_foreach(json_object_get(row, "evidence"), i, one)
     {
-        const char *part = json_get_string(one, "part");
-        if (!part || strcmp(part, "away") == 0 || strcmp(part, "joining") == 0)
-            return false;
+        if (json_object_get(one, "trouble"))
+            json_array_append_new(troubles,
+                                  json_pack("{s:O, s:O}", "node", json_object_get(one, "node"),
+                                            "text", json_object_get(one, "trouble")));
     }
-    return json_get_true(row, "serves") && json_get_true(row, "writes") &&
-           !json_get_integer(row, "missing") && !json_get_integer(row, "problems") &&
-           !json_get_true(row, "full") && !json_get_true(row, "failed") &&
-           !json_get_integer(json_object_get(row, "chunks"), "missing") &&
-           !json_get_true(row, "chunks_held") && !json_object_get(row, "troubles");
-}
-
-/* What is to be told of a volume, the caller's; NULL: there is no room for it. What no node leads
- * is not well; it is looked at here only when it is told: there may be thousands. */
-static json_t *told_row(struct cell *cell, const struct cell_volume *volume, const struct told *all,
-                        size_t room)
-{
-    char uuid[33];
-    record_uuid_print(volume->record.identity.uuid, uuid);
-    json_t *row = json_incref(json_object_get(all->led, uuid));
-    json_t *troubles = json_object_get(all->troubles, uuid);
-    if (!row && room)
-        row = report_volume(cell, volume);
-    if (row && troubles)
+    if (json_array_size(troubles))
         json_object_set(row, "troubles", troubles);
+    json_decref(troubles);
     return row;
 }
 
 /* "volumes", "more": how many are not among them, and whether these are all well.
  * "elsewhere": those that are arriving from another cell, or have just left. */
-static void add_volumes(struct cell *cell, json_t *json, const struct told *all)
+static void add_volumes(struct cell *cell, json_t *json, const json_t *evidence)
 {
     json_t *told = json_array(), *well = json_array(), *elsewhere = json_array();
     size_t count = 0;
@@ -337,9 +288,11 @@ static void add_volumes(struct cell *cell, json_t *json, const struct told *all)
             continue;
         }
         count++;
-        json_t *row = told_row(cell, v, all, VOLUMES_TOLD - json_array_size(told));
-        json_t *list = row && is_well(row) ? well : told;
-        if (row && json_array_size(list) < VOLUMES_TOLD)
+        if (json_array_size(told) == VOLUMES_TOLD)
+            continue;
+        json_t *row = told_row(cell, v, evidence);
+        json_t *list = volume_health(row).state == HEALTH_HEALTHY ? well : told;
+        if (json_array_size(list) < VOLUMES_TOLD)
             json_array_append(list, row);
         json_decref(row);
     }
@@ -356,7 +309,7 @@ static json_t *compose_now(struct cell *cell, const struct gathered *all, uint32
 {
     char uuid[33];
     uint64_t now = wall_ms(cell);
-    struct told volumes = what_is_told(all, count);
+    json_t *evidence = evidence_in(all, count);
     record_uuid_print(cell->file.uuid, uuid);
     json_t *json =
         json_pack("{s:b, s:o, s:{s:s, s:s}, s:o, s:o, s:o, s:o}", "ok", 1, "at_ms",
@@ -365,9 +318,8 @@ static json_t *compose_now(struct cell *cell, const struct gathered *all, uint32
                   nodes_now(cell, all, count), "events", events_json(&cell->overview->events, now));
     json_object_set_new(json, "isolated",
                         json_boolean(cell->partition.deaf || cell->partition.mute));
-    add_volumes(cell, json, &volumes);
-    json_decref(volumes.led);
-    json_decref(volumes.troubles);
+    add_volumes(cell, json, evidence);
+    json_decref(evidence);
     return json;
 }
 
@@ -452,8 +404,7 @@ struct overview *overview_new(struct cell *cell)
     struct overview *overview = zalloc(sizeof *overview);
     overview->cell = cell;
     overview->hours = json_object();
-    overview->now =
-        gathering_new(cell, json_pack("{s:s, s:b}", "request", "status", "led", 1), compose_now);
+    overview->now = gathering_new(cell, evidence_request(), compose_now);
     overview->hour =
         gathering_new(cell, json_pack("{s:s}", "request", "history-here"), compose_hour);
     return overview;

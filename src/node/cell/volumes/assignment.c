@@ -8,6 +8,7 @@
 
 #include "core/contract/traits.h"
 #include "core/membership/move.h"
+#include "node/cell/health/home_disk.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/volumes/host.h"
@@ -204,12 +205,30 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
         hand_over(cell, volume, p.to);
 }
 
+/* The first replica founds a volume. If its disk has turned out to refuse writes, another must. */
+static void replace_founder(struct cell *cell, struct cell_volume *volume)
+{
+    struct placement p = {.count = volume->record.replica_count};
+    if (volume->view.number || !volume->revision || !volume->sound || volume->moving ||
+        !cell->views_known || !node_read_only(cell, volume->record.replicas[0]) ||
+        !leads_cell(cell))
+        return;
+    for (uint32_t i = 0; i < p.count; i++)
+        if (!cell_node(cell, volume->record.replicas[i]))
+            return;
+    memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
+    places_founder_first(cell, &volume->contract, &p);
+    if (p.replicas[0] != volume->record.replicas[0])
+        change(cell, volume, &p, &volume->record.move);
+}
+
 void assignment_tick(struct cell *cell)
 {
     for (struct cell_volume *v = cell->volumes; v; v = v->next) {
         struct places_view there;
         places_look(cell, v, &there);
         note_away(cell, v, &there);
+        replace_founder(cell, v);
         if (there.known && v->revision && v->sound && !v->record.deleted && cell->nodes_known &&
             cell->alive_known && cell->volumes_known && cell->views_known && cell->on_known &&
             places_known(cell, &v->contract))

@@ -87,6 +87,7 @@ void host_keep_log(struct host *host);
 /* scrub.c */
 void host_scrub_free(struct host *host);
 bool host_scrubs(const struct host *host);
+bool host_scrub_failed(const struct host *host); /* the last one left damage that it had found */
 
 /* host_files.c */
 void host_open_job(struct env_job *job); /* runs on a worker */

@@ -11,6 +11,7 @@
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -228,8 +229,8 @@ void places_founder_first(struct cell *cell, const struct contract *contract, st
     for (uint32_t i = 0; i < p->count; i++) {
         uint32_t number = p->replicas[i];
         const char *name = cell_node(cell, number)->record.name;
-        if (!node_alive(cell, number) || strcasecmp(contract->witness, name) == 0 ||
-            contract_votes_of(contract, name) == 0)
+        if (!node_alive(cell, number) || node_read_only(cell, number) ||
+            strcasecmp(contract->witness, name) == 0 || contract_votes_of(contract, name) == 0)
             continue;
         memmove(&p->replicas[1], &p->replicas[0], i * sizeof *p->replicas);
         p->replicas[0] = number;

@@ -102,6 +102,11 @@ bool host_scrubs(const struct host *host)
     return host->scrub && host->scrub->running;
 }
 
+bool host_scrub_failed(const struct host *host)
+{
+    return host->scrub && !host->scrub->running && host->scrub->scrub.discard_err == ERR_CORRUPT;
+}
+
 /* What a run that has ended left undone, and why; NULL: nothing. */
 static json_t *undone(const struct local_scrub *local)
 {

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * evidence.c: see evidence.h.
+ */
+#include "node/cell/health/evidence.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "io/json.h"
+#include "node/cell/calls.h"
+#include "node/cell/report.h"
+#include "node/cell/volumes/places.h"
+#include "node/volume_health.h"
+
+#define AWAY_MS  300u /* EV3 */
+#define AGAIN_NS (100 * CELL_MS)
+
+/* --- combining --- */
+
+static const char *node_key(uint32_t node, char key[16])
+{
+    snprintf(key, 16, "%u", node);
+    return key;
+}
+
+static bool says(const json_t *report, const char *member, const char *word)
+{
+    const char *text = json_get_string(report, member);
+    return text && strcmp(text, word) == 0;
+}
+
+json_t *evidence_request(void)
+{
+    return json_pack("{s:s, s:b}", "request", "status", "brief", 1);
+}
+
+void evidence_abridge(json_t *report)
+{
+    static const char *const used[] = {"uuid",        "here",        "whole",   "failed",
+                                       "unrepaired",  "last",        "trouble", "read_only",
+                                       "damaged_log", "scrub_failed"};
+    if (json_object_get(report, "serves"))
+        return;
+    json_t *kept = json_object();
+    for (size_t i = 0; i < sizeof used / sizeof *used; i++)
+        json_object_set(kept, used[i], json_object_get(report, used[i]));
+    json_object_clear(report);
+    json_object_update(report, kept);
+    json_decref(kept);
+}
+
+/* `answer` is a list of reports, or one. */
+void evidence_add(json_t *evidence, uint32_t node, json_t *answer)
+{
+    const json_t *list = json_object_get(answer, "volumes");
+    json_t *reports = json_object(), *report;
+    char key[16];
+    size_t i;
+    json_array_foreach(list, i, report)
+    {
+        json_object_set(reports, json_get_string(report, "uuid"), report);
+    }
+    if (json_get_string(answer, "uuid"))
+        json_object_set(reports, json_get_string(answer, "uuid"), answer);
+    json_object_set_new(evidence, node_key(node, key), reports);
+}
+
+static const char *replica_state(const json_t *report)
+{
+    if (json_get_true(report, "read_only"))
+        return "read-only";
+    if (json_get_true(report, "failed") || json_object_get(report, "trouble"))
+        return "failed";
+    if (!json_object_get(report, "here") || says(report, "here", "none"))
+        return "closed";
+    return json_is_false(json_object_get(report, "whole")) ? "incomplete" : "complete";
+}
+
+/* `replica`: its row in the leading report. `report`: its own, or NULL. */
+static json_t *statement(const json_t *replica, bool answered, const json_t *report)
+{
+    static const char *const passed[] = {"last", "trouble", "damaged_log", "scrub_failed"};
+    json_t *json =
+        json_pack("{s:O*, s:O*, s:b, s:s, s:o}", "node", json_object_get(replica, "node"), "name",
+                  json_object_get(replica, "name"), "member", !says(replica, "part", "away"),
+                  "state", answered ? replica_state(report) : "silent", "unrepaired",
+                  json_number(replica_damage(report)));
+    for (size_t i = 0; i < sizeof passed / sizeof *passed; i++)
+        json_object_set(json, passed[i], json_object_get(report, passed[i]));
+    return json;
+}
+
+static json_int_t view_number(const json_t *report)
+{
+    return json_get_integer(json_object_get(report, "view"), "number");
+}
+
+/* Two replicas may believe for a moment that they lead. Among equals, `other` stays. */
+static bool knows_better(const json_t *report, const json_t *other)
+{
+    if (!json_object_get(report, "serves") || !json_object_get(other, "serves"))
+        return json_object_get(report, "serves") != NULL;
+    if (json_get_true(report, "serves") != json_get_true(other, "serves"))
+        return json_get_true(report, "serves");
+    return view_number(report) > view_number(other);
+}
+
+static json_t *reports_of(const json_t *evidence, uint32_t node)
+{
+    char key[16];
+    return json_object_get(evidence, node_key(node, key));
+}
+
+/* The nodes with a replica, and then the primary, which may be on its way out of the record. */
+static uint32_t nodes_of(const struct cell_volume *volume, uint32_t nodes[GROUP_MAX + 1])
+{
+    uint32_t count = volume->record.replica_count;
+    memcpy(nodes, volume->record.replicas, count * sizeof *nodes);
+    if (volume->view.number && !volume_names(volume, volume->view.primary))
+        nodes[count++] = volume->view.primary;
+    return count;
+}
+
+json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, const json_t *evidence)
+{
+    uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
+    char uuid[33];
+    record_uuid_print(volume->record.identity.uuid, uuid);
+    json_t *own = volume->host ? report_volume(cell, volume) : NULL, *best = own, *replica;
+    for (uint32_t i = 0; i < count; i++) {
+        json_t *report = json_object_get(reports_of(evidence, nodes[i]), uuid);
+        best = knows_better(report, best) ? report : best;
+    }
+    json_t *combined = best ? json_copy(best) : report_volume(cell, volume), *all = json_array();
+    size_t at;
+    json_array_foreach(json_object_get(combined, "replicas"), at, replica)
+    {
+        uint32_t node = (uint32_t)json_get_integer(replica, "node");
+        const json_t *reports = reports_of(evidence, node);
+        json_array_append_new(
+            all, node == cell->file.node
+                     ? statement(replica, true, own)
+                     : statement(replica, reports != NULL, json_object_get(reports, uuid)));
+    }
+    json_object_set_new(combined, "evidence", all);
+    json_decref(own);
+    return combined;
+}
+
+/* --- collecting --- */
+
+struct respondent {
+    struct collection *collection;
+    uint32_t node, timeout_ms;
+};
+
+struct collection {
+    struct ask *ask;
+    json_t *answer, *evidence;
+    evidence_done *done;
+    struct env_timer timer;
+    uint64_t began_ns;
+    uint32_t timeout_ms, count, pending;
+    struct respondent respondents[CELL_NODES_MAX];
+};
+
+static const json_t *rows_of(const struct collection *c)
+{
+    return json_object_get(c->answer, "volumes");
+}
+
+static const char *uuid_at(const struct collection *c, size_t i)
+{
+    const char *uuid = json_get_string(json_array_get(rows_of(c), i), "uuid");
+    INVARIANT(uuid);
+    return uuid;
+}
+
+static const struct cell_volume *volume_at(const struct collection *c, size_t i)
+{
+    uint8_t uuid[16];
+    const struct cell_volume *volume =
+        record_uuid(uuid_at(c, i), uuid) ? volume_of(c->ask->cell, uuid) : NULL;
+    return volume && volume->text ? volume : NULL;
+}
+
+static uint64_t elapsed_ms(const struct collection *c)
+{
+    return (cell_now(c->ask->cell) - c->began_ns) / CELL_MS;
+}
+
+/* All nodes answer, but a volume that has just started does not know its state yet. */
+static bool is_worth_repeating(const struct collection *c, json_t *reports)
+{
+    const char *uuid;
+    const json_t *report;
+    if (!c->count || json_object_size(c->evidence) < c->count || elapsed_ms(c) > c->timeout_ms / 3)
+        return false;
+    json_object_foreach(reports, uuid, report)
+    {
+        if (volume_health(report).state == HEALTH_UNKNOWN && !json_get_true(report, "elsewhere"))
+            return true;
+    }
+    return false;
+}
+
+static void release(struct collection *c)
+{
+    json_decref(c->evidence);
+    free(c);
+}
+
+static void end_round(struct collection *c)
+{
+    struct cell *cell = c->ask->cell;
+    INVARIANT(c->pending == 0);
+    if (cell->stopping) { /* the way back may be closed */
+        json_decref(c->answer);
+        release(c);
+        return;
+    }
+    json_t *reports = json_object();
+    for (size_t i = 0; i < json_array_size(rows_of(c)); i++) {
+        const struct cell_volume *volume = volume_at(c, i);
+        if (volume)
+            json_object_set_new(reports, uuid_at(c, i), evidence_report(cell, volume, c->evidence));
+    }
+    if (is_worth_repeating(c, reports)) {
+        cell->env->ops->timer_start(cell->env, &c->timer, AGAIN_NS);
+    } else {
+        c->done(c->ask, c->answer, reports);
+        release(c);
+    }
+    json_decref(reports);
+}
+
+static void answered(void *ctx, enum err err, json_t *answer)
+{
+    struct respondent *respondent = ctx;
+    struct collection *c = respondent->collection;
+    INVARIANT(c->pending > 0);
+    if (err == OK)
+        evidence_add(c->evidence, respondent->node, answer);
+    if (--c->pending == 0)
+        end_round(c);
+}
+
+/* EV2 */
+static void add_respondent(struct collection *c, uint32_t node, uint32_t timeout_ms)
+{
+    struct respondent *one = c->respondents;
+    while (one < c->respondents + c->count && one->node != node)
+        one++;
+    if (one == c->respondents + c->count) {
+        INVARIANT(c->count < CELL_NODES_MAX);
+        c->respondents[c->count++] = (struct respondent){c, node, timeout_ms};
+    } else if (one->timeout_ms < timeout_ms) {
+        one->timeout_ms = timeout_ms;
+    }
+}
+
+static void add_replicas(struct collection *c, const struct cell_volume *volume)
+{
+    struct cell *cell = c->ask->cell;
+    uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
+    struct places_view places;
+    places_look(cell, volume, &places);
+    for (uint32_t i = 0; i < count; i++) {
+        bool expected =
+            places_there(&places, nodes[i]) && !transport_trouble(cell->transport, nodes[i])[0];
+        if (nodes[i] != cell->file.node && cell_node(cell, nodes[i]))
+            add_respondent(c, nodes[i], expected ? c->timeout_ms : AWAY_MS); /* EV3 */
+    }
+}
+
+static void begin_round(struct env_timer *timer)
+{
+    struct collection *c = OWNER(timer, struct collection, timer);
+    struct cell *cell = c->ask->cell;
+    size_t rows = json_array_size(rows_of(c));
+    bool alone = cell->stopping || cell->partition.deaf || cell->partition.mute;
+    json_object_clear(c->evidence); /* EV1 */
+    c->count = 0;
+    for (size_t i = 0; i < rows && !alone; i++) {
+        const struct cell_volume *volume = volume_at(c, i);
+        if (volume && !volume->record.deleted)
+            add_replicas(c, volume);
+    }
+    c->pending = c->count;
+    for (struct respondent *one = c->respondents; one < c->respondents + c->count; one++) {
+        struct call_options call = {.timeout_ms = one->timeout_ms, .done = answered, .ctx = one};
+        call.json =
+            rows > 1 ? evidence_request()
+                     : json_pack("{s:s, s:s}", "request", "volume-state", "volume", uuid_at(c, 0));
+        call_node(cell, one->node, &call);
+    }
+    if (c->count == 0)
+        end_round(c);
+}
+
+void evidence_collect(struct ask *ask, json_t *answer, uint32_t timeout_ms, evidence_done *done)
+{
+    struct collection *c = zalloc(sizeof *c);
+    c->ask = ask;
+    c->answer = answer;
+    c->evidence = json_object();
+    c->done = done;
+    c->timer.fire = begin_round;
+    c->began_ns = cell_now(ask->cell);
+    c->timeout_ms = timeout_ms;
+    begin_round(&c->timer);
+}

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A volume is called healthy only on evidence from all its replicas, and unreadable files can be listed."""
+import glob
+import os
+import re
+import subprocess
+
+import harness
+from harness import site, until
+
+
+def verdicts(node, volume='v'):
+    """Of the commands and the metrics."""
+    rows = [node.json('volume', 'show', volume), *node.json('volume', 'list')['volumes'], *node.json('status')['volumes']]
+    metrics = re.findall(rf'^pactfs_volume_health{{volume="{volume}"}} (\d)', node.run('metrics', node.home).stdout, re.M)
+    return {row['health'] for row in rows if row['name'] == volume} | {
+        ('healthy', 'degraded', 'unavailable', 'unknown')[int(value)] for value in metrics}
+
+
+def spoil(home, marker):
+    """False: the marker is not on the disk yet."""
+    found = False
+    for path in glob.glob(f'{home}/volume*/**/*.seg', recursive=True):
+        with open(path, 'r+b') as file:
+            for match in re.finditer(marker, file.read()):
+                found = os.pwrite(file.fileno(), b'?', match.start())
+    return found
+
+
+def unreadable(machine, volume):
+    found = machine.json('scrub', volume, '--files', code=4)
+    assert found['complete'], found
+    return sorted(row['path'] for row in found['unreadable'])
+
+
+class Health(site.Case):
+    def test_damage_and_dead_nodes(self):
+        nodes = self.cell(3, disk='2g')
+        nodes[0].create('v', 'failover=20s')
+        where = nodes[0].mount('v')
+        site.write(f'{where}/file', os.urandom(5000) + b'MARKER' + os.urandom(5000))
+        nodes[0].umount(where)
+        until('all agree', lambda: verdicts(nodes[2]) == {'healthy'})
+
+        backup = nodes[nodes[0].json('volume', 'show', 'v')['view']['primary'] % 3]
+        until('the data is on the disk', lambda: spoil(backup.home, b'MARKER'))
+        backup.run('scrub', 'v', code=4)
+        until('repaired damage does not count', lambda: verdicts(backup) == {'healthy'})
+
+        for node in nodes:
+            until('the data is on the disk', lambda: spoil(node.home, b'MARKER'))
+        self.assertEqual(unreadable(backup, 'v'), ['/file'])
+        until('the damage is shown', lambda: 'DAMAGED' in backup.run('volume', 'list').stdout)
+
+        backup.create('w')
+        self.kill(*(node for node in nodes if node is not backup))
+        self.assertNotIn('healthy', verdicts(backup, 'w'))
+
+    def test_read_only_home_and_lost_chunks(self):
+        *sound, bad = self.cell(3, disk='2g')
+        subprocess.run(['mount', '-o', 'bind,ro', f'{bad.home}/volumes', f'{bad.home}/volumes'], check=True)
+        until('it is shown', lambda: 'REFUSES WRITES' in sound[0].run('nodes').stdout)
+        self.assertIn('REFUSES WRITES', bad.run('status').stdout)
+        for name in 'vw':  # the second would go to the node without replicas
+            sound[0].create(name, 'replicas=2', 'data=chunks')
+        subprocess.run(['umount', '-l', f'{bad.home}/volumes'], check=True)
+        until('it is over', lambda: 'REFUSES WRITES' not in sound[0].run('nodes').stdout)
+
+        where = sound[0].mount('v')
+        os.mkdir(f'{where}/dir')
+        site.write(f'{where}/sparse', b'small')
+        os.truncate(f'{where}/sparse', 1 << 40)
+        site.write(f'{where}/dir/large', os.urandom(3 << 20))
+        os.link(f'{where}/dir/large', f'{where}/link')
+        sound[0].umount(where)
+        self.assertEqual(bad.json('scrub', 'v', '--files')['files'], 3)
+        until('the data is in chunks', lambda: bad.json('volume', 'show', 'v').get('chunks', {}).get('bytes', 0) >= 3 << 20)
+
+        def lose_chunks():
+            for path in site.chunk_files(*(node.home for node in self.machines)):
+                subprocess.run(['rm', '-f', path], check=True)
+            return not bad.succeeds('scrub', 'v', '--files')
+        until('the chunks are lost', lose_chunks)
+        self.assertEqual(unreadable(bad, 'v'), ['/dir/large', '/link'])
+
+    def test_local_volume(self):
+        machine, where = self.machine('local'), self.path('mount')
+        machine.up('--mount', where)
+        site.write(f'{where}/bad', os.urandom(5000) + b'MARKER' + os.urandom(5000))
+        site.write(f'{where}/good', b'good')
+        self.assertTrue(spoil(machine.home, b'MARKER'))
+        self.assertIn('--files', machine.run('scrub', machine.home, code=4).stdout)
+        self.assertEqual(unreadable(machine, machine.home), ['/bad'])
+        self.assertNotIn('healthy', machine.run('status').stdout)
+
+
+if __name__ == '__main__':
+    harness.main()
