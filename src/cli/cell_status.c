@@ -162,6 +162,20 @@ static void print_disks(const json_t *disks)
     }
 }
 
+static void print_node_warnings(const json_t *status)
+{
+    const json_t *clones = json_object_get(status, "clones");
+    const char *unsaved = json_get_string(json_object_get(status, "saved_registry"), "trouble");
+    for (size_t i = 0; i < json_array_size(clones); i++) {
+        const json_t *clone = json_array_get(clones, i);
+        printf("warning   a clone of node '%s' at %s was refused %llu min ago\n",
+               answer_text(clone, "name"), answer_text(clone, "address"),
+               answer_number(clone, "seconds_ago") / 60);
+    }
+    if (unsaved && unsaved[0])
+        printf("warning   the node's copy of the registry is out of date: %s\n", unsaved);
+}
+
 static void print_registry(const json_t *registry)
 {
     size_t i;
@@ -232,6 +246,7 @@ static void print_status(const json_t *status, bool here)
     print_registry(json_object_get(status, "registry"));
     if (json_get_true(status, "read_only"))
         printf("home      its disk REFUSES WRITES; the node gets no new replicas\n");
+    print_node_warnings(status);
     print_disks(json_object_get(status, "disks"));
     print_ldap(json_object_get(status, "ldap"));
     if (until)

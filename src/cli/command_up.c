@@ -23,6 +23,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/cell.h"
+#include "node/cell/machines/clones.h"
 #include "node/cell/machines/setup.h"
 #include "node/cell/registry/last_member.h"
 #include "node/local/node.h"
@@ -219,6 +220,7 @@ static int up_cell(const struct up *up)
         printf("the node runs already\n");
         return EXIT_DONE;
     }
+    clone_forget(up->home);
     if (option_given(up->arguments, "--rescue-registry") && last_member(up->home, &error) != OK)
         return complain("%s", error.text);
     if (listen && setup_readdress(up->home, listen, &error) != OK)

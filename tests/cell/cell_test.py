@@ -265,7 +265,7 @@ class Hostile(cell.Case):
         requests = ('enrol', 'status', 'nodes', 'resolve', 'volume-list', 'volume-show', 'explain', 'renew', 'invite', 'certificates', 'revoke',
                     'leave', 'volume-create', 'volume-set', 'volume-delete', 'volume-restore', 'volume-move', 'volume-relocate', 'volume-rescue', 'scrub', 'clean', 'volume-state',
                     'volume-admit', 'migration-state', 'migration-follows', 'migration-offer', 'migration-poll', 'migration-begin', 'migration-cancel',
-                    'chunks-on', 'chunks-scrub', 'volume-release', 'disk-add', 'disk-remove',
+                    'hello', 'node-starts', 'clone-found', 'chunks-on', 'chunks-scrub', 'volume-release', 'disk-add', 'disk-remove',
                     'hand-over', 'scrub-here', 'scrub-state', 'clean-here', 'isolate', 'nonsense', '')
         odd = (None, True, -1, 2 ** 62, 0.5, '', 'x' * 300, '\u0001\x7f/../%s%n', [], ['v'], {}, {'node': {'client': 7}})
         for request in requests:

@@ -2,6 +2,8 @@
 recovery_tests = []
 recovery_tests += 'patience'
 recovery_tests += 'health'
+recovery_tests += 'addresses'
+recovery_tests += 'autonomy'
 recovery_tests += 'power_cut'
 
 foreach name : recovery_tests

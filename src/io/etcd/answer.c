@@ -158,6 +158,27 @@ static bool read_members(const struct reading *r, const json_t *members, const j
     return true;
 }
 
+/* --- alarms --- */
+
+static bool says_no_space(const json_t *value)
+{
+    return json_is_string(value) && strstr(json_string_value(value), "NOSPACE");
+}
+
+static bool read_alarms(const json_t *object, struct etcd_answer *out)
+{
+    const json_t *errors = json_object_get(object, "errors");
+    const json_t *alarms = json_object_get(object, "alarms");
+    for (size_t i = 0; i < json_array_size(errors); i++)
+        out->space_alarm |= says_no_space(json_array_get(errors, i));
+    for (size_t i = 0; i < json_array_size(alarms); i++)
+        if (says_no_space(json_object_get(json_array_get(alarms, i), "alarm"))) {
+            out->space_alarm = true;
+            return read_number(json_array_get(alarms, i), "memberID", &out->full_member);
+        }
+    return true;
+}
+
 /* --- the whole --- */
 
 /* Of a call: {"error":"text","code":9}, since etcd 3.6 {"message":"text","code":9}. Of a stream:
@@ -191,6 +212,7 @@ static bool read_object(const struct reading *r, const json_t *object)
            read_events(r, json_object_get(object, "events")) &&
            read_number(object, "ID", &out->lease) && read_number(object, "TTL", &out->ttl) &&
            read_number(object, "compact_revision", &out->compact_revision) &&
+           read_alarms(object, out) &&
            read_members(r, json_object_get(object, "members"), json_object_get(object, "member"));
 }
 

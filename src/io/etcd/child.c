@@ -40,6 +40,7 @@ struct etcd_child {
     struct etcd_child_options options; /* texts are our own */
     char program[PATH_MOST];
     char *client_url, *peer_url;
+    char proxy[160], no_proxy[320]; /* for its environment; "": it has no proxy */
     char *arguments[ARGUMENTS_MAX];
     size_t argument_count;
     pid_t pid;                   /* 0: none */
@@ -92,8 +93,14 @@ static void add_urls(struct etcd_child *child)
     char *client = url_of(o, host, o->client_port), *peer = url_of(o, host, o->peer_port);
     argument(child, "--listen-client-urls=%s", client);
     argument(child, "--advertise-client-urls=%s", child->client_url);
-    argument(child, "--listen-peer-urls=%s", peer);
+    argument(child, "--listen-peer-urls=%s%s", peer,
+             o->more_peer_urls && is_address(o->host) ? o->more_peer_urls : "");
     argument(child, "--initial-advertise-peer-urls=%s", child->peer_url);
+    if (o->proxy) { /* etcd's JSON gateway connects to its own client port */
+        snprintf(child->proxy, sizeof child->proxy, "HTTPS_PROXY=%s", o->proxy);
+        snprintf(child->no_proxy, sizeof child->no_proxy, "NO_PROXY=0.0.0.0,::,%s:%u", host,
+                 (unsigned)o->client_port);
+    }
     free(client);
     free(peer);
 }
@@ -125,7 +132,8 @@ static void add_tls(struct etcd_child *child)
     argument(child, "--peer-client-cert-auth");
     argument(child, "--peer-cert-allowed-hostname=localhost");
     argument(child, "--peer-trusted-ca-file=%s/ca.crt", tls);
-    argument(child, "--peer-cert-file=%s/node.crt", tls);
+    argument(child, "--peer-cert-file=%s/%s", tls,
+             child->options.peer_certificate ? child->options.peer_certificate : "node.crt");
     argument(child, "--peer-key-file=%s/node.key", tls);
     add_revocations(child);
 }
@@ -275,10 +283,11 @@ static bool knows_new_option(const char *program, char *const *environment)
 }
 
 /* Between fork and exec: only what is safe there. */
-static _Noreturn void become(const struct etcd_child *child)
+static _Noreturn void become(struct etcd_child *child)
 {
     static char path[] = "PATH=/usr/local/bin:/usr/bin:/bin", memory[] = "GOGC=50";
-    char *environment[] = {path, memory, NULL, NULL};
+    char *environment[] = {
+        path, memory, NULL, child->proxy[0] ? child->proxy : NULL, child->no_proxy, NULL};
     process_isolate((struct streams){PROCESS_NULL, child->pipe_end, child->pipe_end});
     environment[2] = knows_new_option(child->program, environment) ? any_source_36 : any_source_34;
     execve(child->program, child->arguments, environment);

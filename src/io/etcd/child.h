@@ -29,6 +29,10 @@ struct etcd_child_options {
     bool join;           /* the cluster runs already */
     bool alone;          /* it has data, and forgets all other members: they are lost for good */
     const char *program; /* NULL: "etcd", from PATH */
+    /* For a member that has moved; each may be NULL. */
+    const char *proxy;            /* the URL of a proxy to its peers */
+    const char *peer_certificate; /* a file in `tls` that peers see instead of node.crt */
+    const char *more_peer_urls;   /* where it listens too, each after a comma */
     /* It was started, or has died and will be started again (`why` a sentence); may be NULL. Never
      * called from inside a call. */
     void (*changed)(void *ctx, bool up, const char *why);

@@ -55,6 +55,22 @@ const char *registry_etcd_trouble(const struct registry *registry);
 void registry_etcd_base(struct registry *registry, uint64_t base,
                         void (*done)(void *ctx, enum err err), void *ctx);
 
+/* --- the space alarm, during which etcd refuses all writes --- */
+
+struct etcd_space {
+    void (*done)(struct etcd_space *call);
+    void *ctx;
+    /* out */
+    bool alarm;   /* one was found; set before done */
+    enum err err; /* OK: there is none now; NOSPC: it keeps returning; TIMEOUT, REGISTRY */
+    /* private */
+    uint64_t revision, member;
+    size_t endpoint, disarmed;
+};
+/* If the alarm is raised, frees space and clears it. That discards the history of all keys, so it
+ * is only for an etcd that the cell owns. */
+void registry_etcd_reclaim(struct registry *registry, struct etcd_space *call);
+
 /* --- the members of the cluster --- */
 
 struct etcd_member {

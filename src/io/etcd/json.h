@@ -48,9 +48,11 @@ struct etcd_answer {
     uint64_t compact_revision;
     struct etcd_member members[ETCD_MEMBERS_MAX];
     size_t member_count;
-    uint64_t member;   /* that was added */
-    const char *error; /* NULL: none */
-    int code;          /* gRPC's */
+    uint64_t member;      /* that was added */
+    bool space_alarm;     /* in a status, or a list of alarms */
+    uint64_t full_member; /* in a list of alarms: one that is out of space */
+    const char *error;    /* NULL: none */
+    int code;             /* gRPC's */
 };
 
 /* DECODE: not an answer that makes sense. Items that are not the registry's (another prefix, an

@@ -147,7 +147,7 @@ static bool add_text(GENERAL_NAMES *names, int type, const char *text)
 }
 
 /* An IP address as such, anything else as a name. */
-static bool add_host(GENERAL_NAMES *names, const char *host)
+bool tls_add_host(GENERAL_NAMES *names, const char *host)
 {
     ASN1_OCTET_STRING *address = a2i_IPADDRESS(host);
     if (!address) {
@@ -176,10 +176,10 @@ static bool add_owner(GENERAL_NAMES *names, const struct identity *identity)
     char uri[64] = "pactfs:uid=any";
     if (identity->role == ROLE_NODE) {
         snprintf(uri, sizeof uri, "pactfs:node=%u", identity->node);
-        return add_text(names, GEN_URI, uri) && add_host(names, "127.0.0.1") &&
-               add_host(names, "localhost") &&
+        return add_text(names, GEN_URI, uri) && tls_add_host(names, "127.0.0.1") &&
+               tls_add_host(names, "localhost") &&
                (!identity->host[0] || local_host(identity->host) ||
-                add_host(names, identity->host));
+                tls_add_host(names, identity->host));
     }
     if (identity->role == ROLE_GUEST)
         snprintf(uri, sizeof uri, "pactfs:code=%llu", (unsigned long long)identity->code);

@@ -6,7 +6,7 @@
 #define PACTFS_IO_TLS_PRIVATE_H
 
 #include <openssl/evp.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 #include <sys/types.h>
 
 #include "io/tls/identity.h"
@@ -37,6 +37,8 @@ char *tls_request_text(X509_REQ *request);
 /* --- authority.c --- */
 
 EVP_PKEY *tls_new_key(void);
+/* Adds an IP address or a DNS name. */
+bool tls_add_host(GENERAL_NAMES *names, const char *host);
 /* What goes with a key in a signature: NULL for Ed25519, which needs none. */
 const EVP_MD *tls_digest(const EVP_PKEY *key);
 /* The key of a request by a stranger, who has proved to have it; NULL with a sentence. */

@@ -85,16 +85,36 @@ static bool holds(X509_CRL *list, uint64_t serial)
     return there;
 }
 
-bool revocations_hold(const char *dir, const uint64_t *serials, uint32_t count)
+/* NULL: it cannot be read. */
+static X509_CRL *load(const char *dir)
 {
     char path[TLS_PATH_MAX];
     FILE *file = tls_path(path, dir, "revoked", ".crl") == OK ? fopen(path, "re") : NULL;
     X509_CRL *list = file ? d2i_X509_CRL_fp(file, NULL) : NULL;
+    if (file)
+        fclose(file);
+    return list;
+}
+
+void revocations_read(const char *dir, void (*each)(void *ctx, uint64_t serial), void *ctx)
+{
+    X509_CRL *list = load(dir);
+    for (int i = 0; list && i < sk_X509_REVOKED_num(X509_CRL_get_REVOKED(list)); i++) {
+        const X509_REVOKED *one = sk_X509_REVOKED_value(X509_CRL_get_REVOKED(list), i);
+        uint64_t serial;
+        if (ASN1_INTEGER_get_uint64(&serial, X509_REVOKED_get0_serialNumber(one)) == 1)
+            each(ctx, serial);
+    }
+    X509_CRL_free(list);
+    ERR_clear_error();
+}
+
+bool revocations_hold(const char *dir, const uint64_t *serials, uint32_t count)
+{
+    X509_CRL *list = load(dir);
     bool all = list != NULL;
     for (uint32_t i = 0; i < count && all; i++)
         all = holds(list, serials[i]);
-    if (file)
-        fclose(file);
     X509_CRL_free(list);
     ERR_clear_error();
     return all;

@@ -23,6 +23,8 @@ enum err revocations_write(const char *dir, const uint64_t *serials, uint32_t co
                            struct store_error *error);
 /* Is there a list that can be read, with all of these on it? */
 bool revocations_hold(const char *dir, const uint64_t *serials, uint32_t count);
+/* Passes each serial of the list to `each`; none if the list cannot be read. */
+void revocations_read(const char *dir, void (*each)(void *ctx, uint64_t serial), void *ctx);
 /* Is there a file? Without one etcd refuses everybody. */
 bool revocations_there(const char *dir);
 

@@ -319,6 +319,13 @@ void transport_status(const struct transport *transport, struct transport_status
     data_add_status(transport, out);
 }
 
+void transport_clients(const struct transport *t, void (*each)(void *ctx, uint32_t peer), void *ctx)
+{
+    for (uint32_t slot = 0; slot < TRANSPORT_PEERS; slot++)
+        if (t->slots[slot] && t->slots[slot]->identity.role)
+            each(ctx, t->slots[slot]->peer);
+}
+
 void transport_public(const struct transport *t,
                       void (*each)(void *ctx, const struct identity *who, const char *host),
                       void *ctx)

@@ -106,6 +106,9 @@ struct transport_status {
     uint64_t broken; /* by the other end, the network, or for not reading */
 };
 void transport_status(const struct transport *transport, struct transport_status *out);
+/* The connected peers that have a certificate and are not nodes. */
+void transport_clients(const struct transport *transport, void (*each)(void *ctx, uint32_t peer),
+                       void *ctx);
 /* The public guests, one after another, and the host that each connected from. */
 void transport_public(const struct transport *transport,
                       void (*each)(void *ctx, const struct identity *who, const char *host),

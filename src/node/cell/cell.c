@@ -22,7 +22,11 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/groups.h"
+#include "node/cell/machines/clones.h"
+#include "node/cell/machines/hello.h"
+#include "node/cell/machines/revoked.h"
 #include "node/cell/maintenance.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/loop.h"
 #include "node/discovery/homes.h"
@@ -126,6 +130,7 @@ static void registry_ended(void *ctx)
 void stop_further(struct cell *cell)
 {
     maintenance_end(cell);
+    local_copy_end(cell);
     for (uint32_t i = 0; i < cell->watch_count; i++)
         cell->registry->ops->unwatch(cell->registry, &cell->watches[i]);
     registry_close(cell, registry_ended, cell);
@@ -241,7 +246,12 @@ static enum err start(struct cell *cell, struct store_error *error)
     if (err == OK)
         err = renewal_begin(cell, error);
     if (err == OK)
+        err = clone_check(cell->home.path, &cell->file, error);
+    if (err == OK) {
+        local_copy_open(cell);
+        revoked_load(cell);
         err = open_transport(cell, error);
+    }
     if (err == OK)
         err = disks_open(cell, error);
     if (err == OK)
@@ -262,7 +272,11 @@ static void serve(struct cell *cell)
     cell->started_ns = cell_now(cell);
     cell->started = cell_wall(cell) / 1000000000;
     save_state(cell, (long)getpid());
+    cell->clones = clones_new(cell);
+    cell->hellos = hellos_new(cell);
     nodes_begin(cell);
+    revoked_begin(cell);
+    local_copy_begin(cell);
     hosts_load(cell);
     volumes_begin(cell);
     maintenance_begin(cell);

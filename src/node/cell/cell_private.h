@@ -2,7 +2,7 @@
  *
  * cell_private.h: what the parts of a node share.
  *
- *     cell.c       start and stop                 nodes.c     nodes, users, revoked certificates
+ *     cell.c       start and stop                 nodes.c     nodes and users
  *     inbox.c      messages in, by gate.h         volumes.c   the cell's volumes
  *     ask.c        a question under way           hosts.c     the replicas of this node
  *     requests.c   which questions there are      edit.c      changes of the registry
@@ -33,7 +33,7 @@
 #define CELL_VOLUMES_MAX 4096u
 #define CELL_HOSTS_MAX   256u
 #define CELL_USERS_MAX   4096u
-#define CELL_REVOKED_MAX 65536u
+#define CELL_REVOKED_MAX (1u << 20)
 #define CELL_ASKS_MAX    256u /* questions under way */
 #define CELL_GUEST_ASKS  4u   /* of them, of one peer that is not a node */
 #define CELL_PUBLIC_ASKS 64u  /* of them, of all strangers, and of all guests */
@@ -122,6 +122,9 @@ struct cell {
     struct maintenance *maintenance;
     struct overview *overview;        /* overview.h */
     struct lost *lost;                /* lost.h */
+    struct local_copy *local_copy;    /* registry/local_copy.h */
+    struct hellos *hellos;            /* machines/hello.h */
+    struct clones *clones;            /* machines/clones.h */
     struct announce *announce;        /* announce.h */
     struct located *located;          /* locate.c: where other cells are */
     struct cell_groups *groups;       /* groups.h; NULL: never used */
@@ -209,7 +212,7 @@ void volumes_begin(struct cell *cell);
 struct cell_volume *volume_of(const struct cell *cell, const uint8_t uuid[16]);
 /* By name (deleted ones: only when no other has it) or 32 hexadecimal digits. */
 struct cell_volume *volume_named(const struct cell *cell, const char *text);
-/* The same, for a mount: also what this home alone knows yet, if its copy may be read alone. */
+/* The same, for a mount: also from the saved records, until the registry has answered. */
 struct cell_volume *volume_to_mount(const struct cell *cell, const char *text);
 /* May this role see that the volume is there? A guest only sees those that are open to guests. */
 bool volume_shown(const struct cell_volume *volume, enum gate_role role);

@@ -11,6 +11,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/groups.h"
+#include "node/cell/machines/hello.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/loop.h"
@@ -131,7 +132,7 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
 
 void inbox_joined(void *ctx, uint32_t peer, const struct identity *identity)
 {
-    (void)ctx;
+    hello_connected(ctx, peer);
     journal_debug("connection %u: of %s", peer, identity->role ? identity->name : "a stranger");
 }
 

@@ -14,7 +14,9 @@
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/departed.h"
+#include "node/cell/machines/hello.h"
 #include "node/cell/machines/lost.h"
+#include "node/cell/machines/revoked.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
 #include "node/cell/registry/edit.h"
@@ -115,6 +117,8 @@ static void tick(struct env_timer *timer)
     announce(cell);
     refresh(cell);
     cell_greet(cell);
+    hello_tick(cell);
+    revoked_tick(cell);
     registry_tick(cell);
     lost_tick(cell->lost);
     announce_tick(cell->announce);

@@ -21,10 +21,12 @@
 #include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
+#include "node/cell/machines/clones.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
@@ -160,8 +162,9 @@ void request_nodes(struct ask *ask)
     if (ask->role == GATE_GUEST) /* a guest has no business there */
         json_object_set_new(registry, "urls", json_array());
     finish_selected(ask,
-                    json_pack("{s:b, s:o, s:b, s:o}", "ok", 1, "nodes",
-                              selected_nodes(ask, selector), "current",
+                    json_pack("{s:b, s:o, s:o, s:b, s:o}", "ok", 1, "self",
+                              json_number(cell->file.node), "nodes", selected_nodes(ask, selector),
+                              "current",
                               cell->nodes_known && cell->alive_known && !registry_trouble(cell)[0],
                               "registry", registry),
                     selector);
@@ -645,8 +648,9 @@ json_t *report_registry(const struct cell *cell)
     const char *trouble = lost_trouble(cell->lost);
     if (!trouble[0])
         trouble = registry_trouble(cell);
-    return json_pack("{s:s, s:b, s:s, s:o, s:o}", "kind", kinds[cell->file.registry], "reachable",
-                     trouble[0] == '\0', "trouble", trouble, "members", members, "away", away);
+    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b}", "kind", kinds[cell->file.registry],
+                     "reachable", trouble[0] == '\0', "trouble", trouble, "members", members,
+                     "away", away, "space_alarm", registry_space_alarm(cell));
 }
 
 static json_t *refused_json(const struct cell *cell)
@@ -736,6 +740,8 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
+    json_object_set_new(json, "clones", clones_report(cell));
+    json_object_set_new(json, "saved_registry", local_copy_report(cell));
     json_object_set_new(json, "load", overview_load(cell->overview));
     json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));

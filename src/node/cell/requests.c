@@ -19,6 +19,8 @@
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/machines/clones.h"
+#include "node/cell/machines/hello.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
@@ -27,6 +29,7 @@
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
+#define SAVED_NS    (300 * CELL_MS)
 #define AGAIN_NS    (20 * CELL_MS)
 #define LATE_MAX_MS 60000
 
@@ -118,6 +121,14 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_find},
     {{"found", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(LIST, "nodes"), NEEDS(OBJECT, "registry")}},
      GATE_NODE, AT_ONCE, request_found},
+    {{"hello", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NUMBER, "revoked_digest")}},
+     GATE_NODE, AT_ONCE, request_hello},
+    {{"node-starts", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NODE, "node"), NEEDS(TEXT, "address")}},
+     GATE_CLIENT, AT_ONCE, request_node_starts},
+    {{"clone-found", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(NODE, "node"), NEEDS(TEXT, "address"), NEEDS(NUMBER, "process"),
+       NEEDS(TEXT, "original")}},
+     GATE_NODE, AT_ONCE, request_clone_found},
 
     /* Reports: see report.c and overview/. "where" is a label selector; "after" asks for a page. */
     {{"status", SINCE_0_1, REQUEST_REPEATABLE,
@@ -344,10 +355,19 @@ static bool check_name(struct ask *ask)
     return true;
 }
 
+/* A mount takes the first answer. One from saved records just lets current nodes go first. */
+static uint64_t patience_of(const struct ask *ask)
+{
+    const char *name = json_get_string(ask->json, "volume");
+    bool saved = strcmp(ask->request, "resolve") == 0 && registry_trouble(ask->cell)[0] && name &&
+                 volume_to_mount(ask->cell, name);
+    return saved ? SAVED_NS : PATIENCE_NS;
+}
+
 static bool awaits_watch(const struct ask *ask)
 {
     bool lags = !knows(ask->cell) || (ask->name.state == NAME_EXISTS && unknown_volume(ask));
-    return lags && cell_now(ask->cell) - ask->began_ns < PATIENCE_NS;
+    return lags && cell_now(ask->cell) - ask->began_ns < patience_of(ask);
 }
 
 static void dispatch(struct ask *ask)

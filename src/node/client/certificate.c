@@ -119,6 +119,8 @@ static const char *refusal(const struct connection *connection)
 {
     const char *sentence = NULL;
     for (uint32_t i = 0; i < connection->replica_count; i++) {
+        if (!cell_file_node(connection->file, connection->replicas[i]))
+            continue; /* it has left the cell, and is never tried */
         const char *trouble = transport_trouble(connection->transport, connection->replicas[i]);
         if (!trouble[0])
             return NULL;

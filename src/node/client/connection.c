@@ -46,6 +46,16 @@ static void hear(void *ctx, uint32_t from, const struct message *message)
     remote_deliver(connection->remote, from, message);
 }
 
+static void called(struct connection *connection, uint32_t from, const struct message *message)
+{
+    json_t *call = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    if (json_object_get(call, "new_nodes"))
+        location_add_nodes(connection, json_object_get(call, "new_nodes"));
+    else
+        forward_asked(connection, from, message);
+    json_decref(call);
+}
+
 static void deliver(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct connection *connection = ctx;
@@ -58,7 +68,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     if (message.kind == MESSAGE_ANSWER)
         location_answered(connection, &message);
     else if (message.kind == MESSAGE_CALL)
-        forward_asked(connection, from, &message);
+        called(connection, from, &message);
     else if (!connection->remote || memcmp(message.volume, connection->uuid, 16) != 0)
         ; /* it is about none of ours */
     else if (connection->jury)
@@ -69,9 +79,26 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     connection->arena = answer;
 }
 
+/* Counting tells a connection that has ended from an attempt that has failed. */
+static void count_connections(struct connection *connection)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < connection->file->node_count; i++)
+        count += transport_who(connection->transport, connection->file->nodes[i].number) != NULL;
+    connection->node_lost |= count < connection->connected;
+    connection->connected = count;
+}
+
+static void joined(void *ctx, uint32_t peer, const struct identity *identity)
+{
+    (void)peer, (void)identity;
+    count_connections(ctx);
+}
+
 static void lost(void *ctx, uint32_t peer)
 {
     struct connection *connection = ctx;
+    count_connections(connection);
     if (connection->remote && !connection->jury) /* which asks all of them in any case */
         remote_lost(connection->remote, peer);
 }
@@ -291,6 +318,7 @@ static enum err open_transport(struct connection *connection, const struct conne
     struct transport_options options = {.loop = connection->loop,
                                         .dir = opened->tls,
                                         .name = opened->certificate,
+                                        .joined = joined,
                                         .lost = lost,
                                         .ctx = connection};
     enum err err = transport_open(&options, &transport, error);

@@ -116,7 +116,9 @@ struct connection {
     uint32_t transports; /* that have not ended: the current one, and those of earlier cells */
     uint64_t seen_sum, seen_ns; /* of seen_file.c: what was written last; not before: the next */
     bool vanished, refused, closing;
-    bool awaited; /* `ready` comes with the session */
+    uint32_t connected; /* nodes with an open connection */
+    bool node_lost;     /* one has ended since the nodes were last asked: that node may have left */
+    bool awaited;       /* `ready` comes with the session */
     void (*closed)(void *ctx);
     void *closed_ctx;
 };
@@ -171,6 +173,8 @@ void location_stop(struct connection *connection);
 bool location_take(struct connection *connection, const json_t *answer);
 /* The same of what was said another time: where the nodes are is known better by now. */
 bool location_remember(struct connection *connection, const json_t *known);
+/* A node says that these have joined or moved. */
+void location_add_nodes(struct connection *connection, const json_t *nodes);
 /* Why nobody answered, in a sentence, into connection->error. */
 void location_explain(struct connection *connection);
 /* Looks again, from time to time, and when nobody answers. */

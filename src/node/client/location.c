@@ -193,21 +193,37 @@ static void use_places(struct connection *connection, struct cell_file *fresh)
     connection->file = fresh;
 }
 
-static void take_places(struct connection *connection, const json_t *answer)
+/* Takes `fresh` over. A node looks after its own file; here nobody else does. */
+static void keep_places(struct connection *connection, struct cell_file *fresh)
 {
     struct store_error error = {""};
-    struct cell_file *fresh = zalloc(sizeof *fresh);
-    *fresh = *connection->file;
-    fresh->node_count = 0;
-    if (!cell_nodes_read(json_object_get(answer, "nodes"), fresh) || fresh->node_count == 0) {
-        free(fresh);
-        return;
-    }
-    /* A node looks after its own file; here nobody else does. */
     if (fresh->node == 0 && !same_places(fresh, connection->file) &&
         cell_file_save(connection->forward.home, fresh, &error) != OK)
         connection_say(connection, "%s", error.text);
     use_places(connection, fresh);
+}
+
+static void take_places(struct connection *connection, const json_t *answer)
+{
+    struct cell_file *fresh = zalloc(sizeof *fresh);
+    *fresh = *connection->file;
+    fresh->node_count = 0;
+    if (cell_nodes_read(json_object_get(answer, "nodes"), fresh) && fresh->node_count > 0)
+        keep_places(connection, fresh);
+    else
+        free(fresh);
+}
+
+void location_add_nodes(struct connection *connection, const json_t *nodes)
+{
+    struct cell_file *added = zalloc(sizeof *added), *fresh = zalloc(sizeof *fresh);
+    *fresh = *connection->file;
+    if (cell_nodes_read(nodes, added))
+        for (uint32_t i = 0; i < added->node_count; i++)
+            (void)cell_file_place(fresh, &added->nodes[i]); /* the next answer makes space */
+    keep_places(connection, fresh);
+    free(added);
+    connection->found_ns = 0;
 }
 
 /* --- when nobody answers whom it knows --- */
@@ -419,9 +435,11 @@ void location_follow(struct connection *connection, uint64_t now)
     uint64_t since = now - connection->found_ns;
     bool silent = status.silent_ns > connection->contract.failover_ns;
     bool away = forward_due(connection, now);
-    if (connection->found_ns && since < FOLLOW_NS && !(silent && since >= LOST_NS) && !away)
+    bool hurried = silent || connection->node_lost;
+    if (connection->found_ns && since < FOLLOW_NS && !(hurried && since >= LOST_NS) && !away)
         return;
     connection->found_ns = now;
+    connection->node_lost = false;
     record_uuid_print(connection->uuid, uuid);
     location_ask(connection, json_pack("{s:s, s:s}", "request", "resolve", "volume", uuid),
                  FOLLOW_MS, found_again);

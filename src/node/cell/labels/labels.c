@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "io/json.h"
+#include "node/cell/registry/local_copy.h"
 
 #define POLL_NS    (2 * CELL_MS)
 #define VISIBLE_NS (1000 * CELL_MS) /* for a change to come back through the watch */
@@ -14,6 +15,7 @@
 void labels_begin(struct cell *cell)
 {
     cell->labels = zalloc(sizeof *cell->labels);
+    local_copy_restore(cell, "label/", mirror_restore, &cell->labels->mirror);
     mirror_begin(&cell->labels->mirror, cell->registry, "label/");
 }
 

@@ -13,6 +13,8 @@
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/cell/machines/guests.h"
+#include "node/cell/machines/revoked.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/requests.h"
 
 #define TIDY_EVERY_NS (600000 * CELL_MS)
@@ -190,7 +192,7 @@ struct revocation {
     bool guest; /* nobody has noted that there is such a certificate */
 };
 
-/* What is noted of a guest says when it can be forgotten that it was shut out. */
+/* A guest is noted so that `pactfs certificates` lists it. */
 static enum err revoke_make(struct edit *edit)
 {
     const struct revocation *revocation = (const struct revocation *)edit;
@@ -212,10 +214,13 @@ static void issued_read(struct registry_read *read)
 static void revoked(struct edit *edit, enum err err)
 {
     struct revocation *revocation = (struct revocation *)edit;
-    if (err == OK)
+    if (err == OK) {
+        revoked_add(edit->cell, revocation->serial);
+        local_copy_flush(edit->cell);
         ask_done(revocation->ask);
-    else
+    } else {
         ask_fail_registry(revocation->ask, err);
+    }
     free(revocation);
 }
 
@@ -291,8 +296,6 @@ static void tidy_read(struct registry_read *read)
             continue;
         const char *key = read->items[i].key;
         snprintf(tidying->keys[tidying->count++], REGISTRY_KEY_MAX + 1, "%s", key);
-        if (strncmp(key, "issued/", 7) == 0) /* an expired one is refused without being listed */
-            record_key_number(tidying->keys[tidying->count++], "revoked", serial_in(key));
     }
     edit_begin(&tidying->edit);
 }

@@ -5,7 +5,7 @@
  *     issued/SERIAL    {"name", "role", "node", "uid", "not_after"}, kept until it has expired;
  *                      node: on whose machine it is, also a client's. Of guests there are only
  *                      their codes ("code": true), and those that were shut out: guests.c
- *     revoked/SERIAL   refused from now on, likewise
+ *     revoked/SERIAL   refused for ever (revoked.h)
  *     given/HASH       what the invitation with this hash was used up for: {"digest", "answer"}
  *     user/UID         {"gid", "groups"}: what a client that is bound to this user may act as
  */

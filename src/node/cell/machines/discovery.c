@@ -23,6 +23,7 @@
 
 #define SEEK_MS       5000u
 #define ASKED_AT_ONCE 12u /* addresses; of more, others each time */
+#define NO_REGISTRY   "The node that answers has lost the cell's registry itself; ask another."
 
 /* --- the answer --- */
 
@@ -111,7 +112,21 @@ static const char *refuse(const char *line)
     json_t *answer = json_loads(line, 0, NULL);
     bool lost = json_is_false(json_object_get(answer, "current"));
     json_decref(answer);
-    return lost ? "The node that answers has lost the cell's registry itself; ask another." : NULL;
+    return lost ? NO_REGISTRY : NULL;
+}
+
+/* W3 */
+static enum err take_own_address(const json_t *answer, struct cell_file *file,
+                                 struct store_error *error)
+{
+    struct cell_file *said = zalloc(sizeof *said);
+    const struct cell_place *self =
+        cell_nodes_read(json_object_get(answer, "nodes"), said)
+            ? cell_file_node(said, (uint32_t)json_get_integer(answer, "self"))
+            : NULL;
+    bool taken = self && self->number != file->node && cell_file_place(file, self) == OK;
+    free(said);
+    return taken ? OK : err_say(error, ERR_REGISTRY, NO_REGISTRY);
 }
 
 struct discovering {
@@ -135,7 +150,7 @@ static enum err discover(const char *home, const struct discovering *how, struct
                                   .text = "{\"request\":\"nodes\"}",
                                   .timeout_ms = SEEK_MS,
                                   .stop = how->stop,
-                                  .refuse = refuse};
+                                  .refuse = at ? NULL : refuse};
     struct where_search search = {
         .cell = at ? NULL : file->name, .uuid = file->uuid, .home = home, .alone = how->alone};
     enum err err = where_call(&search, &call, &line, error);
@@ -145,6 +160,8 @@ static enum err discover(const char *home, const struct discovering *how, struct
     free(line);
     if (!json_get_true(answer, "ok"))
         err = err_say(error, ERR_DECODE, "The node's answer is not understood.");
+    else if (json_is_false(json_object_get(answer, "current")))
+        err = take_own_address(answer, file, error);
     else if (!discovery_take(answer, file))
         err = err_say(error, ERR_DECODE, "The node's answer is not understood.");
     json_decref(answer);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT
  *
- * nodes.c: the cell's nodes and who of them runs, its users, its revoked certificates: what the
- * registry says, kept up to date by watches, and known from cell.json before it says anything.
+ * nodes.c: the cell's nodes, which of them run, and its users. They come from cell.json and the
+ * saved registry at the start, and then from watches.
  *
  * Law
  *   N1  What was known is kept while the registry is out of reach; it is replaced when a watch has
  *       caught up, and not before.
  *   N2  This node's alive/N is in the registry whenever that is in reach and the node runs.
  *   N3  A registry that does not know this node takes nothing away from what is known.
+ *   N4  Connected clients hear of each new address at once, while they still know a node.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,7 @@
 #include "node/cell/machines/users.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
+#include "node/cell/registry/local_copy.h"
 
 /* --- the table of nodes --- */
 
@@ -81,6 +83,31 @@ static struct cell_node *row(struct cell *cell, uint32_t number)
     return &cell->nodes[at];
 }
 
+struct notice {
+    struct cell *cell;
+    char *text;
+};
+
+static void tell_client(void *ctx, uint32_t peer)
+{
+    const struct notice *notice = ctx;
+    cell_send(notice->cell, peer,
+              &(struct message){.kind = MESSAGE_CALL, .text = bytes_from(notice->text)});
+}
+
+/* N4. Clients of older releases ignore it. */
+static void tell_clients(struct cell *cell, const struct cell_place *known)
+{
+    json_t *json =
+        json_pack("{s:[{s:I, s:s, s:s}]}", "new_nodes", "number", (json_int_t)known->number, "name",
+                  known->name, "address", known->address);
+    struct notice notice = {cell, json_dumps(json, JSON_COMPACT)};
+    if (notice.text)
+        transport_clients(cell->transport, tell_client, &notice);
+    free(notice.text);
+    json_decref(json);
+}
+
 static void place(struct cell *cell, const struct cell_node *node)
 {
     struct cell_place known = {.number = node->record.number};
@@ -93,6 +120,7 @@ static void place(struct cell *cell, const struct cell_node *node)
         return;
     if (cell_file_place(&cell->file, &known) == OK)
         cell_changed(cell);
+    tell_clients(cell, &known);
 }
 
 static void forget_node(struct cell *cell, uint32_t number)
@@ -244,48 +272,6 @@ static void alive_caught_up(struct registry_watch *watch)
     cell->alive_known = true;
 }
 
-/* --- revoked/SERIAL --- */
-
-static uint32_t revoked_place(const struct cell *cell, uint64_t serial)
-{
-    uint32_t low = 0, high = cell->revoked_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (cell->revoked[middle] < serial)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-bool serial_revoked(const struct cell *cell, uint64_t serial)
-{
-    uint32_t at = revoked_place(cell, serial);
-    return at < cell->revoked_count && cell->revoked[at] == serial;
-}
-
-/* A certificate stays revoked here also when the registry forgets: its key goes when it has
- * expired. */
-static void revoked_changed(struct registry_watch *watch, const struct registry_item *item)
-{
-    struct cell *cell = watch->ctx;
-    struct store_error error = {""};
-    uint64_t serial = number_in(item->key);
-    if (!item->value.data || serial_revoked(cell, serial) ||
-        cell->revoked_count == CELL_REVOKED_MAX)
-        return;
-    uint32_t at = revoked_place(cell, serial);
-    cell->revoked =
-        grow(cell->revoked, cell->revoked_count, &cell->revoked_room, sizeof *cell->revoked);
-    memmove(&cell->revoked[at + 1], &cell->revoked[at],
-            (cell->revoked_count - at) * sizeof *cell->revoked);
-    cell->revoked[at] = serial;
-    cell->revoked_count++;
-    if (transport_renew(cell->transport, &error) != OK)
-        journal_error("cannot end connections of a revoked certificate: %s", error.text);
-}
-
 /* --- user/UID --- */
 
 const struct gate_user *user_of(const struct cell *cell, int64_t uid)
@@ -296,9 +282,9 @@ const struct gate_user *user_of(const struct cell *cell, int64_t uid)
     return NULL;
 }
 
-static void user_changed(struct registry_watch *watch, const struct registry_item *item)
+static void take_user(void *ctx, const struct registry_item *item)
 {
-    struct cell *cell = watch->ctx;
+    struct cell *cell = ctx;
     uint32_t at = 0;
     uint64_t uid = number_in(item->key);
     while (at < cell->user_count && cell->users[at].uid != uid)
@@ -320,7 +306,43 @@ static void user_changed(struct registry_watch *watch, const struct registry_ite
     cell->users[at] = user;
 }
 
-/* --- */
+static void user_changed(struct registry_watch *watch, const struct registry_item *item)
+{
+    take_user(watch->ctx, item);
+}
+
+/* --- without the registry --- */
+
+void nodes_learn_address(struct cell *cell, uint32_t number, const char *address)
+{
+    struct cell_node *node = cell_node(cell, number);
+    if (!node || number == cell->file.node)
+        return;
+    snprintf(node->record.address, sizeof node->record.address, "%s", address);
+    place(cell, node);
+}
+
+/* An address in cell.json may be newer than the saved one. */
+static void restore_node(void *ctx, const struct registry_item *item)
+{
+    struct cell *cell = ctx;
+    struct record_node saved;
+    if (record_decode_node(item->value, &saved) != OK)
+        return;
+    bool own = saved.number == cell->file.node; /* if cell.json lacks it, the node has left */
+    struct cell_node *node = own ? cell_node(cell, saved.number) : row(cell, saved.number);
+    if (!node)
+        return;
+    if (!own && !node->record.address[0]) {
+        memcpy(node->record.name, saved.name, sizeof saved.name);
+        versions_recorded(&cell->versions, saved.number, WIRE_OLDEST);
+        nodes_learn_address(cell, saved.number, saved.address);
+    }
+    node->record.wire_version = saved.wire_version;
+    node->record.leaving = saved.leaving;
+    node->record.disk_total = saved.disk_total;
+    node->record.disk_available = saved.disk_available;
+}
 
 /* N1: beside what is known; who has left goes when the registry says so. */
 void nodes_learn(struct cell *cell, const struct cell_file *found)
@@ -352,6 +374,8 @@ void nodes_begin(struct cell *cell)
         if (known->number != cell->file.node)
             transport_place(cell->transport, known->number, known->address);
     }
+    local_copy_restore(cell, "node/", restore_node, cell);
+    local_copy_restore(cell, "user/", take_user, cell);
     cell_watch(cell, (struct registry_watch){.prefix = "node/",
                                              .changed = node_changed,
                                              .lost = nodes_lost,
@@ -360,6 +384,5 @@ void nodes_begin(struct cell *cell)
                                              .changed = alive_changed,
                                              .lost = alive_lost,
                                              .caught_up = alive_caught_up});
-    cell_watch(cell, (struct registry_watch){.prefix = "revoked/", .changed = revoked_changed});
     cell_watch(cell, (struct registry_watch){.prefix = "user/", .changed = user_changed});
 }

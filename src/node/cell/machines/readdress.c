@@ -2,7 +2,7 @@
  *
  * readdress.c: the machine of a node has another address than when it joined. Done while the node
  * is off; when it runs again, it tells the others by its record (maintenance.c), and etcd
- * (members.c).
+ * (members.c, moved.h).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "io/tls/identity.h"
 #include "node/cell/machines/address.h"
+#include "node/cell/machines/former.h"
 #include "node/cell/setup_private.h"
 
 /* The addresses of this node's own member of the registry begin with it. */
@@ -59,6 +60,8 @@ static enum err change(const struct home *home, struct cell_file *file, const ch
     err = address_take(after, &held, error);
     if (held >= 0)
         close(held);
+    if (err == OK)
+        err = former_add(home->path, file->listen, error);
     if (err != OK)
         return err;
     snprintf(tls, sizeof tls, "%s/tls", home->path);

@@ -42,7 +42,7 @@ struct seeking {
     enum err err;
 };
 
-static bool in_reach(const struct cell *cell)
+bool registry_in_reach(const struct cell *cell)
 {
     return cell->nodes_known && !registry_trouble(cell)[0];
 }
@@ -58,7 +58,7 @@ static bool same_urls(const struct cell_file *a, const struct cell_file *b)
 /* W2. Who only starts, and hears what it knows, is not disturbed. */
 static void take(struct cell *cell, const struct cell_file *found)
 {
-    if (in_reach(cell) || cell->stopping)
+    if (registry_in_reach(cell) || cell->stopping)
         return;
     nodes_learn(cell, found);
     if (same_urls(&cell->file, found))
@@ -117,7 +117,8 @@ static void sought(struct env_job *job)
         ask_fail(seeking->ask, seeking->err, "%s", seeking->error.text);
     else
         search_over(lost);
-    if (!seeking->ask && seeking->err != OK && !in_reach(cell) && lost->ticks > PATIENCE_TICKS)
+    if (!seeking->ask && seeking->err != OK && !registry_in_reach(cell) &&
+        lost->ticks > PATIENCE_TICKS)
         complain(lost, seeking);
     free(seeking);
 }
@@ -200,7 +201,7 @@ struct lost *lost_new(struct cell *cell)
 void lost_tick(struct lost *lost)
 {
     struct cell *cell = lost->cell;
-    if (in_reach(cell)) {
+    if (registry_in_reach(cell)) {
         if (++lost->steady >= STEADY_TICKS)
             lost->ticks = lost->next = lost->wait = 0;
         lost->trouble[0] = '\0';

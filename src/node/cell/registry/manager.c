@@ -11,11 +11,14 @@
 #include "node/cell/ports.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager_private.h"
+#include "node/cell/registry/moved.h"
 
 #define READY_MS     20000u  /* for an etcd that was just started */
 #define SLOW_MS      120000u /* while it keeps running: it may be short of processor time */
 #define READY_STEP   (100 * CELL_MS)
 #define CHILD_END_MS 3000u
+#define SPACE_NS     (5000 * CELL_MS)  /* between two looks for the space alarm */
+#define RECLAIM_NS   (30000 * CELL_MS) /* after one was found: defragmentation blocks a member */
 
 /* --- ports --- */
 
@@ -65,6 +68,7 @@ enum err member_start(struct cell *cell, const char *cluster, struct store_error
                                          .join = cluster != NULL,
                                          .changed = child_changed,
                                          .ctx = cell};
+    moved_prepare(manager->moved, &options);
     return etcd_child_start(&options, &manager->child, error);
 }
 
@@ -151,6 +155,7 @@ enum err registry_open(struct cell *cell, struct store_error *error)
     struct registry_manager *manager = zalloc(sizeof *manager);
     cell->registry_manager = manager;
     manager->cell = cell;
+    manager->moved = moved_new(cell);
     enum err err = OK;
     if (cell->file.registry == CELL_REGISTRY_EMBEDDED)
         err = open_embedded(cell, error);
@@ -300,6 +305,46 @@ void registry_share(struct cell *cell,
     manager->waiters[manager->waiter_count++] = (struct registry_waiter){done, ctx};
     if (!manager->growing)
         grow_registry(manager);
+}
+
+/* --- upkeep --- */
+
+static void space_checked(struct etcd_space *call)
+{
+    struct registry_manager *manager = call->ctx;
+    INVARIANT(manager->space_due_ns == UINT64_MAX);
+    manager->space_due_ns = cell_now(manager->cell) + (call->alarm ? RECLAIM_NS : SPACE_NS);
+    if (call->alarm && call->err == OK)
+        journal("etcd was out of space; it was compacted, and its alarm is cleared");
+    else if (call->alarm)
+        journal_error("cannot clear etcd's space alarm: %s", err_text(call->err));
+}
+
+bool registry_space_alarm(const struct cell *cell)
+{
+    const struct registry_manager *manager = cell->registry_manager;
+    return manager->space.alarm &&
+           (manager->space_due_ns == UINT64_MAX || manager->space.err != OK);
+}
+
+/* K4. A member tells its status without a majority too, and that answer would hide the trouble. */
+static void check_space(struct registry_manager *manager)
+{
+    const char *trouble = registry_trouble(manager->cell);
+    if (!manager->child || manager->embedded || !manager->cell->nodes_known ||
+        cell_now(manager->cell) < manager->space_due_ns ||
+        (trouble[0] && !strstr(trouble, "space exceeded")))
+        return;
+    manager->space_due_ns = UINT64_MAX;
+    manager->space = (struct etcd_space){.done = space_checked, .ctx = manager};
+    registry_etcd_reclaim(manager->etcd, &manager->space);
+}
+
+void registry_tick(struct cell *cell)
+{
+    members_tick(cell);
+    moved_tick(cell->registry_manager->moved);
+    check_space(cell->registry_manager);
 }
 
 /* --- the end --- */

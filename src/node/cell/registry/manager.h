@@ -10,6 +10,7 @@
  *       that fails on the way costs no majority.
  *   K3  The node starts, and serves the volumes whose views stand, also when no registry is in
  *       reach.
+ *   K4  The nodes clear the space alarm of their own etcd, and never that of an external one.
  */
 #ifndef PACTFS_NODE_CELL_REGISTRY_MANAGER_H
 #define PACTFS_NODE_CELL_REGISTRY_MANAGER_H
@@ -39,5 +40,7 @@ enum err registry_client_open(uv_loop_t *loop, const char *home, const struct ce
 
 /* Why the registry is not in reach; "" when it is, as far as is known. */
 const char *registry_trouble(const struct cell *cell);
+/* This node has found etcd's space alarm, and not cleared it yet. */
+bool registry_space_alarm(const struct cell *cell);
 
 #endif

@@ -52,6 +52,10 @@ struct registry_manager {
     uint64_t blocker_ns;
     int64_t revocations; /* of those that are known, on the list that etcd reads; -1: not looked */
     uint64_t list_tried_ns;
+    struct moved *moved; /* moved.h */
+    /* the space alarm */
+    struct etcd_space space;
+    uint64_t space_due_ns; /* of the next look; UINT64_MAX: one is under way */
     /* the end */
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -64,6 +68,7 @@ enum err member_start(struct cell *cell, const char *cluster, struct store_error
 void registry_new_urls(struct cell *cell);
 
 /* --- members.c --- */
+void members_tick(struct cell *cell);
 void members_ask(struct registry_manager *manager, enum etcd_members_what what, uint64_t id);
 /* Without the member of `node`, do most of the others run (E3 of etcd.h)? */
 bool members_suffice_without(const struct registry_manager *manager, uint32_t node);

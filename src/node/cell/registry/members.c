@@ -22,6 +22,7 @@
 #include "node/cell/ports.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager_private.h"
+#include "node/cell/registry/moved.h"
 
 #define MOVES_MOST    100u /* tries */
 #define STEP_NS       (200 * CELL_MS)
@@ -123,7 +124,7 @@ static void start_self(struct registry_manager *manager)
 static void next_step(struct env_timer *timer)
 {
     struct registry_manager *manager = OWNER(timer, struct registry_manager, timer);
-    registry_tick(manager->cell);
+    members_tick(manager->cell);
 }
 
 static void go_on_soon(struct registry_manager *manager)
@@ -208,6 +209,7 @@ static void listed(struct registry_manager *manager)
     bool settled = own ? !own->learner && own->name[0] && stays && !moved : !shall;
     manager->own_id = own ? own->id : 0;
     take_urls(manager);
+    moved_listed(manager->moved, &manager->members);
     manager->listed_ns = settled ? cell_now(manager->cell) : 0; /* 0: look again */
     if (settled || !stays)
         mark(manager->cell, settled && own);
@@ -304,7 +306,7 @@ void members_ask(struct registry_manager *manager, enum etcd_members_what what, 
     registry_etcd_members(manager->etcd, &manager->members);
 }
 
-void registry_tick(struct cell *cell)
+void members_tick(struct cell *cell)
 {
     struct registry_manager *manager = cell->registry_manager;
     if (!manager->etcd || manager->growing || manager->asking || cell->stopping ||
@@ -334,5 +336,5 @@ void registry_expel(struct cell *cell, uint32_t node,
     }
     manager->expelled = node;
     manager->expeller = (struct registry_waiter){done, ctx};
-    registry_tick(cell);
+    members_tick(cell);
 }

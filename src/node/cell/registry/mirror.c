@@ -54,21 +54,43 @@ static void insert_entry(struct mirror *mirror, uint32_t at, const struct regist
     mirror->count++;
 }
 
+static void note_change(struct mirror *mirror, const char *key)
+{
+    mirror->changes++;
+    if (mirror->notify)
+        mirror->notify(mirror, key);
+}
+
 static void changed(struct registry_watch *watch, const struct registry_item *item)
 {
     struct mirror *mirror = watch->ctx;
     uint32_t at;
     if (find(mirror, item->key, &at))
         remove_entry(mirror, at);
-    if (item->value.data && mirror->count < MIRROR_ENTRIES)
+    if (item->value.data && mirror->count < (mirror->limit ? mirror->limit : MIRROR_ENTRIES))
         insert_entry(mirror, at, item);
-    mirror->changes++;
+    if (item->revision > mirror->revision)
+        mirror->revision = item->revision;
+    note_change(mirror, item->key);
+}
+
+void mirror_restore(void *ctx, const struct registry_item *item)
+{
+    struct mirror *mirror = ctx;
+    uint32_t at;
+    INVARIANT(!mirror->filled);
+    if (find(mirror, item->key, &at))
+        return;
+    insert_entry(mirror, at, item);
+    mirror->entries[at].seen = false;
+    mirror->restored = true;
 }
 
 static void lost(struct registry_watch *watch)
 {
     struct mirror *mirror = watch->ctx;
     mirror->current = false;
+    mirror->revision = 0;
     for (uint32_t i = 0; i < mirror->count; i++)
         mirror->entries[i].seen = false;
 }
@@ -80,7 +102,7 @@ static void caught_up(struct registry_watch *watch)
         if (!mirror->entries[i].seen)
             remove_entry(mirror, i); /* MI1 */
     mirror->filled = mirror->current = true;
-    mirror->changes++;
+    note_change(mirror, "");
 }
 
 void mirror_begin(struct mirror *mirror, struct registry *registry, const char *prefix)

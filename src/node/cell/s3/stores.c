@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "io/json.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/s3/private.h"
 
 static enum err find(void *ctx, const char *name, struct s3_store *out)
@@ -24,6 +25,7 @@ struct cell_s3 *cell_s3_of(struct cell *cell)
                                                     .limits = s3_limits_default(),
                                                     .find = find,
                                                     .ctx = cell});
+    local_copy_restore(cell, "s3/", mirror_restore, &cell->s3->mirror);
     mirror_begin(&cell->s3->mirror, cell->registry, "s3/");
     return cell->s3;
 }

@@ -49,7 +49,8 @@ uint64_t places_rack(const struct cell *cell, const struct contract *contract, u
 
 bool places_known(const struct cell *cell, const struct contract *contract)
 {
-    return !contract->by_rack || (cell->labels && cell->labels->mirror.filled);
+    return !contract->by_rack ||
+           (cell->labels && (cell->labels->mirror.filled || cell->labels->mirror.restored));
 }
 
 uint32_t places_domains(const struct cell *cell, const struct contract *contract,

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "node/cell/cell_private.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/trusted.h"
@@ -46,8 +47,7 @@ struct cell_volume *volume_to_mount(const struct cell *cell, const char *text)
 {
     struct cell_volume *volume = volume_named(cell, text);
     for (struct cell_volume *v = cell->volumes; v && !volume && !cell->volumes_known; v = v->next)
-        if (!v->revision && !v->gone && v->sound &&
-            (contract_reads_alone(&v->contract) || contract_is_lazy(&v->contract)) &&
+        if (!v->revision && !v->gone && v->sound && !v->record.deleted &&
             strcmp(v->record.name, text) == 0)
             volume = v;
     return volume;
@@ -338,8 +338,33 @@ static void on_caught_up(struct registry_watch *watch)
             v->on.count = 0;
 }
 
+/* --- the saved registry --- */
+
+/* A replica's own record is at least as new. A deleted volume gets no row, because the sweep would
+ * take that as leave to purge its chunks. */
+static void restore_volume(void *ctx, const struct registry_item *item)
+{
+    uint8_t uuid[16];
+    if (!uuid_in(item->key, uuid) || volume_of(ctx, uuid))
+        return;
+    struct cell_volume *volume = volume_row(ctx, uuid);
+    if (volume && (volume_take(volume, item->value) != OK || volume->record.deleted))
+        volume_drop(ctx, volume);
+}
+
+static void restore_on(void *ctx, const struct registry_item *item)
+{
+    uint8_t uuid[16];
+    struct placement_on on = {0};
+    struct cell_volume *volume = uuid_in(item->key, uuid) ? volume_of(ctx, uuid) : NULL;
+    if (volume && read_on(item->value, &on))
+        volume->on = on;
+}
+
 void volumes_begin(struct cell *cell)
 {
+    local_copy_restore(cell, "volume/", restore_volume, cell);
+    local_copy_restore(cell, "on/", restore_on, cell);
     cell_watch(cell, (struct registry_watch){.prefix = "on/",
                                              .changed = on_changed,
                                              .lost = on_lost,

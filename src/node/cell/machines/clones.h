@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * clones.h: two processes that run as the same node, because a machine or a home was copied.
+ *
+ * Invariants
+ *   CL1  Only proof that both run at once makes a clone. A moved or restored home is none.
+ *   CL2  Before a node opens a port, a replica or its etcd member, it asks the cell whether it is
+ *        running already, and refuses to start if so. Silence lets it start.
+ *   CL3  A node that gets answers from process A, then B, then A again has that proof too. The one
+ *        that started later is the clone, for every observer, and is told to stop.
+ *   CL4  A clone stays refused, by the file HOME/clone, until a person starts it. Otherwise its
+ *        service manager would let it take over at the original's next restart.
+ */
+#ifndef PACTFS_NODE_CELL_MACHINES_CLONES_H
+#define PACTFS_NODE_CELL_MACHINES_CLONES_H
+
+#include "node/cell_file.h"
+
+#define CLONE_FILE "clone"
+
+struct ask;
+struct cell;
+
+struct node_process {
+    int64_t id;         /* random and positive; 0: there is none */
+    int64_t started_ms; /* since 1970 */
+    char address[RECORD_ADDR_MAX];
+};
+
+/* The last two processes that answered as one node. */
+struct sightings {
+    struct node_process last, previous;
+};
+
+/* CL2 and CL4, for a home whose node does not run. Blocks for a few seconds at most. OK, or EXIST
+ * with a sentence. */
+enum err clone_check(const char *home, const struct cell_file *file, struct store_error *error);
+/* CL4: the next clone_check asks the cell again. */
+void clone_forget(const char *home);
+
+struct clones *clones_new(struct cell *cell);
+/* This process, for node_process_read. */
+json_t *clones_self(const struct cell *cell);
+bool node_process_read(const json_t *json, struct node_process *out);
+/* CL3: `process` has answered a question that was sent after all earlier answers had arrived.
+ * True: it is a clone. */
+bool clones_observe(struct cell *cell, uint32_t node, struct sightings *sightings,
+                    const struct node_process *process);
+/* [{"node", "name", "address", "seconds_ago"}] of the clones refused in the last hour. */
+json_t *clones_report(struct cell *cell);
+
+void request_node_starts(struct ask *ask);
+void request_clone_found(struct ask *ask);
+
+#endif

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * local_copy.h: keeps HOME/registry.saved (node/saved_registry.h) current, and starts the node
+ * from it.
+ *
+ * Invariants
+ *   LC1  Only a complete listing of a registry that knows this node replaces the saved keys.
+ *   LC2  Every file that is written has all revocations that this node knows.
+ *   LC3  A copy that is ahead of the registry is kept as HOME/registry.superseded.
+ *   LC4  Restored records have revision 0 and no view, so no change of the registry and no
+ *        deletion rests on them.
+ */
+#ifndef PACTFS_NODE_CELL_REGISTRY_LOCAL_COPY_H
+#define PACTFS_NODE_CELL_REGISTRY_LOCAL_COPY_H
+
+#include <jansson.h>
+
+#include "node/cell/registry/mirror.h"
+
+struct cell;
+
+/* Reads the file. A missing or damaged one counts as empty. */
+void local_copy_open(struct cell *cell);
+/* Passes the saved keys with this prefix to `take`. */
+void local_copy_restore(struct cell *cell, const char *prefix,
+                        void (*take)(void *ctx, const struct registry_item *item), void *ctx);
+/* Follows the registry until local_copy_end, which flushes. */
+void local_copy_begin(struct cell *cell);
+void local_copy_end(struct cell *cell);
+
+/* All keys of the registry; NULL unless LC1 holds for them. */
+const struct mirror *local_copy_current(const struct cell *cell);
+/* Writes the file without the usual delay, on a worker. */
+void local_copy_save_soon(struct cell *cell);
+/* Writes unsaved changes before it returns. */
+void local_copy_flush(struct cell *cell);
+/* {"revision", "trouble"} of the file. */
+json_t *local_copy_report(const struct cell *cell);
+
+#endif
