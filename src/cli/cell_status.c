@@ -219,6 +219,20 @@ static void print_refused(const json_t *refused)
 }
 
 /* `here`: of the node of this machine; otherwise another one has answered for the cell. */
+static void print_quarantine(const json_t *quarantine)
+{
+    const json_t *elsewhere = json_object_get(quarantine, "elsewhere");
+    unsigned long long entries = answer_number(quarantine, "entries");
+    char bytes[32];
+    if (entries)
+        say_hint("kept      %llu %s in quarantine, %s; see: pactfs quarantine list\n", entries,
+                 entries == 1 ? "entry" : "entries",
+                 print_bytes(answer_number(quarantine, "bytes"), bytes, sizeof bytes));
+    for (size_t i = 0; i < json_array_size(elsewhere); i++)
+        printf("kept      node %s has data in quarantine\n",
+               json_string_value(json_array_get(elsewhere, i)));
+}
+
 static void print_status(const json_t *status, bool here)
 {
     char memory[32], day[32];
@@ -248,6 +262,7 @@ static void print_status(const json_t *status, bool here)
         printf("home      its disk REFUSES WRITES; the node gets no new replicas\n");
     print_node_warnings(status);
     print_disks(json_object_get(status, "disks"));
+    print_quarantine(json_object_get(status, "quarantine"));
     print_ldap(json_object_get(status, "ldap"));
     if (until)
         printf("identity  its certificate is good until %s; it renews itself before\n",

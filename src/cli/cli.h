@@ -45,6 +45,7 @@ int command_nodes(const struct arguments *arguments);
 int command_ring(const struct arguments *arguments);
 int command_s3(const struct arguments *arguments);
 int command_disk(const struct arguments *arguments);
+int command_quarantine(const struct arguments *arguments);
 int command_leave(const struct arguments *arguments);
 int command_certificates(const struct arguments *arguments);
 int command_volume(const struct arguments *arguments);

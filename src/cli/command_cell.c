@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/progress.h"
@@ -671,6 +672,17 @@ static json_t *ask_until_left(const struct cell_home *home, uint32_t number, boo
     return json_pack("{s:b, s:b}", "ok", 1, "left", 1);
 }
 
+static int try_leaving(const struct arguments *arguments, const struct cell_home *home,
+                       uint32_t number)
+{
+    json_t *request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_WORK_MS);
+    return dry_run_report(
+        arguments, answer, "remove node %u from the cell, %s its %llu replicas", number,
+        json_get_true(answer, "unreplaced") ? "without replacing" : "after moving",
+        answer_number(answer, "replicas"));
+}
+
 static int leave(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *word = arguments->words[0];
@@ -687,15 +699,19 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
     }
     if (!number)
         return EXIT_FAILED;
+    if (dry_run(arguments))
+        return try_leaving(arguments, home, number);
     if (number == home->file.node)
         mounts_each(home->path, warn_of_mount, NULL);
     json_t *answer = ask_until_left(home, number, option_given(arguments, "--json"));
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    json_decref(answer);
-    printf("node %u has left the cell: its replicas are elsewhere, and its certificate is not "
+    printf("node %u has left the cell: its replicas are %s, and its certificate is not "
            "accepted any more\n",
-           number);
+           number,
+           answer_number(answer, "replicas") ? "replaced as soon as other nodes qualify"
+                                             : "elsewhere");
+    json_decref(answer);
     return EXIT_DONE;
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
@@ -25,7 +26,7 @@
 #include "node/cell/cell.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/setup.h"
-#include "node/cell/registry/last_member.h"
+#include "node/cell/registry/rescue.h"
 #include "node/local/node.h"
 
 #define READY_MS (10 * 60 * 1000) /* a store that was badly damaged may rebuild its index */
@@ -200,6 +201,28 @@ static int start_new(struct up *up)
     return code;
 }
 
+static int rescue_registry(const struct up *up)
+{
+    static const char *const sources[] = {
+        [RESCUE_FROM_MEMBER] = "this node's member",
+        [RESCUE_FROM_COPY] = "this node's copy of it",
+        [RESCUE_FROM_CELL_FILE] = "the nodes' replicas, without labels, users and S3 stores"};
+    struct store_error error = {""};
+    enum rescue_source source = RESCUE_FROM_MEMBER;
+    enum err err = registry_rescue(up->home, dry_run(up->arguments), &source, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    if (dry_run(up->arguments))
+        return dry_run_report(up->arguments, NULL,
+                              "rebuild the registry from %s, unless it is intact. Its changes "
+                              "that no surviving node has seen would be lost",
+                              sources[source]);
+    if (!option_given(up->arguments, "--json"))
+        printf("the registry is rebuilt from %s; start all other surviving nodes now\n",
+               sources[source]);
+    return EXIT_DONE;
+}
+
 /* The node of a cell home; what it has is mounted by `pactfs mount`. */
 static int up_cell(const struct up *up)
 {
@@ -220,11 +243,13 @@ static int up_cell(const struct up *up)
         printf("the node runs already\n");
         return EXIT_DONE;
     }
-    clone_forget(up->home);
-    if (option_given(up->arguments, "--rescue-registry") && last_member(up->home, &error) != OK)
+    if (!dry_run(up->arguments))
+        clone_forget(up->home);
+    if (listen && !dry_run(up->arguments) && setup_readdress(up->home, listen, &error) != OK)
         return complain("%s", error.text);
-    if (listen && setup_readdress(up->home, listen, &error) != OK)
-        return complain("%s", error.text);
+    int code = option_given(up->arguments, "--rescue-registry") ? rescue_registry(up) : EXIT_DONE;
+    if (code != EXIT_DONE || dry_run(up->arguments))
+        return code;
     return cell_start(up->home, option_given(up->arguments, "--json"));
 }
 
@@ -239,6 +264,8 @@ static int start_up(struct up *up)
     uint64_t cache;
     if (!parse_cache(option_value(arguments, "--cache"), &cache))
         return EXIT_USAGE;
+    if (dry_run(arguments) && !option_given(arguments, "--rescue-registry"))
+        return dry_run_unsupported("up");
     if (resolve_home(arguments->words[0], up->home, &error) != OK ||
         resolve_path(mount ? mount : "mnt", up->mount, &error) != OK ||
         home_inspect(up->home, &kind, &error) != OK ||

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -541,12 +542,15 @@ static int do_delete(const struct arguments *arguments, const struct cell_home *
     char until[64] = "";
     json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
-    if (code == EXIT_DONE && !may_delete(arguments, volume))
+    if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
         code = EXIT_FAILED;
     json_decref(volume);
     if (code != EXIT_DONE)
         return code;
-    json_t *answer = cell_ask(home, cell_request("volume-delete", "volume", name), CREATE_MS);
+    json_t *request = cell_request("volume-delete", "volume", name);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "delete '%s', and erase it a day later", name);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     time_t end = (time_t)answer_number(answer, "until");
@@ -565,7 +569,29 @@ static int do_restore(const struct arguments *arguments, const struct cell_home 
     json_t *answer = cell_ask(home, cell_request("volume-restore", "volume", name), CREATE_MS);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    printf("volume '%s' is back\n", name);
+    const char *now = answer_text(answer, "name");
+    if (now[0] && strcmp(now, name) != 0)
+        printf("volume '%s' is back, as '%s'\n", name, now);
+    else
+        printf("volume '%s' is back\n", name);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+static int do_purge(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *name = arguments->words[1];
+    if (!dry_run(arguments) &&
+        !volume_confirmed(arguments, "purging",
+                          "Erase the deleted volume? It cannot be restored then."))
+        return EXIT_FAILED;
+    json_t *request = cell_request("volume-purge", "volume", name);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "erase the deleted volume '%s' for good", name);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("the deleted volume '%s' is purged; the nodes free its space\n", name);
     json_decref(answer);
     return EXIT_DONE;
 }
@@ -598,7 +624,8 @@ static const struct verb {
      {"--on"},
      do_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
-    {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes"}, do_delete},
+    {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_delete},
+    {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_purge},
     {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
     {"move",
      "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",
@@ -610,7 +637,7 @@ static const struct verb {
      "volume rescue NAME [--node NODE | --release] [--yes]",
      2,
      2,
-     {"--node", "--yes", "--release"},
+     {"--node", "--yes", "--release", "--dry-run"},
      volume_rescue},
 };
 #define VERBS (sizeof verbs / sizeof *verbs)

@@ -14,6 +14,7 @@ cli_sources += files(
   'command_disk.c',
   'command_mount.c',
   'command_node.c',
+  'command_quarantine.c',
   'command_quota.c',
   'command_record.c',
   'command_restore.c',

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -91,6 +92,10 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
     else if (!follow_plan(plan, on, &charter))
         code = complain(
             "the cell proposes another replacement than was asked for; nothing is changed");
+    else if (dry_run(arguments))
+        code =
+            dry_run_report(arguments, json_incref(plan), "replace the replica on %s by one on %s",
+                           answer_text(plan, "goes_name"), answer_text(plan, "comes_name"));
     else
         code = hand_in(arguments, &trust, home, plan, &charter);
     json_decref(plan);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/volume.h"
 #include "io/json.h"
@@ -130,9 +131,13 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
         "Delete the chunks that the rescued '%.64s' does not use? They hold the data that only "
         "the lost replicas knew of.",
         name);
-    if (!volume_confirmed(arguments, "releasing", question))
+    if (!dry_run(arguments) && !volume_confirmed(arguments, "releasing", question))
         return EXIT_FAILED;
-    json_t *answer = cell_ask(home, cell_request("volume-release", "volume", name), RESCUE_MS);
+    json_t *request = cell_request("volume-release", "volume", name);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), RESCUE_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "let '%s' give up the chunks that it does not use",
+                              name);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);
@@ -158,6 +163,9 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
         print_loss(seen, chosen, sizeof chosen);
         fflush(stdout);
     }
+    if (dry_run(arguments))
+        return dry_run_report(arguments, seen, "let '%s' go on with the replica of node %llu", name,
+                              answer_number(seen, "node"));
     snprintf(
         question, sizeof question,
         "Let '%.64s' go on with it? Only when the replicas that served last are permanently lost.",

@@ -75,12 +75,16 @@ static const struct option for_volume[] = {{"--contract", "strong"},
                                            {"--force", NULL},
                                            {"--cancel", NULL},
                                            {"--release", NULL},
+                                           {"--dry-run", NULL},
                                            {"--yes", NULL},
                                            {"--watch", NULL},
                                            HOME_OPTION,
                                            JSON,
                                            HELP,
                                            END};
+static const struct option for_leave[] = {{"--dry-run", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_quarantine[] = {
+    {"--yes", NULL}, {"--dry-run", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_where[] = {{"--trace", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_nodes[] = {
     {"--where", "rack=b"}, {"--zone", NULL}, HOME_OPTION, JSON, HELP, END};
@@ -188,12 +192,26 @@ const struct command cell_commands[] = {
      "  pactfs ring join RING-PF04G...\n"
      "  pactfs ring show",
      for_cell, 0, 2, command_ring},
-    {"leave", "leave [NODE] [--home HOME] [--json]", "remove a node from the cell",
+    {"leave", "leave [NODE] [--dry-run] [--home HOME] [--json]", "remove a node from the cell",
      "Moves its replicas and chunks to other nodes first, then revokes its certificate. NODE\n"
-     "defaults to this machine.\n" CELL_HOME "\n"
+     "defaults to this machine. A dead node also leaves if no other can take its place "
+     "yet.\n" CELL_HOME "\n"
      "\n"
      "  pactfs leave gamma",
-     for_cell, 0, 1, command_leave},
+     for_leave, 0, 1, command_leave},
+    {"quarantine",
+     "quarantine [list] [--home HOME] [--json]\n"
+     "       quarantine mount ID DIR\n"
+     "       quarantine purge ID... [--yes] [--dry-run]",
+     "list, read and purge data that a node has set aside",
+     "A node keeps superseded or unknown data until it has run for another week, because that may\n"
+     "be the newest or only copy. list: this node's entries; it need not run. mount: shows a\n"
+     "replica read-only at DIR, as pactfs salvage does. purge: deletes entries for "
+     "good.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs quarantine list\n"
+     "  pactfs quarantine mount 5f0c91ab /mnt/old",
+     for_quarantine, 0, WORDS_MAX - 1, command_quarantine},
     {"disk",
      "disk [list] [--home HOME] [--json]\n"
      "       disk add DIR\n"
@@ -213,18 +231,20 @@ const struct command cell_commands[] = {
      "       volume show NAME [--watch]\n"
      "       volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...\n"
      "       volume label NAME [KEY=VALUE|KEY-]...\n"
-     "       volume delete NAME [--yes]\n"
+     "       volume delete NAME [--yes] [--dry-run]\n"
+     "       volume purge NAME [--yes] [--dry-run]\n"
      "       volume restore NAME\n"
      "       volume move NAME NODE [--from NODE] [--yes]\n"
      "       volume move NAME --to CODE|- [--force] [--yes]\n"
      "       volume move NAME --cancel\n"
-     "       volume rescue NAME [--node NODE] [--yes]\n"
-     "       volume rescue NAME --release [--yes]",
+     "       volume rescue NAME [--node NODE] [--yes] [--dry-run]\n"
+     "       volume rescue NAME --release [--yes] [--dry-run]",
      "create, list, show, change and delete volumes of the cell",
      "create: the contract is a preset (strong by default) or a file of KEY = VALUE lines\n"
      "(pactfs(5)); KEY=VALUE words override single keys. --on: places the replicas on these\n"
      "nodes only. show --watch: waits until all replicas are complete. delete asks first;\n"
-     "restore undoes it within a day. rescue: when the up-to-date replicas are permanently lost,\n"
+     "restore undoes it within a day, as NAME-restored if the name is taken. purge: erases a\n"
+     "deleted volume now. rescue: when the up-to-date replicas are permanently lost,\n"
      "continues with the newest other one, or with NODE's; it says what is lost, and asks first.\n"
      "With preset bft, set --on replaces one replica at a time, and needs the owner's key. --json\n"
      "works with all of them.\n"

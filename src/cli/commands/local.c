@@ -23,6 +23,7 @@ static const struct option for_up[] = {MOUNT,
                                        ALLOW_OTHER,
                                        MOUNT_FLAGS,
                                        {"--rescue-registry", NULL},
+                                       {"--dry-run", NULL},
                                        {"--listen", "10.0.0.9"},
                                        REBUILD_INDEX,
                                        CACHE,
@@ -48,7 +49,7 @@ static const struct option for_log[] = {LOG, SLOW, HOME_OPTION, HELP, END};
 const struct command local_commands[] = {
     {"up",
      "up [HOME] [--mount DIR] [--cache SIZE] [--allow-other] [--rebuild-index] [--json]\n"
-     "          [--rescue-registry] [--listen ADDR[:PORT]] [--log LEVEL] [--slow TIME]",
+     "          [--rescue-registry [--dry-run]] [--listen ADDR[:PORT]] [--log LEVEL] [--slow TIME]",
      "create or start a local volume and mount it",
      "Starts one background process for the volume in HOME and returns when the volume\n"
      "is usable. It creates the volume if there is none.\n" DEFAULTS "\n"
@@ -59,8 +60,8 @@ const struct command local_commands[] = {
      "--cache: how much of the index may stay in memory, 64M by default.\n"
      "--rebuild-index: rebuilds the index from the log. Use it when the index is damaged, or\n"
      "when a damaged record in the log stops the start (that record is skipped).\n"
-     "--rescue-registry: for a node of a cell that has permanently lost most members of its\n"
-     "registry. This node continues alone; what only the others knew is lost.\n"
+     "--rescue-registry: for any node of a cell whose registry has permanently lost most of its\n"
+     "members, or its data. Rebuilds it from this node; the others add what they know.\n"
      "--listen: for a node whose machine has a new address.\n"
      "--log and --slow: see pactfs log --help.\n"
      "\n"

@@ -13,6 +13,9 @@
  *     ring/...                the cell's membership in a ring of cells
  *     s3/...                  S3 stores with their keys (node/cell/s3/s3.h)
  *     name/NAME               the UUID of the volume of that name
+ *     purged/UUID             the volume was deleted for good: its data may be erased
+ *     quarantine/N            the node has data in quarantine
+ *     rescued                 the last rescue of the registry (node/cell/registry/writeback.h)
  *     invite/HASH             an invitation: role, until when, used
  *     revoked/SERIAL          a certificate that is not accepted any more
  *     user/NAME               what a client of that name may do

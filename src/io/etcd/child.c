@@ -151,7 +151,7 @@ static void add_arguments(struct etcd_child *child)
     else
         argument(child, "--initial-cluster=%s=%s", o->name, child->peer_url);
     argument(child, "--initial-cluster-state=%s", o->join ? "existing" : "new");
-    argument(child, "--initial-cluster-token=pactfs");
+    argument(child, "--initial-cluster-token=%s", o->token ? o->token : "pactfs");
     if (o->alone)
         argument(child, "--force-new-cluster");
     argument(child, "--heartbeat-interval=" HEARTBEAT_MS);
@@ -315,9 +315,9 @@ static void handle_closed(uv_handle_t *handle)
     void (*stopped)(void *ctx) = child->stopped;
     void *ctx = child->stopped_ctx;
     char *const texts[] = {
-        (char *)(uintptr_t)child->options.dir, (char *)(uintptr_t)child->options.tls,
-        (char *)(uintptr_t)child->options.name, (char *)(uintptr_t)child->options.host,
-        (char *)(uintptr_t)child->options.cluster};
+        (char *)(uintptr_t)child->options.dir,     (char *)(uintptr_t)child->options.tls,
+        (char *)(uintptr_t)child->options.name,    (char *)(uintptr_t)child->options.host,
+        (char *)(uintptr_t)child->options.cluster, (char *)(uintptr_t)child->options.token};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         free(texts[i]);
     for (size_t i = 0; i < child->argument_count; i++)
@@ -485,6 +485,7 @@ enum err etcd_child_start(const struct etcd_child_options *options, struct etcd_
     child->options.name = copy(options->name);
     child->options.host = copy(options->host);
     child->options.cluster = copy(options->cluster);
+    child->options.token = copy(options->token);
     child->options.program = NULL;
     set_up(child);
     *out = child;

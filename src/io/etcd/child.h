@@ -26,6 +26,7 @@ struct etcd_child_options {
     uint16_t client_port, peer_port;
     const char *cluster; /* "node-1=https://10.0.0.1:4702,..." with itself; NULL: it is the first.
                             Only looked at when there is no data yet */
+    const char *token;   /* tells a new cluster from an earlier one at this address; may be NULL */
     bool join;           /* the cluster runs already */
     bool alone;          /* it has data, and forgets all other members: they are lost for good */
     const char *program; /* NULL: "etcd", from PATH */

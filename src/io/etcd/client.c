@@ -163,13 +163,15 @@ void client_want_base(struct client *client)
 
 struct base_change {
     uint64_t base;
+    bool clears;
     void (*done)(void *ctx, enum err err);
     void *ctx;
 };
 
 static void new_base_build(struct ask *ask, struct text *body)
 {
-    etcd_ask_base(body, ask->client->prefix, ((struct base_change *)ask->ctx)->base);
+    const struct base_change *change = ask->ctx;
+    etcd_ask_base(body, ask->client->prefix, change->base, change->clears);
 }
 
 static void new_base_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
@@ -187,14 +189,25 @@ static void new_base_answered(struct ask *ask, enum err err, const struct etcd_a
 static const struct ask_kind new_base_kind = {
     .path = "/v3/kv/txn", .build = new_base_build, .answered = new_base_answered};
 
-void registry_etcd_base(struct registry *registry, uint64_t base,
-                        void (*done)(void *ctx, enum err err), void *ctx)
+static void change_base(struct registry *registry, struct base_change wanted)
 {
     struct client *client = client_of(registry);
     struct base_change *change = malloc(sizeof *change);
     INVARIANT(change != NULL && !client->watching.started && !client->closing);
-    *change = (struct base_change){base, done, ctx};
+    *change = wanted;
     ask_begin(client, &new_base_kind, change, registry->deadline_ns);
+}
+
+void registry_etcd_base(struct registry *registry, uint64_t base,
+                        void (*done)(void *ctx, enum err err), void *ctx)
+{
+    change_base(registry, (struct base_change){base, true, done, ctx});
+}
+
+void registry_etcd_raise_base(struct registry *registry, uint64_t base,
+                              void (*done)(void *ctx, enum err err), void *ctx)
+{
+    change_base(registry, (struct base_change){base, false, done, ctx});
 }
 
 /* --- the lease --- */

@@ -54,6 +54,9 @@ const char *registry_etcd_trouble(const struct registry *registry);
  * again). */
 void registry_etcd_base(struct registry *registry, uint64_t base,
                         void (*done)(void *ctx, enum err err), void *ctx);
+/* The same for a rescue: the keys stay, and the watches of other clients are told `lost`. */
+void registry_etcd_raise_base(struct registry *registry, uint64_t base,
+                              void (*done)(void *ctx, enum err err), void *ctx);
 
 /* --- the space alarm, during which etcd refuses all writes --- */
 

@@ -120,7 +120,7 @@ void etcd_ask_probe(struct text *out, const char *prefix)
 {
     text_add(out, "{");
     add_key(out, "key", prefix, ETCD_BASE_KEY);
-    text_add(out, ",\"count_only\":true}");
+    text_add(out, "}");
 }
 
 static void add_write(struct text *out, const char *prefix, const struct registry_write *write,
@@ -158,13 +158,17 @@ void etcd_ask_txn(struct text *out, const char *prefix, const struct registry_ch
     text_add(out, "]}");
 }
 
-void etcd_ask_base(struct text *out, const char *prefix, uint64_t base)
+void etcd_ask_base(struct text *out, const char *prefix, uint64_t base, bool clears)
 {
     char number[24];
     int len = snprintf(number, sizeof number, "%" PRIu64, base);
-    text_add(out, "{\"success\":[{\"request_delete_range\":{");
-    add_all(out, prefix);
-    text_add(out, "}},{\"request_put\":{");
+    text_add(out, "{\"success\":[");
+    if (clears) {
+        text_add(out, "{\"request_delete_range\":{");
+        add_all(out, prefix);
+        text_add(out, "}},");
+    }
+    text_add(out, "{\"request_put\":{");
     add_key(out, "key", prefix, ETCD_BASE_KEY);
     text_add(out, ",");
     add_bytes(out, "value", (struct bytes){(const uint8_t *)number, (size_t)len});

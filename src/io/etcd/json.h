@@ -20,13 +20,13 @@
 
 /* One key, or all keys that begin so; "" with prefix: all of the registry's (not the base). */
 void etcd_ask_range(struct text *out, const char *prefix, const char *key, bool all);
-/* Nothing, but from the leader: whether the endpoint is in touch. */
+/* The base, from the leader: whether the endpoint is in touch. */
 void etcd_ask_probe(struct text *out, const char *prefix);
 /* A change, its revisions already etcd's own; lease 0: none of the writes may be leased. */
 void etcd_ask_txn(struct text *out, const char *prefix, const struct registry_change *change,
                   uint64_t lease);
-/* Removes all and sets the base. */
-void etcd_ask_base(struct text *out, const char *prefix, uint64_t base);
+/* Sets the base. `clears`: removes all keys first. */
+void etcd_ask_base(struct text *out, const char *prefix, uint64_t base, bool clears);
 void etcd_ask_watch(struct text *out, const char *prefix, uint64_t from_revision);
 void etcd_ask_grant(struct text *out, uint64_t seconds);
 void etcd_ask_lease(struct text *out, uint64_t lease); /* keep alive, or revoke */

@@ -76,9 +76,10 @@ struct watching {
     bool syncing; /* a read of everything is under way */
     bool streaming, created;
     bool probing;
-    unsigned ticks;   /* since the stream was asked for */
-    unsigned streams; /* asked for so far */
-    size_t at;        /* endpoint of the stream */
+    uint64_t probed_at; /* `revision` when the probe was sent */
+    unsigned ticks;     /* since the stream was asked for */
+    unsigned streams;   /* asked for so far */
+    size_t at;          /* endpoint of the stream */
     uint64_t revision;
     struct entry *mirror; /* in the order of keys */
     size_t count, room;

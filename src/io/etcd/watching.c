@@ -12,6 +12,8 @@
  *       mirror is read anew.
  *   S4  A stream is trusted as long as its endpoint answers a read that needs the leader, every
  *       half deadline; else it is asked for at the next endpoint.
+ *   S5  If that read shows another base or an earlier revision, etcd was rescued or restored: the
+ *       same follows as in S3.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -242,6 +244,15 @@ static void take_events(struct client *client, const struct etcd_answer *answer)
     }
 }
 
+static void sync_again(struct client *client)
+{
+    stream_drop(client);
+    client->watching.synced = false;
+    tell_lost(client);
+    if (!client->closing)
+        sync_begin(client);
+}
+
 /* One message of the stream. A message without events says that there are none up to its revision,
  * but for the first one. */
 static void take_message(struct client *client, const struct etcd_answer *answer)
@@ -250,11 +261,7 @@ static void take_message(struct client *client, const struct etcd_answer *answer
     if (answer->error) {
         stream_failed(client, answer->error);
     } else if (answer->canceled && answer->compact_revision) {
-        stream_drop(client);
-        w->synced = false;
-        tell_lost(client);
-        if (!client->closing)
-            sync_begin(client);
+        sync_again(client);
     } else if (answer->canceled) {
         stream_failed(client, "the watch was ended");
     } else if (answer->created) {
@@ -341,9 +348,11 @@ static void probe_answered(struct ask *ask, enum err err, const struct etcd_answ
 {
     struct client *client = ask->client;
     struct watching *w = &client->watching;
-    (void)answer;
     w->probing = false;
-    if (err && w->streaming && w->at == (size_t)ask->pinned) {
+    if (!err && w->synced && (answer->base != client->base || answer->revision < w->probed_at)) {
+        client->base = answer->base; /* S5 */
+        sync_again(client);
+    } else if (err && w->streaming && w->at == (size_t)ask->pinned) {
         stream_failed(client, "is not in touch");
         stream_begin(client);
     }
@@ -365,6 +374,7 @@ static void on_tick(uv_timer_t *timer)
     stream_begin(client);
     if (w->created && !w->probing) {
         w->probing = true;
+        w->probed_at = w->revision;
         ask_pinned(client, &probe_kind, w->at, client->registry.deadline_ns / 2);
     }
 }

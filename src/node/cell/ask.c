@@ -160,6 +160,17 @@ struct cell_volume *ask_volume(struct ask *ask)
     return NULL;
 }
 
+struct cell_volume *ask_deleted_volume(struct ask *ask)
+{
+    struct cell_volume *volume = ask_volume(ask);
+    const char *name = volume ? json_get_string(ask->json, "volume") : NULL;
+    for (struct cell_volume *v = name ? ask->cell->volumes : NULL; v; v = v->next)
+        if (v->revision && strcmp(v->record.name, name) == 0 &&
+            v->record.deleted > volume->record.deleted)
+            volume = v;
+    return volume;
+}
+
 struct cell_node *ask_node(struct ask *ask, const char *name)
 {
     char digits[24];

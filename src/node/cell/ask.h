@@ -60,6 +60,8 @@ void ask_fail_registry(struct ask *ask, enum err code);
  * failed with a sentence. */
 const char *ask_text(struct ask *ask, const char *name, size_t most);
 struct cell_volume *ask_volume(struct ask *ask);
+/* As ask_volume, but of several with one name the one that was deleted last. */
+struct cell_volume *ask_deleted_volume(struct ask *ask);
 struct cell_node *ask_node(struct ask *ask, const char *name);
 
 /* locate.c: "locate" {cell}: addresses that may be another cell's; for clients. */

@@ -136,6 +136,8 @@ struct cell {
     struct cell_disks *disks;         /* chunks/disks.h */
     struct drain *drains;             /* chunks/drain.h */
     struct cell_s3 *s3;               /* s3/s3.h; NULL: never used */
+    struct writeback *writeback;      /* registry/writeback.h */
+    struct quarantined *quarantined;  /* quarantined.h */
     struct control *control;
 
     struct registry_watch watches[CELL_WATCHES];

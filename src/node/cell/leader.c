@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/membership/away.h"
+#include "io/json.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/maintenance.h"
@@ -16,6 +17,7 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
 #include "node/cell/s3/s3.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -28,6 +30,7 @@
 struct farewell {
     struct edit edit;
     uint32_t node;
+    bool unreplaced;                /* it is dead, and leaves before its replicas have successors */
     struct certificate_list issued; /* to it */
 };
 
@@ -37,7 +40,7 @@ static enum err farewell_make(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell_node *node = cell_node(edit->cell, farewell->node);
     if (!node || !node->revision || !node->record.leaving ||
-        replicas_of(edit->cell, farewell->node) != 0)
+        (!farewell->unreplaced && replicas_of(edit->cell, farewell->node) != 0))
         return OK;
     record_key_number(key, "node", farewell->node);
     edit_expect(edit, key, node->revision);
@@ -86,6 +89,15 @@ static void expelled(void *ctx, enum err err, const struct store_error *error)
     certificates_of_node(cell, &farewell->issued, farewell->node, certificates_known, farewell);
 }
 
+static void begin_farewell(struct cell *cell, uint32_t node, bool unreplaced)
+{
+    struct farewell *farewell = edit_new(sizeof *farewell, cell, farewell_make, farewell_done);
+    INVARIANT(!cell->farewell);
+    farewell->node = cell->farewell = node;
+    farewell->unreplaced = unreplaced;
+    registry_expel(cell, node, expelled, farewell);
+}
+
 static void say_farewell(struct cell *cell)
 {
     for (uint32_t i = 0; i < cell->node_count && !cell->farewell; i++) {
@@ -94,9 +106,7 @@ static void say_farewell(struct cell *cell)
             replicas_of(cell, node->record.number) != 0 ||
             !drain_look(cell, node->record.number, DRAIN_NODE).empty)
             continue;
-        struct farewell *farewell = edit_new(sizeof *farewell, cell, farewell_make, farewell_done);
-        farewell->node = cell->farewell = node->record.number;
-        registry_expel(cell, farewell->node, expelled, farewell);
+        begin_farewell(cell, node->record.number, false);
     }
 }
 
@@ -105,6 +115,7 @@ static void say_farewell(struct cell *cell)
 struct purge {
     struct edit edit;
     uint8_t uuid[16];
+    struct ask *ask; /* NULL: its time is over */
 };
 
 static bool overdue(const struct cell *cell, const struct cell_volume *volume)
@@ -118,11 +129,16 @@ static enum err purge_make(struct edit *edit)
     struct purge *purge = (struct purge *)edit;
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell_volume *volume = volume_of(edit->cell, purge->uuid);
-    if (!volume || !overdue(edit->cell, volume))
+    if (!volume || !volume->revision || (!purge->ask && !overdue(edit->cell, volume)))
         return OK;
     record_key_uuid(key, "volume", purge->uuid);
     edit_expect(edit, key, volume->revision);
+    if (!volume->record.deleted)
+        return ERR_BUSY;
+    if (purge->ask && purge->ask->dry_run)
+        return OK;
     edit_delete(edit, key);
+    edit_put_text(edit, record_key_uuid(key, "purged", purge->uuid), "1");
     if (!view_is_away(&volume->view)) /* else transactions in doubt may still ask for it */
         edit_delete(edit, record_key_uuid(key, "view", purge->uuid));
     edit_delete(edit, record_key_uuid(key, "on", purge->uuid));
@@ -147,6 +163,33 @@ static void purge_volumes(struct cell *cell)
         cell->purging = true;
         edit_begin(&purge->edit);
     }
+}
+
+static void purged_on_request(struct edit *edit, enum err err)
+{
+    struct purge *purge = (struct purge *)edit;
+    const char *name = json_get_string(purge->ask->json, "volume");
+    char uuid[33];
+    record_uuid_print(purge->uuid, uuid);
+    if (err == OK)
+        ask_finish(purge->ask, json_pack("{s:b, s:s}", "ok", 1, "uuid", uuid));
+    else if (err == ERR_BUSY)
+        ask_fail(purge->ask, ERR_INVAL, "The volume '%s' is not deleted, so it cannot be purged.",
+                 name);
+    else
+        ask_fail_registry(purge->ask, err);
+    free(purge);
+}
+
+void request_volume_purge(struct ask *ask)
+{
+    const struct cell_volume *volume = ask_deleted_volume(ask);
+    if (!volume)
+        return;
+    struct purge *purge = edit_new(sizeof *purge, ask->cell, purge_make, purged_on_request);
+    memcpy(purge->uuid, volume->record.identity.uuid, sizeof purge->uuid);
+    purge->ask = ask;
+    edit_begin(&purge->edit);
 }
 
 void leader_tick(struct cell *cell)
@@ -198,6 +241,27 @@ void leave_over(struct cell *cell)
     }
 }
 
+/* A dead node for which the running ones have no successor. Waiting for one would protect nothing,
+ * and the node would keep its name and its vote in the registry. */
+static bool leaves_unreplaced(const struct cell *cell, uint32_t dead)
+{
+    bool too_few = false;
+    if (!cell->alive_known || !cell->volumes_known || node_alive(cell, dead))
+        return false;
+    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+        uint32_t running = 0, fragments = v->contract.cold.data + v->contract.cold.parity;
+        if (v->record.deleted || !v->sound || !(volume_names(v, dead) || cell_has_chunks(v)))
+            continue;
+        if (trusts_nobody(v))
+            return false;
+        for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+            running += !n->record.leaving && node_alive(cell, n->record.number) &&
+                       placement_allows(&v->on, n->record.number);
+        too_few |= running < v->contract.replicas || running < fragments;
+    }
+    return too_few;
+}
+
 static void watch_leaving(struct env_timer *timer)
 {
     struct leave *leave = OWNER(timer, struct leave, timer);
@@ -205,11 +269,15 @@ static void watch_leaving(struct env_timer *timer)
     uint32_t left = replicas_of(cell, leave->node);
     struct drained drained = drain_look(cell, leave->node, DRAIN_NODE);
     if (!cell_node(cell, leave->node)) {
-        answer_leave(leave, json_pack("{s:b, s:b}", "ok", 1, "left", 1));
+        answer_leave(leave,
+                     json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 1, "replicas", (int)left));
     } else if (cell_now(cell) >= leave->until_ns) {
         answer_leave(leave, json_pack("{s:b, s:b, s:i, s:o}", "ok", 1, "left", 0, "replicas",
                                       (int)left, "progress", drain_progress(&drained)));
     } else {
+        if (!cell->farewell && !cell->stopping && leaves_unreplaced(cell, leave->node) &&
+            drained.counted && !drained.irreplaceable)
+            begin_farewell(cell, leave->node, true);
         if (left != leave->told)
             ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
                                                "replicas are moved elsewhere", "left", (int)left));
@@ -264,7 +332,8 @@ static void begin_leave(struct ask *ask)
     struct cell_node *node = ask_node(ask, "node");
     if (!node)
         return;
-    const struct cell_volume *held = held_back(cell, node->record.number);
+    bool unreplaced = leaves_unreplaced(cell, node->record.number);
+    const struct cell_volume *held = unreplaced ? NULL : held_back(cell, node->record.number);
     if (cell->node_count == 1) {
         ask_fail(ask, ERR_USAGE,
                  "This is the only node: with it the cell would be gone. Stop it, and remove its "
@@ -296,11 +365,18 @@ static void begin_leave(struct ask *ask)
         return;
     }
     struct store_error why;
-    if (drain_possible(cell, node->record.number, &why) != OK) {
+    if (!unreplaced && drain_possible(cell, node->record.number, &why) != OK) {
         ask_fail(ask, ERR_NO_VIEW, "%s", why.text);
         return;
     }
+    if (ask->dry_run) {
+        ask_finish(ask, json_pack("{s:b, s:i, s:b}", "ok", 1, "replicas",
+                                  (int)replicas_of(cell, node->record.number), "unreplaced",
+                                  unreplaced));
+        return;
+    }
     struct leave *leave = edit_new(sizeof *leave, cell, leave_make, leave_begun);
+    leave->edit.repeatable = true;
     leave->ask = ask;
     leave->node = node->record.number;
     edit_begin(&leave->edit);

@@ -19,8 +19,10 @@
 #include "node/cell/machines/revoked.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
+#include "node/cell/quarantined.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
+#include "node/cell/registry/writeback.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/loop.h"
@@ -127,8 +129,10 @@ static void tick(struct env_timer *timer)
     migration_tick(cell);
     cell_s3_tick(cell);
     host_loops_tick(cell);
+    writeback_tick(cell);
     hosts_tidy(cell);
     home_disk_tick(cell);
+    quarantined_tick(cell);
     disks_tick(cell);
     overview_tick(cell->overview);
     if (leads_cell(cell)) {
@@ -152,6 +156,8 @@ void maintenance_begin(struct cell *cell)
     cell->announce = announce_new(cell);
     cell->ldap = ldap_sync_new(cell);
     labels_begin(cell);
+    writeback_begin(cell);
+    quarantined_begin(cell);
     cell_ring_begin(cell);
     migration_begin(cell);
     cell_s3_buckets(cell);
@@ -165,6 +171,8 @@ void maintenance_end(struct cell *cell)
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     labels_end(cell);
+    writeback_end(cell);
+    quarantined_end(cell);
     cell_ring_end(cell);
     migration_end(cell);
     cell_s3_end(cell);

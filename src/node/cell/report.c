@@ -27,6 +27,7 @@
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
 #include "node/cell/registry/local_copy.h"
+#include "node/cell/quarantined.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
@@ -549,6 +550,8 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     json_object_set_new(json, "replicas", replicas);
     json_object_set_new(json, "spares", json_number(spares_of(cell, volume)));
     json_object_set_new(json, "registry", json_boolean(registry_trouble(cell)[0] == '\0'));
+    if (host_manager(volume))
+        json_object_set_new(json, "generation", json_number(volume->host->lineage.view.number));
     if (host_trouble(volume)[0])
         json_object_set_new(json, "trouble", json_string(host_trouble(volume)));
     if (volume->host && cell->home_disk.read_only)
@@ -745,6 +748,7 @@ void request_status(struct ask *ask)
     json_object_set_new(json, "load", overview_load(cell->overview));
     json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
+    json_object_set_new(json, "quarantine", quarantined_report(cell));
     ldap_sync_report(cell->ldap, json);
     finish_list(ask, json);
 }

@@ -25,6 +25,7 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
+#include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
 
@@ -113,7 +114,7 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_guests},
     {{"guests-here", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_NODE, AT_ONCE, request_guests_here},
-    {{"leave", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(NODE, "node")}},
+    {{"leave", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_leave},
     {{"locate", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "cell")}},
      GATE_CLIENT, AT_ONCE, request_locate},
@@ -149,6 +150,8 @@ static const struct row rows[] = {
      GATE_GUEST, AFTER_REGISTRY, request_volume_show},
     {{"volume-state", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_volume_state},
+    {{"replica-lineage", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_NODE, AT_ONCE, request_replica_lineage},
     {{"overview", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_CLIENT, AFTER_REGISTRY, request_overview},
     {{"history", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
@@ -177,8 +180,10 @@ static const struct row rows[] = {
     {{"volume-set", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_set},
-    {{"volume-delete", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume")}},
+    {{"volume-delete", SINCE_0_1, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_delete},
+    {{"volume-purge", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_purge},
     {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_restore},
     {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
@@ -191,7 +196,7 @@ static const struct row rows[] = {
     {{"volume-rescue", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(NODE, "node"), MAY(NUMBER, "view")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_rescue},
-    {{"volume-release", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "volume")}},
+    {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment")}},

@@ -39,6 +39,7 @@ void request_figures(struct ask *ask);
 void request_volume_create(struct ask *ask);
 void request_volume_set(struct ask *ask);
 void request_volume_delete(struct ask *ask);
+void request_volume_purge(struct ask *ask);
 void request_volume_restore(struct ask *ask);
 void request_volume_move(struct ask *ask);
 void request_hand_over(struct ask *ask);

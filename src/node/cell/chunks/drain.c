@@ -80,6 +80,8 @@ static void answered(void *ctx, enum err err, json_t *answer)
         sum->copies += (uint64_t)json_get_integer(answer, "copies");
         sum->bytes += (uint64_t)json_get_integer(answer, "bytes");
         sum->empty &= json_get_true(answer, "empty");
+        sum->irreplaceable |=
+            json_get_integer(answer, "copies") && json_get_integer(answer, "unreadable");
         say_obstacle(drain, answer);
     }
     ask_next(drain);

@@ -15,8 +15,9 @@
 #define DRAIN_NODE UINT32_MAX /* for `disk`: all of the node's */
 
 struct drained {
-    bool empty;   /* DR1 */
-    bool counted; /* every primary has answered */
+    bool irreplaceable; /* it may have the last copy of a chunk */
+    bool empty;         /* DR1 */
+    bool counted;       /* every primary has answered */
     uint64_t copies, bytes;
     uint64_t bytes_most; /* that were counted so far */
     char waits_for[400]; /* a sentence if it does not get on by itself; or "" */

@@ -68,6 +68,8 @@ static enum err release_make(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     if (!volume || !volume->revision)
         return ERR_CONFLICT;
+    if (((struct release *)edit)->ask->dry_run)
+        return OK;
     struct record_volume record = volume->record;
     record.chunks_held = false;
     edit_expect(edit, record_key_uuid(key, "volume", record.identity.uuid), volume->revision);

@@ -88,7 +88,7 @@ static void answer(struct enrolling *e)
         json_object_set_new(json_object_get(json, "registry"), "urls", json_array());
     if (number > 0 && cell->file.registry == CELL_REGISTRY_EXTERNAL)
         json_object_set_new(json, "registry_tls", external_json(cell->home.path));
-    if (number > 0 && number <= (json_int_t)CELL_FIRST_KEYS)
+    if (number > 0)
         json_object_set_new(json, "ca_key", json_string(key));
     OPENSSL_cleanse(key, strlen(key));
     free(key);
@@ -407,11 +407,12 @@ void request_enrol(struct ask *ask)
             ask_forward(ask, to, FORWARD_MS);
         else
             ask_fail(ask, ERR_UNREACHABLE,
-                     "No node that holds the key of the cell's authority (the first three) runs.");
+                     "No node that holds the key of the cell's authority runs.");
         return;
     }
     struct enrolling *e = edit_new(sizeof *e, cell, enrol_make, enrolled);
     char *requests = json_dumps(json_object_get(ask->json, "requests"), JSON_SORT_KEYS);
+    e->edit.repeatable = true; /* a second try reads what the first has given */
     e->ask = ask;
     e->next = 1;
     certificate_digest(requests ? requests : "", requests ? strlen(requests) : 0, e->digest);

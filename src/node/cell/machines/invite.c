@@ -52,7 +52,6 @@ static enum err invite_make(struct edit *edit)
     else
         certificate_digest(inviting->secret, sizeof inviting->secret, hash);
     record_key_text(key, "invite", hash);
-    edit_expect(edit, key, 0);
     edit_put(edit, key, record_encode_invite(&inviting->record, &edit->arena));
     if (inviting->record.role == ROLE_GUEST) {
         inviting->code = guest_code(hash);
@@ -156,6 +155,7 @@ void request_invite(struct ask *ask)
     }
     struct inviting *inviting = edit_new(sizeof *inviting, cell, invite_make, invited);
     INVARIANT(getrandom(inviting->secret, sizeof inviting->secret, 0) == INVITATION_SECRET);
+    inviting->edit.repeatable = true; /* nobody has the secret yet */
     inviting->ask = ask;
     inviting->volume = json_get_true(ask->json, "volume") && !guests;
     inviting->record =

@@ -187,7 +187,7 @@ void request_migration_begin(struct ask *ask)
             ask_forward(ask, certificate_authority_node(cell), 2 * MIGRATION_ASK_MS);
         else
             ask_fail(ask, ERR_UNREACHABLE,
-                     "No node that holds the key of the cell's authority (the first three) runs.");
+                     "No node that holds the key of the cell's authority runs.");
         return;
     }
     struct beginning *beginning = edit_new(sizeof *beginning, cell, begin_make, begun);

@@ -171,6 +171,7 @@ static void put_volume(struct admission *admission)
     edit_expect(edit, record_key_uuid(key, "volume", uuid), old ? old->revision : 0);
     edit_put(edit, key, record_encode_volume(&volume, &edit->arena));
     edit_put(edit, record_key_uuid(key, "view", uuid), record_encode_view(&away, &edit->arena));
+    edit_delete(edit, record_key_uuid(key, "purged", uuid)); /* it may have been here before */
     if (old && old->revision && !old->record.deleted)
         return; /* it has not been retired since it left, and has its name still */
     record_uuid_print(uuid, digits);

@@ -112,7 +112,9 @@ static void changed(struct registry_change *change)
     struct edit *edit = change->ctx;
     struct env *env = edit->cell->env;
     edit->revision = change->revision;
-    if (change->err != ERR_CONFLICT || cell_now(edit->cell) >= edit->until_ns) {
+    bool broke = change->err == ERR_TIMEOUT || change->err == ERR_REGISTRY;
+    bool again = change->err == ERR_CONFLICT || (broke && edit->repeatable);
+    if (!again || cell_now(edit->cell) >= edit->until_ns) {
         finish(edit, edit->outcome != OK ? edit->outcome : change->err);
         return;
     }

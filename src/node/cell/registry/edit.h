@@ -24,6 +24,9 @@ struct edit {
     /* Once, later. OK; CONFLICT: others kept coming first; TIMEOUT: not known whether it happened;
      * REGISTRY: it did not; or what make answered. The edit may be freed. */
     void (*done)(struct edit *edit, enum err err);
+    /* Making it twice does no harm. It is then repeated when the connection to etcd breaks, as it
+     * does after each revocation. */
+    bool repeatable;
     /* out, and private */
     struct arena arena;
     uint64_t revision;

@@ -24,9 +24,8 @@
 
 /* The two behind the node's own, so that a firewall can be told; others when they are taken (0:
  * there are none, which etcd says). */
-void member_ports(struct cell *cell)
+void member_ports(struct cell_file *file)
 {
-    struct cell_file *file = &cell->file;
     const char *colon = strrchr(file->listen, ':');
     unsigned long own = colon ? strtoul(colon + 1, NULL, 10) : 0;
     if (file->client_port && file->peer_port)
@@ -271,7 +270,7 @@ static void grow_registry(struct registry_manager *manager)
     manager->growing = true;
     manager->error.text[0] = '\0';
     member_forget_data(manager); /* the embedded registry is the cell's */
-    member_ports(cell);
+    member_ports(&cell->file);
     enum err err = cell_file_save(cell->home.path, &cell->file, &manager->error);
     if (err == OK)
         err = member_start(cell, NULL, &manager->error);

@@ -61,7 +61,7 @@ struct registry_manager {
     void *closed_ctx;
 };
 
-void member_ports(struct cell *cell);
+void member_ports(struct cell_file *file);
 /* `cluster` NULL: the first member, or one that has its data. */
 enum err member_start(struct cell *cell, const char *cluster, struct store_error *error);
 /* cell->file.urls have changed. */

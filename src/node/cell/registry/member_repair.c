@@ -19,6 +19,7 @@
 
 #include "io/tls/revocations.h"
 #include "node/cell/registry/manager_private.h"
+#include "node/quarantine.h"
 
 #define SETTLED_NS  (10000 * CELL_MS) /* a child that ran for so long did not fall at once */
 #define FALLS_NOTED 3u
@@ -64,13 +65,27 @@ void member_forget_data(struct registry_manager *manager)
 {
     char path[HOME_PATH_MAX + 32];
     data_path(manager, "/etcd/member", path);
-    home_remove_tree(path);
+    quarantine_erase(path, ERASE_UNFINISHED);
+}
+
+/* After a rescue it may have the last changes. If it cannot be moved, the repair begins again. */
+static void quarantine_data(struct registry_manager *manager)
+{
+    const struct quarantine_item item = {.kind = QUARANTINE_REGISTRY,
+                                         .reason = "the registry no longer knows this member"};
+    struct store_error error;
+    char path[HOME_PATH_MAX + 32];
+    data_path(manager, "/etcd/member", path);
+    if (!has_data(manager))
+        member_forget_data(manager);
+    else if (quarantine_put(manager->cell->home.path, &item, path, "etcd/member", &error) != OK)
+        journal_error("%s", error.text);
 }
 
 static void ended(void *ctx)
 {
     struct registry_manager *manager = ctx;
-    member_forget_data(manager);
+    quarantine_data(manager);
     manager->ending = false;
     manager->falls = 0;
     manager->gone_ns = 0;
@@ -79,7 +94,7 @@ static void ended(void *ctx)
 static void begin_anew(struct registry_manager *manager)
 {
     struct etcd_child *child = manager->child;
-    journal_error("etcd does not know this node's member any more; its data is removed");
+    journal_error("etcd does not know this node's member any more; its data goes into quarantine");
     manager->child = NULL;
     manager->ending = true;
     if (child)

@@ -99,7 +99,7 @@ static void add_self(struct registry_manager *manager)
     struct store_error error = {""};
     if (!port_free(cell->file.client_port) || !port_free(cell->file.peer_port))
         cell->file.client_port = cell->file.peer_port = 0; /* somebody has taken them since */
-    member_ports(cell);
+    member_ports(&cell->file);
     if (cell_file_save(cell->home.path, &cell->file, &error) != OK) {
         journal_error("cannot take part in the registry: %s", error.text);
         return;

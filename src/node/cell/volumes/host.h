@@ -3,13 +3,14 @@
  * host.h: one replica of this node, and its directory:
  *
  *     HOME/volumes/UUID/record   the volume's record, as the registry had it last
- *     HOME/volumes/UUID/store/   the store; store.new while it is made, store.damaged put aside
+ *     HOME/volumes/UUID/store/   the store; store.new while it is made
  *     HOME/volumes/UUID.gone/    being removed
  */
 #ifndef PACTFS_NODE_CELL_HOST_H
 #define PACTFS_NODE_CELL_HOST_H
 
 #include "core/metrics/activity.h"
+#include "core/replica/lineage.h"
 #include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
 
@@ -24,6 +25,20 @@ enum host_state {
     HOST_OPEN,
     HOST_STOPPING,
     HOST_CLOSING
+};
+
+enum host_contents {
+    CONTENTS_UNKNOWN, /* the store could not be opened, or has failed */
+    CONTENTS_PARTIAL, /* of a witness, or of a state transfer */
+    CONTENTS_WHOLE,
+};
+
+enum replica_fate {
+    REPLICA_STAYS,
+    REPLICA_PURGED,     /* erased, with its volume */
+    REPLICA_REDUNDANT,  /* erased: the replicas that replaced it cover it */
+    REPLICA_SUPERSEDED, /* quarantined: they may not */
+    REPLICA_UNKNOWN,    /* quarantined: the registry does not know its volume */
 };
 
 struct host {
@@ -48,6 +63,16 @@ struct host {
     uint32_t hand_overs;     /* under way */
     uint64_t saved_revision; /* of the record in the directory */
     uint64_t unwanted_ns;    /* since when */
+    /* what may become of its data */
+    struct guard *guard;         /* guard.h */
+    struct lineage lineage;      /* the manager's while there is one: loop.h, VL1 */
+    enum host_contents contents; /* when the manager was stopped */
+    bool examined;               /* this process has tried to open the store */
+    bool was_registered;         /* when this node last saw the registry */
+    struct {
+        bool busy;
+        enum replica_fate fate;
+    } unregistered; /* unregistered.h */
     /* rests between tries */
     struct env_timer timer, failure;
     bool resting;
@@ -58,6 +83,7 @@ struct host {
     enum err job_err;
     struct store_error error;
     struct store_identity identity;
+    char name[RECORD_NAME_MAX];
     struct version_policy policy; /* versions = write, close */
     bool damaged, put_aside, rebuild;
     bool spared; /* replicas that vote have said that they have enough votes without this one */
@@ -79,6 +105,7 @@ struct host {
 struct host *host_new(struct cell *cell, struct cell_volume *volume);
 /* The store of an arriving replica has failed: it is closed, and opened again after a while. */
 void host_arrival_failed(struct host *host, enum err err);
+enum host_contents host_contents(const struct host *host); /* of one that has a manager */
 /* rm_hand_over, of a replica that runs. */
 void host_hand_over(struct host *host, uint32_t to, rm_done *done, void *ctx);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
@@ -92,6 +119,8 @@ bool host_scrub_failed(const struct host *host); /* the last one left damage tha
 /* host_files.c */
 void host_open_job(struct env_job *job); /* runs on a worker */
 enum err host_save_record(struct host *host);
+/* Erases or quarantines the directory of a closed replica. False: it stays; the log says why. */
+bool host_dispose(struct host *host, enum replica_fate fate);
 /* Renames the directory and removes it in the background. */
 void host_remove_later(struct cell *cell, const char *dir);
 

@@ -14,6 +14,8 @@
 #include "io/whole_file.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
+#include "node/quarantine.h"
+#include "node/saved_registry.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + 128)
 
@@ -35,7 +37,7 @@ static enum err make_store(struct host *host, const char *path)
     char fresh[PLACE_MAX];
     struct env *env = host->cell->env;
     snprintf(fresh, sizeof fresh, "%s/store.new", host->dir);
-    home_remove_tree(fresh);
+    quarantine_erase(fresh, ERASE_UNFINISHED);
     if (mkdir(fresh, 0700) != 0)
         return err_from_errno(errno);
     struct store_options options = {.path = fresh,
@@ -50,12 +52,19 @@ static enum err make_store(struct host *host, const char *path)
 
 static enum err put_aside(struct host *host, const char *path)
 {
-    char aside[PLACE_MAX];
-    snprintf(aside, sizeof aside, "%s/store.damaged", host->dir);
-    home_remove_tree(aside);
-    if (rename(path, aside) != 0 && errno != ENOENT)
-        return err_from_errno(errno);
-    return OK;
+    char record[PLACE_MAX], kept[QUARANTINE_PATH_MAX + 8];
+    struct quarantine_entry entry;
+    const struct quarantine_item item = {QUARANTINE_REPLICA, host->identity.uuid, host->name,
+                                         "it is damaged, and was copied anew"};
+    if (access(path, F_OK) != 0)
+        return OK;
+    enum err err = quarantine_begin(host->cell->home.path, &item, &entry, &host->error);
+    if (err != OK)
+        return err;
+    snprintf(record, sizeof record, "%s/record", host->dir);
+    snprintf(kept, sizeof kept, "%s/record", entry.data);
+    (void)!link(record, kept); /* the store can be read without it */
+    return quarantine_move(&entry, path, "store", &host->error);
 }
 
 void host_open_job(struct env_job *job)
@@ -131,7 +140,7 @@ struct removal {
 
 static void remove_now(struct env_job *job)
 {
-    home_remove_tree(((struct removal *)job)->path);
+    quarantine_erase(((struct removal *)job)->path, ERASE_REDUNDANT);
 }
 
 static void removed(struct env_job *job)
@@ -157,6 +166,43 @@ void host_remove_later(struct cell *cell, const char *dir)
         journal_error("cannot remove %s: %s", dir, strerror(errno));
 }
 
+bool host_dispose(struct host *host, enum replica_fate fate)
+{
+    const struct record_volume *record = &host->volume->record;
+    const struct quarantine_item item = {
+        QUARANTINE_REPLICA, record->identity.uuid, record->name,
+        fate == REPLICA_UNKNOWN ? "the registry does not know this volume"
+                                : "it was replaced, and may have changes that the others lack"};
+    struct store_error error;
+    INVARIANT(host->state == HOST_CLOSED && fate != REPLICA_STAYS);
+    if (fate == REPLICA_PURGED || fate == REPLICA_REDUNDANT) {
+        journal("volume %s: removing a replica that is not needed any more", record->name);
+        host_remove_later(host->cell, host->dir);
+        return true;
+    }
+    enum err err = quarantine_put(host->cell->home.path, &item, host->dir, "", &error);
+    if (err == OK)
+        journal_error("volume %s: its replica is in quarantine: %s", record->name, item.reason);
+    else
+        journal_error("volume %s: %s", record->name, error.text);
+    return err == OK || err == ERR_NOENT;
+}
+
+static void note_registered(struct cell *cell)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    struct saved_registry saved;
+    struct store_error error;
+    struct arena arena;
+    arena_init(&arena);
+    saved_registry_load(cell->home.path, SAVED_REGISTRY, &arena, &saved, &error);
+    for (struct host *host = cell->hosts; host; host = host->next) {
+        record_key_uuid(key, "volume", host->volume->record.identity.uuid);
+        host->was_registered = saved_registry_get(&saved, key) != NULL;
+    }
+    arena_free(&arena);
+}
+
 static bool ends_in(const char *name, const char *end)
 {
     size_t len = strlen(name), tail = strlen(end);
@@ -179,6 +225,7 @@ void hosts_load(struct cell *cell)
     }
     if (dir)
         closedir(dir);
+    note_registered(cell);
     for (struct cell_volume *v = cell->volumes; v; v = v->next)
         host_follow(cell, v);
 }

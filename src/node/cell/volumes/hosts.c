@@ -10,10 +10,9 @@
  *       the first volumes serve while the last still replay.
  *   H2  A store that cannot be opened, or fails, is tried again after a while that doubles, up to
  *       a minute; the other volumes go on.
- *   H3  A store is removed only when the registry said that this replica is not wanted any more:
- *       the volume was deleted and its time has passed, or others have its copies and the view goes
- *       on without this node. What the registry does not know is left alone.
- *   H4  A damaged store is put aside and copied anew only when the view does without this node.
+ *   H3  A store is removed or overwritten only as guard.h decides. For that it is opened once, even
+ *       if it is not wanted.
+ *   H4  A damaged store is quarantined and copied anew only when the view does without this node.
  *       Where replicas vote, who is away stays in the view: there, when the others say that they
  *       have enough votes without it. They know the new store for another: its votes are gone.
  *   H5  A witness has a small store. Who becomes one is known only when the others have said so:
@@ -39,6 +38,7 @@
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
@@ -119,6 +119,7 @@ static void close_store(struct host *host)
         return;
     }
     host_agreement_end(host);
+    guard_reset(host->guard);
     rm_free(host->manager);
     liar_free(host->liar);
     host->manager = NULL;
@@ -132,8 +133,20 @@ static void manager_stopped(void *ctx)
     close_store(ctx);
 }
 
+enum host_contents host_contents(const struct host *host)
+{
+    struct rm_status status;
+    struct store_status store;
+    rm_status(host->manager, &status);
+    store_status(host->store, &store);
+    if (store.failed)
+        return CONTENTS_UNKNOWN;
+    return status.whole && strcmp(status.part, "witness") != 0 ? CONTENTS_WHOLE : CONTENTS_PARTIAL;
+}
+
 static void stop(struct host *host)
 {
+    host->contents = host_contents(host);
     host->state = HOST_STOPPING;
     host->restart = false;
     rm_stop(host->manager, manager_stopped, host);
@@ -175,6 +188,19 @@ static void note_failure(void *ctx)
 static void manager_failed(void *ctx, enum err err)
 {
     host_call(ctx, note_failure, &(struct notice){.host = ctx, .err = err});
+}
+
+static void ask_guard(void *ctx)
+{
+    struct notice *notice = ctx;
+    notice->err = guard_may_overwrite(notice->host->guard) ? OK : ERR_AGAIN;
+}
+
+static bool may_overwrite(void *ctx)
+{
+    struct notice notice = {.host = ctx};
+    host_call(ctx, ask_guard, &notice);
+    return notice.err == OK;
 }
 
 static void note_line(void *ctx)
@@ -299,6 +325,7 @@ static enum err start_manager(struct host *host)
     if (memcmp(uuid, volume->record.identity.uuid, 16) != 0)
         return err_say(&host->error, ERR_NOT_A_STORE, "%.400s holds a store of another volume",
                        host->dir);
+    lineage_load(&host->lineage, host->store);
     host->keep_log = host->whole_ns = 0;
     host_keep_log(host);
     host->contract = volume->contract;
@@ -313,6 +340,8 @@ static enum err start_manager(struct host *host)
                                  .say = manager_says,
                                  .failed = manager_failed,
                                  .served = served,
+                                 .may_overwrite = may_overwrite,
+                                 .lineage = &host->lineage,
                                  .chunks = &chunks,
                                  .ctx = host};
     enum err err = OK;
@@ -383,8 +412,12 @@ static void open_store(struct host *host)
     INVARIANT(!cell->opening && !host->store); /* H1 */
     cell->opening = host;
     host->state = HOST_OPENING;
+    host->examined = true;
+    host->contents = CONTENTS_UNKNOWN;
+    guard_reset(host->guard);
     host->error.text[0] = '\0';
     host->identity = host->volume->record.identity;
+    memcpy(host->name, host->volume->record.name, sizeof host->name);
     host->policy = policy_of(&host->volume->contract);
     if (places_witness_here(cell, host->volume))
         host->small = host->fits = true;
@@ -456,7 +489,8 @@ static void found(struct host *host)
     struct cell *cell = host->cell;
     struct cell_volume *volume = host->volume;
     if (host->founding || !cell->volumes_known || !cell->views_known || volume->view.number ||
-        !volume->revision || volume->record.replicas[0] != cell->file.node)
+        host->lineage.view.number || !volume->revision ||
+        volume->record.replicas[0] != cell->file.node)
         return;
     host->founding = true;
     rm_found(host->manager, founded, host);
@@ -529,11 +563,19 @@ static void host_free(struct host *host)
     *link = host->next;
     cell->host_count--;
     host->volume->host = NULL;
+    guard_free(host->guard);
     host_scrub_free(host);
     host_loop_free(host);
     signer_free(host->signer);
     activity_free(&host->activity);
     free(host);
+}
+
+/* H3 */
+static bool to_be_examined(const struct host *host)
+{
+    return !host->examined && !host->cell->stopping && host->volume->sound &&
+           !host->volume->record.deleted;
 }
 
 static void host_step(struct host *host)
@@ -543,7 +585,8 @@ static void host_step(struct host *host)
     const struct arrival *arrival = migration_arrival(host->volume, host->cell);
     if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
         end_arrival(host, want);
-    else if (host->state == HOST_CLOSED && want && !host->resting && !host->cell->opening)
+    else if (host->state == HOST_CLOSED && (want || to_be_examined(host)) && !host->resting &&
+             !host->cell->opening)
         open_store(host);
     else if (host->state == HOST_OPEN && (!want || restart_due(host) || arrival))
         stop(host);
@@ -571,6 +614,7 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     host->activity.name = machine;
     logging_watch(&host->activity, slow, host);
     host->activity.slow_ns = &host->slow_ns;
+    host->guard = guard_new(host);
     host_loop_new(host);
     host->next = cell->hosts;
     cell->hosts = host;
@@ -596,6 +640,7 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
         return;
     struct host *host = volume->host;
     host_recall(host);
+    host->was_registered |= volume->revision != 0;
     if (volume->revision && volume->revision != host->saved_revision &&
         host_save_record(host) == OK)
         host->saved_revision = volume->revision;
@@ -671,19 +716,11 @@ void hosts_tidy(struct cell *cell)
         if (host->state == HOST_OPEN)
             host_keep_log(host);
         host_step(host);
-        if (host->state != HOST_CLOSED || wanted(host) || host_scrubs(host) ||
-            !strand_is_idle(host->strand))
+        enum replica_fate fate = guard_tick(host->guard);
+        if (fate == REPLICA_STAYS || host->state != HOST_CLOSED || wanted(host) ||
+            host_scrubs(host) || guard_busy(host->guard) || !strand_is_idle(host->strand) ||
+            !host_dispose(host, fate))
             continue;
-        uint64_t for_ns = cell_now(cell) - host->unwanted_ns;
-        bool purged = volume->gone && volume->record.deleted;
-        bool elsewhere = volume->revision && !volume->record.deleted && volume->sound &&
-                         !volume_names(volume, cell->file.node) && cell->views_known &&
-                         volume->view.number && !view_has(&volume->view, cell->file.node) &&
-                         for_ns > CELL_LEFT_S * 1000 * CELL_MS;
-        if (!purged && !elsewhere)
-            continue;
-        journal("volume %s: removing a replica that is not needed any more", volume->record.name);
-        host_remove_later(cell, host->dir);
         host_free(host);
         if (volume->gone)
             volume_drop(cell, volume);

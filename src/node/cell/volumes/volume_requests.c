@@ -553,17 +553,6 @@ static enum err set_make(struct edit *edit)
     return OK;
 }
 
-static void simply_done(struct edit *edit, enum err err)
-{
-    struct order *order = (struct order *)edit;
-    if (err != OK) {
-        order_failed(order, err);
-        return;
-    }
-    ask_done(order->ask);
-    order_free(order);
-}
-
 static void set_done(struct edit *edit, enum err err)
 {
     struct order *order = (struct order *)edit;
@@ -610,6 +599,8 @@ static enum err delete_make(struct edit *edit)
         return refuse(order, ERR_NO_VOLUME, "The volume '%s' is deleted already.", record.name);
     record.deleted = cell_wall(edit->cell);
     order->record.deleted = record.deleted;
+    if (order->ask->dry_run)
+        return OK;
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
     edit_delete(edit, record_key_text(key, "name", record.name));
     return OK;
@@ -637,6 +628,20 @@ void request_volume_delete(struct ask *ask)
     edit_begin(&order->edit);
 }
 
+static bool is_taken(const struct cell *cell, const char *name)
+{
+    const struct cell_volume *volume = volume_named(cell, name);
+    return volume && !volume->record.deleted;
+}
+
+static void choose_free_name(const struct cell *cell, char name[RECORD_NAME_MAX])
+{
+    size_t stem = strnlen(name, RECORD_NAME_MAX - sizeof "-restored-4294967295");
+    snprintf(name + stem, RECORD_NAME_MAX - stem, "-restored");
+    for (unsigned n = 2; is_taken(cell, name); n++)
+        snprintf(name + stem, RECORD_NAME_MAX - stem, "-restored-%u", n);
+}
+
 static enum err restore_make(struct edit *edit)
 {
     struct order *order = (struct order *)edit;
@@ -650,8 +655,10 @@ static enum err restore_make(struct edit *edit)
     record.deleted = 0;
     if (order->name[0])
         memcpy(record.name, order->name, sizeof record.name);
-    const struct cell_volume *other = volume_named(edit->cell, record.name);
-    if (other && !other->record.deleted)
+    else if (is_taken(edit->cell, record.name))
+        choose_free_name(edit->cell, record.name);
+    memcpy(order->record.name, record.name, sizeof record.name);
+    if (is_taken(edit->cell, record.name))
         return refuse(order, ERR_EXIST,
                       "There is another volume '%s' now; give this one another name.", record.name);
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
@@ -659,17 +666,28 @@ static enum err restore_make(struct edit *edit)
     return OK;
 }
 
+static void restored(struct edit *edit, enum err err)
+{
+    struct order *order = (struct order *)edit;
+    if (err != OK) {
+        order_failed(order, err);
+        return;
+    }
+    ask_finish(order->ask, json_pack("{s:b, s:s}", "ok", 1, "name", order->record.name));
+    order_free(order);
+}
+
 void request_volume_restore(struct ask *ask)
 {
     const char *name = json_get_string(ask->json, "name");
-    struct cell_volume *volume = ask_volume(ask);
+    struct cell_volume *volume = ask_deleted_volume(ask);
     if (!volume)
         return;
     if (name && !record_name_sound(name)) {
         ask_fail(ask, ERR_USAGE, "'%.80s' cannot be the name of a volume.", name);
         return;
     }
-    struct order *order = order_new(ask, volume, restore_make, simply_done);
+    struct order *order = order_new(ask, volume, restore_make, restored);
     if (name)
         snprintf(order->name, sizeof order->name, "%s", name);
     edit_begin(&order->edit);

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_quarantine.c: pactfs quarantine. It works on the files, so the node need not run.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/dry_run.h"
+#include "admin/hint.h"
+#include "cli/cli.h"
+#include "cli/volume.h"
+#include "io/json.h"
+#include "node/quarantine.h"
+
+struct quarantine {
+    const struct arguments *arguments;
+    json_t *roots, *entries;
+};
+
+/* NULL after saying so. */
+static json_t *find_entry(const struct quarantine *q, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(q->entries); i++)
+        if (strcmp(answer_text(json_array_get(q->entries, i), "id"), id) == 0)
+            return json_array_get(q->entries, i);
+    complain("'%s' is not in this node's quarantine; see: pactfs quarantine list", id);
+    output_code(err_name(ERR_NOENT));
+    return NULL;
+}
+
+static void add_row(struct table *table, const json_t *entry)
+{
+    char bytes[32], since[32] = "";
+    time_t time = (time_t)answer_number(entry, "since");
+    struct tm local;
+    if (localtime_r(&time, &local))
+        strftime(since, sizeof since, "%Y-%m-%d %H:%M", &local);
+    table_cell(table, "%s", answer_text(entry, "id"));
+    table_cell(table, "%s", answer_text(entry, "kind"));
+    table_cell(table, "%s",
+               answer_text(entry, answer_text(entry, "volume")[0] ? "volume" : "uuid"));
+    table_cell(table, "%s", print_bytes(answer_number(entry, "bytes"), bytes, sizeof bytes));
+    table_cell(table, "%s", since);
+    table_cell(table, "%llu h",
+               json_get_true(entry, "released") ? 0 : answer_number(entry, "left_s") / 3600);
+    table_cell(table, "%s", answer_text(entry, "reason"));
+}
+
+static int list(const struct quarantine *q)
+{
+    static const char *const heads[] = {"ID", "KIND", "VOLUME", "SIZE", "SINCE", "LEFT", "REASON"};
+    struct table table = {.columns = 7, .indent = ""};
+    if (option_given(q->arguments, "--json"))
+        return print_answer(json_pack("{s:b, s:O}", "ok", 1, "entries", q->entries));
+    for (size_t i = 0; i < json_array_size(q->entries); i++)
+        add_row(&table, json_array_get(q->entries, i));
+    if (table.count)
+        table_print(&table, heads);
+    else
+        printf("this node has nothing in quarantine\n");
+    return EXIT_DONE;
+}
+
+static int mount_entry(const struct quarantine *q)
+{
+    const json_t *entry = find_entry(q, q->arguments->words[1]);
+    if (!entry)
+        return EXIT_FAILED;
+    if (strcmp(answer_text(entry, "kind"), "replica") != 0)
+        return complain("only a replica can be mounted; the files of this entry are in %s",
+                        answer_text(entry, "path"));
+    struct arguments salvage = *q->arguments;
+    salvage.words[0] = answer_text(entry, "path");
+    salvage.words[1] = q->arguments->words[2];
+    salvage.words[2] = NULL;
+    salvage.word_count = 2;
+    return find_command("salvage")->run(&salvage);
+}
+
+static int purge_entries(const struct arguments *arguments, json_t *entries, const char *size)
+{
+    char question[128];
+    struct store_error error = {""};
+    snprintf(question, sizeof question, "Delete %s for good? There may be no other copy.", size);
+    if (!volume_confirmed(arguments, "purging", question))
+        return EXIT_FAILED;
+    const char *id;
+    json_t *entry;
+    json_object_foreach(entries, id, entry)
+    {
+        enum err err = quarantine_purge(answer_text(entry, "root"), id, ERASE_REQUESTED, &error);
+        if (err != OK)
+            return complain_error(&error, err);
+        if (!option_given(arguments, "--json"))
+            printf("%s is %s\n", id,
+                   strcmp(answer_text(entry, "kind"), "objects") == 0
+                       ? "released; the node deletes its objects"
+                       : "purged");
+    }
+    return option_given(arguments, "--json") ? print_answer(json_pack("{s:b}", "ok", 1))
+                                             : EXIT_DONE;
+}
+
+static int purge(const struct quarantine *q)
+{
+    const struct arguments *arguments = q->arguments;
+    json_t *entries = json_object();
+    uint64_t bytes = 0;
+    char size[32];
+    int code = EXIT_DONE;
+    for (unsigned i = 1; i < arguments->word_count && code == EXIT_DONE; i++) {
+        json_t *entry = find_entry(q, arguments->words[i]);
+        bytes += answer_number(entry, "bytes");
+        code = json_object_set(entries, arguments->words[i], entry) == 0 ? EXIT_DONE : EXIT_FAILED;
+    }
+    print_bytes(bytes, size, sizeof size);
+    if (code == EXIT_DONE)
+        code = dry_run(arguments) ? dry_run_report(arguments, NULL, "delete %s for good", size)
+                                  : purge_entries(arguments, entries, size);
+    json_decref(entries);
+    return code;
+}
+
+static int run(const struct arguments *arguments, int (*verb)(const struct quarantine *q))
+{
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    if (!home)
+        return EXIT_FAILED;
+    struct quarantine q = {arguments, quarantine_roots(home->path), json_array()};
+    for (size_t i = 0; i < json_array_size(q.roots); i++) {
+        json_t *entries = quarantine_list(json_string_value(json_array_get(q.roots, i)));
+        json_array_extend(q.entries, entries);
+        json_decref(entries);
+    }
+    int code = verb(&q);
+    json_decref(q.entries);
+    json_decref(q.roots);
+    free(home);
+    return code;
+}
+
+int command_quarantine(const struct arguments *arguments)
+{
+    static const char *const verbs[] = {"list", "mount", "purge", NULL};
+    const char *verb = arguments->word_count ? arguments->words[0] : "list";
+    bool lists = strcmp(verb, "list") == 0, mounts = strcmp(verb, "mount") == 0;
+    if (!lists && !mounts && strcmp(verb, "purge") != 0)
+        return complain_unknown("'pactfs quarantine ", verb, verbs,
+                                "see: pactfs quarantine --help");
+    if (lists    ? arguments->word_count > 1
+        : mounts ? arguments->word_count != 3
+                 : arguments->word_count < 2) {
+        complain("wrong number of arguments for '%s'; see: pactfs quarantine --help", verb);
+        return EXIT_USAGE;
+    }
+    if (dry_run(arguments) && (lists || mounts))
+        return dry_run_unsupported(lists ? "quarantine list" : "quarantine mount");
+    return run(arguments, lists ? list : mounts ? mount_entry : purge);
+}

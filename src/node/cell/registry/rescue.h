@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * rescue.h: the registry has lost its majority or its data, and an administrator lets one stopped
+ * node bring it back. A member goes on alone; any other node rebuilds it from its home. The other
+ * nodes then add what they know more (writeback.h, ../volumes/guard.h).
+ *
+ * Invariants
+ *   RR1  Not while the registry answers, nor while another node with a member runs.
+ *   RR2  Revisions in etcd are greater afterwards than any before, so running nodes read it anew.
+ *   RR3  Registry files that cannot be used go into quarantine.
+ *   RR4  The key "cell" is written last, so an interrupted rescue can be repeated.
+ */
+#ifndef PACTFS_NODE_CELL_REGISTRY_RESCUE_H
+#define PACTFS_NODE_CELL_REGISTRY_RESCUE_H
+
+#include <stdbool.h>
+
+#include "core/base/err.h"
+
+enum rescue_source {
+    RESCUE_FROM_MEMBER,
+    RESCUE_FROM_COPY,      /* node/saved_registry.h */
+    RESCUE_FROM_CELL_FILE, /* only the nodes; replicas register their volumes again */
+};
+
+/* Blocks, up to a minute or two. A dry run starts no registry, so it cannot tell whether one that
+ * this node runs alone is intact. With a sentence: USAGE (no node's home), BUSY (RR1), LOCKED,
+ * REGISTRY (etcd does not start or answer), and those of cell_file_load. */
+enum err registry_rescue(const char *home, bool dry_run, enum rescue_source *source,
+                         struct store_error *error);
+
+#endif
