@@ -1,0 +1,204 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A registry or a disk that went back in time costs no synced file."""
+import os
+import shutil
+import subprocess
+import unittest
+
+import harness
+from harness import site, until
+
+soak = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'in the soak tier')
+
+
+def put(node, volume, name):
+    where = node.mount(volume)
+    site.write(f'{where}/{name}', name.encode())
+    node.umount(where)
+
+
+def files_in(where):
+    names = set(os.listdir(where))
+    assert all(site.read(f'{where}/{name}') == name.encode() for name in names)
+    return names
+
+
+def files(node, volume):
+    node.wait_healthy(volume)
+    where = node.mount(volume)
+    names = files_in(where)
+    node.umount(where)
+    return names
+
+
+def members(node, volume):
+    return (node.json('volume', 'show', volume, code=None).get('view') or {}).get('members')
+
+
+def quarantined(node, volume):
+    return [row['id'] for row in node.json('quarantine')['entries'] if row['volume'] == volume]
+
+
+def take_image(node):
+    """Of its replicas, as a power cut would leave them."""
+    node.pause()
+    subprocess.run(['cp', '-a', '--sparse=always', f'{node.home}/volumes', f'{node.home}.image'], check=True)
+    node.resume()
+
+
+def restore_image(node):
+    shutil.rmtree(f'{node.home}/volumes')
+    os.rename(f'{node.home}.image', f'{node.home}/volumes')
+
+
+class Case(site.Case):
+    def kept_files(self, node, volume):
+        entry = until(f'{node.name} has {volume} in quarantine', lambda: quarantined(node, volume))[0]
+        node.run('quarantine', 'mount', entry, self.path('kept'))
+        names = files_in(self.path('kept'))
+        node.run('umount', self.path('kept'))
+        return names
+
+
+class OldRegistry(Case):
+    def rescue_on_a_stale_member(self, others_run):
+        nodes = self.cell(5)
+        numbers = until('three members', lambda: len(found := nodes[0].json('status')['registry']['members']) == 3 and found)
+        *lost, stale = (nodes[number - 1] for number in numbers)
+        a, b = (node for node in nodes if node is not stale and node not in lost)
+        volumes = {'strong': [], 'alone': ['least=1'], 'mirror': ['--contract', 'mirror']}
+        for volume, words in volumes.items():
+            a.create(volume, '--on', f'{stale.name},{a.name},{b.name}', *words)
+            stale.wait_healthy(volume)
+        for node in (a, b):
+            until('it knows all members', lambda: len(node.json('nodes')['registry']['urls']) == 3)
+        stale.kill()
+        for volume in volumes:
+            put(a, volume, 'new')
+        a.create('late', '--on', f'{a.name},{b.name}', 'replicas=2')
+        a.run('volume', 'label', 'late', 'project=apollo')
+        put(a, 'late', 'new')
+        until('the label is saved', lambda: b'apollo' in site.read(f'{a.home}/registry.saved'))
+        self.kill(*lost, *([] if others_run else [a, b]))
+        stale.up('--rescue-registry')
+        if not others_run:
+            until('the stale replica leads', lambda: members(stale, 'strong') == members(stale, 'alone') == numbers[-1:])
+            self.up(a, b)
+        for volume in (*volumes, 'late'):
+            self.assertEqual(files(stale, volume), {'new'}, volume)
+        self.assertIn('project=apollo', stale.run('volume', 'label', 'late').stdout)
+
+    def test_stopped_replicas_correct_it(self):
+        self.rescue_on_a_stale_member(others_run=False)
+
+    @soak
+    def test_running_replicas_correct_it(self):
+        self.rescue_on_a_stale_member(others_run=True)
+
+    def test_only_node_loses_registry_and_its_copy(self):
+        node, = self.cell(1)
+        node.run('volume', 'create', 'v', 'replicas=2', 'least=1')
+        put(node, 'v', 'file')
+        node.down()
+        self.assertIn('nothing to rescue', node.up('--rescue-registry', code=1).stderr)
+        shutil.rmtree(f'{node.home}/registry')
+        os.remove(f'{node.home}/registry.saved')
+        node.up('--rescue-registry', '--dry-run')
+        self.assertFalse(node.is_running() or os.path.exists(f'{node.home}/registry'))
+        node.up('--rescue-registry')
+        until('it serves', lambda: node.json('volume', 'show', 'v', code=None).get('serves'))
+        self.assertEqual(files_in(node.mount('v')), {'file'})
+
+
+class OldImage(Case):
+    def test_old_replica_starts_first(self):
+        """The newer one takes over. If both have changes, it is kept in quarantine."""
+        old, new = self.cell(2)
+        old.create('idle', 'replicas=2', 'least=2')
+        old.create('forked', 'replicas=2', 'least=1')
+        take_image(old)
+        for volume in ('idle', 'forked'):
+            old.wait_healthy(volume)
+            put(old, volume, 'new')
+            old.wait_healthy(volume)
+        self.kill(old, new)
+        restore_image(old)
+        old.up()
+        until('it goes on alone', lambda: members(old, 'idle') == members(old, 'forked') == [1])
+        put(old, 'forked', 'newest')
+        new.up()
+        self.assertEqual(files(old, 'idle'), {'new'})
+        self.assertEqual(files(old, 'forked'), {'newest'})
+        self.assertEqual(self.kept_files(new, 'forked'), {'new'})
+        until('status shows it', lambda: 'n2 has data in quarantine' in old.run('status', code=None).stdout)
+
+    def roll_back_all_but_one(self, count, preset):
+        *old, new = nodes = self.cell(count)
+        old[0].create('v', '--contract', preset)
+        put(old[0], 'v', 'old')
+        site.together(take_image, old)
+        put(old[0], 'v', 'synced-later')
+        until('it has the file', lambda: subprocess.run(['grep', '-rqa', 'synced-later', f'{new.home}/volumes'], check=False).returncode == 0)
+        put(old[0], 'v', 'last')
+        self.kill(*nodes)
+        site.together(restore_image, old)
+        self.up(*old)
+        until('they serve', lambda: old[0].json('volume', 'show', 'v', code=None).get('writes'))
+        for number in range(4):
+            put(old[0], 'v', f'fork-{number}')
+        new.up()
+        self.assertIn('synced-later', self.kept_files(new, 'v'))
+        self.assertIn('fork-3', files(old[0], 'v'))
+
+    def test_old_majority_of_votes(self):
+        self.roll_back_all_but_one(3, 'mirror')
+
+    @soak
+    def test_old_byzantine_majority(self):
+        self.roll_back_all_but_one(4, 'bft')
+
+
+class Routine(Case):
+    @soak
+    def test_failovers_leave_no_quarantine(self):
+        nodes = self.cell(3)
+        client = self.machine('client').join(nodes[0], role='client')
+        for volume in ('strong', 'mirror'):
+            nodes[0].create(volume, '--contract', volume)
+            loop = 'while [ ! -e "$1" ]; do dd if=/dev/zero of="$0/f" bs=64k count=32 conv=fsync,notrunc status=none; done'
+            writer = subprocess.Popen(['sh', '-c', loop, client.mount(volume), self.path(f'stop-{volume}')])
+            self.addCleanup(writer.kill)
+            for _ in range(4):
+                primary = nodes[nodes[0].json('volume', 'show', volume)['view']['primary'] - 1]
+                primary.kill()
+                put(client, volume, 'after')
+                primary.up()
+                primary.wait_healthy(volume)
+                put(client, volume, 'after')
+            site.write(self.path(f'stop-{volume}'), b'')
+            writer.wait(site.PATIENCE_S)
+        self.assertEqual([node.json('quarantine')['entries'] for node in nodes], [[]] * 3)
+
+    def test_purged_and_unknown_volumes(self):
+        first, away = self.cell(2)
+        first.create('v', 'replicas=2')
+        other = self.machine('other').init()
+        uuid = other.json('volume', 'create', 'foreign', 'replicas=2', 'least=1')['uuid']
+        put(other, 'foreign', 'file')
+        self.down(other, away)
+        os.rename(f'{other.home}/volumes/{uuid}', f'{away.home}/volumes/{uuid}')
+        first.run('volume', 'delete', 'v', '--dry-run')
+        self.assertIn('not deleted', first.run('volume', 'purge', 'v', '--yes', code=1).stderr)
+        first.run('volume', 'delete', 'v', '--yes')
+        until('it could be purged', lambda: first.succeeds('volume', 'purge', 'v', '--dry-run'))
+        first.run('volume', 'purge', 'v', '--yes')
+        away.up()
+        until('no replica is left', lambda: not os.listdir(f'{first.home}/volumes') + os.listdir(f'{away.home}/volumes'))
+        self.assertEqual(quarantined(away, 'v'), [])
+        away.run('quarantine', 'purge', *quarantined(away, 'foreign'), '--dry-run')
+        self.assertEqual(self.kept_files(away, 'foreign'), {'file'})
+
+
+if __name__ == '__main__':
+    harness.main()
