@@ -14,11 +14,11 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring s3 leave disk volume quota snapshot restore trash salvage versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
-    up) options='--mount --cache --allow-other --nosuid --nodev --noexec --rebuild-index --rescue-registry --listen --log --slow --json --help' ;;
+    up) options='--mount --cache --allow-other --nosuid --nodev --noexec --rebuild-index --rescue-registry --dry-run --listen --log --slow --json --help' ;;
     serve) options='--mount --last-mount --cache --allow-other --nosuid --nodev --noexec --rebuild-index --log --slow --help' ;;
     top) options='--sort --home --json --help' ;;
     metrics) options='--home --help' ;;
@@ -41,7 +41,9 @@ _pactfs() {
     where) options='--trace --home --json --help' ;;
     snapshot) options='--mkdir --home --json --help' ;;
     salvage) options='--volume --rebuild-index --json --help' ;;
-    leave | disk | ring | trash | agree | apply) options='--home --json --help' ;;
+    leave) options='--dry-run --home --json --help' ;;
+    quarantine) options='--yes --dry-run --home --json --help' ;;
+    disk | ring | trash | agree | apply) options='--home --json --help' ;;
     s3) options='--endpoint --bucket --prefix --region --keys --force --home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --help' ;;
@@ -51,14 +53,14 @@ _pactfs() {
     versions) options='--show --restore --all --home --json --help' ;;
     certificates) options='--revoke --guests --home --json --help' ;;
     web) options='--listen --certificate --token --revoke --foreground --home --json --help' ;;
-    volume) options='--contract --on --where --ldif --map --node --from --to --force --cancel --release --yes --watch --home --json --help' ;;
+    volume) options='--contract --on --where --ldif --map --node --from --to --force --cancel --release --dry-run --yes --watch --home --json --help' ;;
     quota) options='--user --group --files --home --json --help' ;;
     demo) options='--contract --nodes --mounts --deaf --mute --dir --mount --keep --json --help' ;;
     check) options='--promise --all --svg --steps --promises --json --help' ;;
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash
+    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
         versions cache take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
@@ -100,10 +102,12 @@ _pactfs() {
     elif [ "$command" = nodes ] && [[ $word != -* && $before != --home ]]; then
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W label -- "$word")
         [ "${plain[*]}" = label ] && _pactfs_names nodes
+    elif [ ${#plain[@]} = 0 ] && [ "$command" = quarantine ] && [[ $word != -* && $before != --home ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'list mount purge' -- "$word")
     elif [ "$command" = leave ] && [[ $word != -* ]]; then
         _pactfs_names nodes
     elif [ ${#plain[@]} = 0 ] && [ "$command" = volume ] && [[ $word != -* && $before != -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W 'create list show set label delete restore move rescue' -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W 'create list show set label delete restore purge move rescue' -- "$word")
     elif [[ $before == --user || $before == --group ]]; then
         mapfile -t COMPREPLY < <(compgen -A "${before#--}" -- "$word")
     elif [[ $command == snapshot || $command == trash ]] && [[ $word != -* && $before != --home ]]; then

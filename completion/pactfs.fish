@@ -8,9 +8,9 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave disk volume quota snapshot restore trash salvage versions \
+set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
     cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
-set -l verbs create list show set label delete restore move rescue
+set -l verbs create list show set label delete restore purge move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve" -l mount -r -d "where to mount"
@@ -21,7 +21,10 @@ complete -c pactfs -n "__fish_seen_subcommand_from up serve mount" -l nosuid -d 
 complete -c pactfs -n "__fish_seen_subcommand_from up serve mount" -l nodev -d "ignore device files"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve mount" -l noexec -d "run no programs"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve" -l rebuild-index -d "make the index again from the log"
-complete -c pactfs -n "__fish_seen_subcommand_from up" -l rescue-registry -d "go on as the last member of the cell's registry"
+complete -c pactfs -n "__fish_seen_subcommand_from up" -l rescue-registry -d "rebuild the registry from this node"
+complete -c pactfs -n "__fish_seen_subcommand_from up leave quarantine volume" -l dry-run -d "only say what would happen"
+complete -c pactfs -n "__fish_seen_subcommand_from quarantine" -a "list mount purge"
+complete -c pactfs -n "__fish_seen_subcommand_from quarantine" -l yes -d "do not ask"
 complete -c pactfs -n "__fish_seen_subcommand_from up" -x -l listen -d "the new address of a node"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l log -a "error info debug" -d "how much is logged"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l slow -d "what counts as slow, as 500ms"
@@ -80,9 +83,9 @@ complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start ane
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
 complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
-set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
-complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l stdin -d "read the value from standard input"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l raw -d "print the value without a line end"
@@ -158,7 +161,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from web" -r -l token -d "for prog
 complete -c pactfs -n "__fish_seen_subcommand_from web" -l revoke -d "end all links and sessions"
 complete -c pactfs -n "__fish_seen_subcommand_from web" -l foreground -d "for service managers"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and not __fish_seen_subcommand_from $verbs" -f -a "$verbs"
-complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from show set label delete restore move rescue" -f -a "(__pactfs_names volumes)"
+complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from show set label delete restore purge move rescue" -f -a "(__pactfs_names volumes)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from create set" -f -a "(__pactfs_names keys)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from move" -f -a "(__pactfs_names nodes)"
 complete -c pactfs -n "__fish_seen_subcommand_from mount where explain scrub clean backup snapshot trash take conflicts agree top metrics log" -a "(__pactfs_names volumes)"

@@ -6,7 +6,7 @@ pactfs - distributed file system with a consistency contract for each volume
 
 # SYNOPSIS
 
-*pactfs* *up* [_HOME_] [*--mount* _DIR_] [*--cache* _SIZE_] [*--allow-other*] [*--rebuild-index*] [*--json*] [*--rescue-registry*] [*--listen* _ADDR_[:_PORT_]] [*--log* _LEVEL_] [*--slow* _TIME_]++
+*pactfs* *up* [_HOME_] [*--mount* _DIR_] [*--cache* _SIZE_] [*--allow-other*] [*--rebuild-index*] [*--json*] [*--rescue-registry* [*--dry-run*]] [*--listen* _ADDR_[:_PORT_]] [*--log* _LEVEL_] [*--slow* _TIME_]++
 *pactfs* *down* [_HOME_] [*--force*]++
 *pactfs* *status* [_HOME_] [*--json*]++
 *pactfs* *explain* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
@@ -33,13 +33,15 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *s3* *add*|*set* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|*-* [*--prefix* _FOLDER_] [*--region* _REGION_] [*--home* _HOME_] [*--json*]++
 *pactfs* *s3* *list*|*remove* _NAME_ [*--force*]++
 *pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
-*pactfs* *leave* [_NODE_] [*--home* _HOME_] [*--json*]++
+*pactfs* *leave* [_NODE_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
+*pactfs* *quarantine* [*list*]|*mount* _ID_ _DIR_|*purge* _ID_... [*--yes*] [*--dry-run*] [*--home* _HOME_] [*--json*]++
 *pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...|_SELECTOR_] [_KEY=VALUE_]...++
 *pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
 *pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
-*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*delete* _NAME_ [*--yes*]|*restore* _NAME_++
+*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*restore* _NAME_++
+*pactfs* *volume* *delete*|*purge* _NAME_ [*--yes*] [*--dry-run*]++
 *pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--to* _CODE_|*-* [*--force*] [*--yes*]|_NAME_ *--cancel*++
-*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*]++
+*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*] [*--dry-run*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
@@ -110,8 +112,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	succeeds if the process already runs. A failed start removes what it created.
 
 	*--cache* limits the mapped index: at least 8M, by default 64M. *--rebuild-index* rebuilds the index from the whole log, and
-	skips damaged records. *--listen* gives a node a new address. *--rescue-registry* lets this node's registry member continue
-	alone after the others are lost; see _docs/guides/disaster-recovery.md_.
+	skips damaged records. *--listen* gives a node a new address. *--rescue-registry* rebuilds a lost registry
+	from this node; see _docs/guides/disaster-recovery.md_.
 
 *serve*
 	Run the same process in the foreground, until SIGTERM, SIGINT or *pactfs down*. *--last-mount* mounts a local volume where
@@ -173,6 +175,9 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *leave*
 	Remove a node, by default this machine's. The cell moves its replicas and chunks, and then revokes its certificates.
 
+*quarantine*
+	List the superseded or unknown data that this node keeps for a week, mount such a replica read-only, or delete entries.
+
 *disk*
 	List the disks of all nodes, or change this node's. *add* stores chunks in _DIR_, too, which needs a file system of its own.
 	*remove* first moves them elsewhere. See _docs/guides/chunks.md_.
@@ -198,8 +203,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	_KEY_ and _!KEY_, separated by commas, must all hold. *--where* selects what is listed, and *--on* the nodes for replicas.
 	*volume list --ldif* prints an automount map for LDAP, with the _DN_ of *--map*. See _docs/guides/labels.md_.
 
-*volume delete*, *volume restore*
-	Delete a volume after a confirmation, or restore it within a day.
+*volume delete*, *volume restore*, *volume purge*
+	Delete a volume after a confirmation, restore it within a day, or erase a deleted one at once.
 
 *volume move*
 	Make _NODE_ the primary. If _NODE_ has no replica, move the primary's replica there, or that of *--from*. Programs get no error.

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "cli/command_salvage.h"
 #include "cli/volume.h"
 #include "io/json.h"
 #include "node/quarantine.h"
@@ -77,7 +77,7 @@ static int mount_entry(const struct quarantine *q)
     salvage.words[1] = q->arguments->words[2];
     salvage.words[2] = NULL;
     salvage.word_count = 2;
-    return find_command("salvage")->run(&salvage);
+    return command_salvage(&salvage);
 }
 
 static int purge_entries(const struct arguments *arguments, json_t *entries, const char *size)

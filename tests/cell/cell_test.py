@@ -35,7 +35,7 @@ class Alone(cell.Case):
         self.good(a, 'volume-delete', volume='v')
         one = min(uuids)
         self.good(a, 'volume-restore', volume=one)
-        self.bad(a, 'volume-restore', volume=max(uuids), says=['another volume'], code='EXIST')
+        self.bad(a, 'volume-restore', volume=max(uuids), name='v', says=['another volume'], code='EXIST')
         self.good(a, 'volume-restore', volume=max(uuids), name='w')
         self.wait_for('both serve', lambda: all(a.ask('volume-show', volume=name).get('serves') for name in 'vw'))
 
@@ -354,7 +354,7 @@ class Three(cell.Case):
         try:
             self.wait_for('the registry answers', lambda: a.ask('invite', role='node')['ok'])
             b.start()
-            self.wait_for('b has a new member', lambda: 'its data is removed' in b.log() and self.registry_nodes(b) == [1, 2, 3])
+            self.wait_for('b has given up its member', lambda: 'its data goes into quarantine' in b.log() and self.registry_nodes(b) == [1])
             self.wait_for('both run', lambda: self.alive(a) == 2)
         finally:
             self.good(a, 'stop')
@@ -447,10 +447,10 @@ class Four(cell.Case):
         self.assertNotIn('etcd ended', node.log())
 
     def inherit(self):
-        """The next node takes over the registry and the authority's key of one that leaves."""
+        """The next node takes over the registry's member of one that leaves, and asks for the authority's key."""
         new = self.join('e')
         key = os.path.join(new.home, 'tls', 'ca.key')
-        self.assertFalse(os.path.exists(key))
+        os.remove(key)  # release 0.3 gave it to three nodes only
         self.good(self.nodes[0], 'volume-delete', volume='v')
         self.nodes[2].expect_exit()
         self.assertTrue(self.good(self.nodes[0], 'leave', node=3)['left'])
@@ -458,7 +458,7 @@ class Four(cell.Case):
         self.wait_for('the key', lambda: os.path.exists(key))
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         for node in self.nodes[:2]:
-            self.assertIn('first three', node.ask('certificates', authority=True)['error'])
+            self.assertIn('Only the nodes', node.ask('certificates', authority=True)['error'])
 
     def switch_on_again(self, node):
         """A node that has left says so, and ends."""

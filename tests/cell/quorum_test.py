@@ -114,7 +114,7 @@ class Quorum(cell.Mounting):
                 file.write('nothing that anybody knows')
         node.start()
         self.write()
-        self.wait_for('it is put aside', lambda: glob.glob(os.path.join(node.home, 'volumes', '*', 'store.damaged')))
+        self.wait_for('it is put aside', lambda: glob.glob(os.path.join(node.home, 'quarantine', '*', 'data', 'store')))
         self.wait_for('it is copied anew', self.whole)
         self.read()
 

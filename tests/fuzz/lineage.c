@@ -22,7 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     INVARIANT(memcmp(first, second, bytes.len) == 0);
     INVARIANT(!lineage_is_ahead(&lineage, &again.view));
     lineage_follow(&again, &view);
-    INVARIANT(lineage_covers(&again, &lineage, 0) != lineage_lacks(&again, lineage_contents(&lineage)));
+    INVARIANT(lineage_covers(&again, &lineage, 0) !=
+              lineage_lacks(&again, lineage_contents(&lineage)));
     return 0;
 }
 

@@ -67,7 +67,7 @@ class OldRegistry(Case):
         numbers = until('three members', lambda: len(found := nodes[0].json('status')['registry']['members']) == 3 and found)
         *lost, stale = (nodes[number - 1] for number in numbers)
         a, b = (node for node in nodes if node is not stale and node not in lost)
-        volumes = {'strong': [], 'alone': ['least=1'], 'mirror': ['--contract', 'mirror']}
+        volumes = {'strong': [], 'alone': ['least=1'], 'mirror': ['--contract', 'mirror', f'witness={b.name}']}
         for volume, words in volumes.items():
             a.create(volume, '--on', f'{stale.name},{a.name},{b.name}', *words)
             stale.wait_healthy(volume)
@@ -133,9 +133,9 @@ class OldImage(Case):
         self.assertEqual(self.kept_files(new, 'forked'), {'new'})
         until('status shows it', lambda: 'n2 has data in quarantine' in old.run('status', code=None).stdout)
 
-    def roll_back_all_but_one(self, count, preset):
+    def roll_back_all_but_one(self, count, *contract):
         *old, new = nodes = self.cell(count)
-        old[0].create('v', '--contract', preset)
+        old[0].create('v', '--contract', *contract)
         put(old[0], 'v', 'old')
         site.together(take_image, old)
         put(old[0], 'v', 'synced-later')
@@ -152,7 +152,7 @@ class OldImage(Case):
         self.assertIn('fork-3', files(old[0], 'v'))
 
     def test_old_majority_of_votes(self):
-        self.roll_back_all_but_one(3, 'mirror')
+        self.roll_back_all_but_one(3, 'mirror', 'witness=n2')
 
     @soak
     def test_old_byzantine_majority(self):

@@ -4,6 +4,7 @@ recovery_tests += 'patience'
 recovery_tests += 'health'
 recovery_tests += 'addresses'
 recovery_tests += 'autonomy'
+recovery_tests += 'generations'
 recovery_tests += 'power_cut'
 
 foreach name : recovery_tests

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "io/json.h"
+#include "node/cell/machines/clones.h"
 #include "node/cell/ports.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/refill.h"
@@ -258,6 +259,8 @@ static enum err run(struct rescue *r, bool dry_run, enum rescue_source *source)
 {
     bool managed = r->file.registry == CELL_REGISTRY_ETCD;
     enum err err = check(r);
+    if (err == OK && !dry_run)
+        err = clone_check(r->home.path, &r->file, r->error);
     if (err == OK && !dry_run && r->file.registry != CELL_REGISTRY_EXTERNAL)
         err = managed ? open_member(r) : open_embedded(r);
     if (dry_run ? managed && etcd_data_there(r->dir) : has_cell(r))

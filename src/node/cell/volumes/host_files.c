@@ -12,10 +12,10 @@
 
 #include "core/store/start.h"
 #include "io/whole_file.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
 #include "node/quarantine.h"
-#include "node/saved_registry.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + 128)
 
@@ -188,19 +188,13 @@ bool host_dispose(struct host *host, enum replica_fate fate)
     return err == OK || err == ERR_NOENT;
 }
 
-static void note_registered(struct cell *cell)
+static void note_registered(void *ctx, const struct registry_item *item)
 {
-    char key[REGISTRY_KEY_MAX + 1];
-    struct saved_registry saved;
-    struct store_error error;
-    struct arena arena;
-    arena_init(&arena);
-    saved_registry_load(cell->home.path, SAVED_REGISTRY, &arena, &saved, &error);
-    for (struct host *host = cell->hosts; host; host = host->next) {
-        record_key_uuid(key, "volume", host->volume->record.identity.uuid);
-        host->was_registered = saved_registry_get(&saved, key) != NULL;
-    }
-    arena_free(&arena);
+    uint8_t uuid[16];
+    const struct cell_volume *volume =
+        record_uuid(item->key + strlen("volume/"), uuid) ? volume_of(ctx, uuid) : NULL;
+    if (volume && volume->host)
+        volume->host->was_registered = true;
 }
 
 static bool ends_in(const char *name, const char *end)
@@ -225,7 +219,7 @@ void hosts_load(struct cell *cell)
     }
     if (dir)
         closedir(dir);
-    note_registered(cell);
+    local_copy_restore(cell, "volume/", note_registered, cell);
     for (struct cell_volume *v = cell->volumes; v; v = v->next)
         host_follow(cell, v);
 }
