@@ -40,6 +40,7 @@ def parse():
     add('--seed', type=int, default=random.randrange(1 << 20), help='default: a random one')
     add('--rounds', type=int, default=100, help='each accident alone, then pairs (default: 100)')
     add('--cells', type=int, default=2, help='rounds at a time (default: 2)')
+    add('--recovery', type=int, default=180, metavar='S', help='a recovery may take so long (default: 180)')
     add('--logs', metavar='DIR', help='keep the transcripts and logs of rounds with findings there')
     add('named', nargs='*', metavar='KIND:A+B:SEED', help='only these rounds; a single one prints its transcript')
     options = parser.parse_args()
@@ -66,13 +67,13 @@ def schedule(seed):
             yield f'{kind}:{name}{"+" + rng.choice(partners) if turn else ""}:{next(seeds)}'
 
 
-def play(world, accidents, doctor):
+def play(world, accidents, options):
     """Returns the steps of the recovery."""
     for accident in accidents:
         accident.begin(world)
     world.grow(max(accident.nodes for accident in accidents))
     world.create_volume([key for accident in accidents for key in accident.keys])
-    administrator = Administrator(world, doctor)
+    administrator = Administrator(world, options.doctor, options.recovery)
     for number, accident in enumerate(sorted(accidents, key=lambda one: one.stage)):
         if number and accident.stage < ANY_TIME:
             administrator.recover()
@@ -95,7 +96,7 @@ def run_round(options, text):
     kind, accidents, seed = parse_round(text)
     top, findings = os.path.realpath(tempfile.mkdtemp(prefix='pactfs-accident-')), []
     try:
-        steps = play(World(top, options.pactfs, kind, random.Random(seed)), accidents, options.doctor)
+        steps = play(World(top, options.pactfs, kind, random.Random(seed)), accidents, options)
     except Exception as error:
         traceback.print_exc(file=sys.stdout)
         findings.append(str(error) or repr(error))
@@ -112,8 +113,8 @@ def run_round(options, text):
 def spawn_round(options, text):
     """True: it is clean."""
     began, logs = time.monotonic(), ['--logs', options.logs] if options.logs else []
-    done = subprocess.run([sys.executable, __file__, '--pactfs', options.pactfs, '--doctor', options.doctor, *logs, text],
-                          capture_output=True, text=True, errors='replace', check=False)
+    done = subprocess.run([sys.executable, __file__, '--pactfs', options.pactfs, '--doctor', options.doctor, '--recovery', str(options.recovery),
+                           *logs, text], capture_output=True, text=True, errors='replace', check=False)
     print(f'{text:48} {time.monotonic() - began:4.0f} s  {"".join((done.stdout or done.stderr).splitlines()[-1:])[:600]}', flush=True)
     if done.returncode and options.logs:
         os.makedirs(os.path.join(options.logs, text), exist_ok=True)
