@@ -15,6 +15,7 @@
 #include "io/json.h"
 #include "io/tls/transport.h"
 #include "node/cell/machines/discovery.h"
+#include "node/cell/machines/renewal.h"
 #include "node/cell/machines/setup.h"
 #include "node/cell/requests.h"
 #include "node/discovery/ring_file.h"
@@ -187,6 +188,7 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
             remember_place(home, far.at);
         else
             remember(home, json);
+        renewal_by_command(home->path, &home->file);
         return json;
     }
     if (err == OK)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "core/registry/records.h"
 #include "node/mount/time_text.h"
 
@@ -53,6 +54,35 @@ enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_
     return err;
 }
 
+static int refuse_undated(const char *volume, const json_t *period)
+{
+    char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
+    return complain("a clock was wrong, so the timestamps of '%s' do not tell its state at that "
+                    "time; this holds from %s until %s. Name a snapshot instead, or choose a "
+                    "file's version with: pactfs versions FILE",
+                    volume,
+                    answer_number(period, "from") ? time_print(answer_number(period, "from"), from)
+                                                  : "an unknown time",
+                    time_print(answer_number(period, "to"), to));
+}
+
+/* Nodes up to release 0.3 cannot tell, nor can a cell that the volume has left. */
+static int check_dated(const struct cell_home *home, const struct mount_start *start)
+{
+    json_t *answer = cell_ask_patiently(
+        home, cell_request("volume-undated", "volume", start->volume), CELL_ASK_MS);
+    const json_t *periods = json_object_get(answer, "periods");
+    int code = refusal_is_transient(answer) ? complain_answer(answer) : EXIT_DONE;
+    for (size_t i = 0; i < json_array_size(periods) && code == EXIT_DONE; i++) {
+        const json_t *period = json_array_get(periods, i);
+        if (start->at_ns > answer_number(period, "from") &&
+            start->at_ns < answer_number(period, "to"))
+            code = refuse_undated(start->volume, period);
+    }
+    json_decref(answer);
+    return code;
+}
+
 int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start)
 {
     struct snapshot_found found;
@@ -81,5 +111,5 @@ int snapshot_or_moment(const struct cell_home *home, const char *text, struct mo
                  start->volume, shell_word(text), start->volume);
         return EXIT_USAGE;
     }
-    return start->at_ns > now ? complain("'%s' is in the future", text) : EXIT_DONE;
+    return start->at_ns > now ? complain("'%s' is in the future", text) : check_dated(home, start);
 }

@@ -13,6 +13,7 @@
 #include "admin/wait.h"
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
+#include "node/cell/machines/renewal.h"
 
 #define TICK_MS  100u
 #define POLL_NS  UINT64_C(20000000)
@@ -330,6 +331,8 @@ void source_free(struct source *source)
         connection_close(&source->connection, closed, source);
         while (!source->closed)
             uv_run(&source->loop, UV_RUN_ONCE);
+        if (source->inner)
+            renewal_by_command(source->connection.forward.home, source->connection.file);
         connection_free(&source->connection);
     } else {
         node_lines_close(&source->node);

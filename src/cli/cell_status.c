@@ -12,6 +12,7 @@
 #include "admin/mounts.h"
 #include "cli/cell_status.h"
 #include "cli/taken.h"
+#include "cli/time_warnings.h"
 #include "cli/volume.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -289,6 +290,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
     json_t *volumes = json_object_get(answer, "volumes");
     bool here = home->file.node != 0;
     volume_add_health(home, volumes);
+    time_warnings_add(home, answer);
     if (option_given(arguments, "--json")) {
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
@@ -300,6 +302,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
         return EXIT_DONE;
     }
     print_status(answer, here);
+    time_warnings_print(answer);
     print_own(own);
     if (here)
         print_alone(volumes);

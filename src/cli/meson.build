@@ -45,6 +45,7 @@ cli_sources += files(
   'take_lost.c',
   'take_paths.c',
   'taken.c',
+  'time_warnings.c',
   'travellers.c',
   'volume_migrate.c',
   'volume_move.c',

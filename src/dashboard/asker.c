@@ -10,15 +10,18 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "admin/volume_state.h"
 #include "core/base/assert.h"
 #include "dashboard/state.h"
 #include "io/json.h"
 #include "io/os/clock.h"
+#include "node/cell/machines/renewal.h"
 #include "node/metrics/machine.h"
 
 #define NEAR_MS    1500 /* the node of this machine answers within this time, or is passed over */
+#define RENEWAL_S  3600u
 #define FAR_MS     6000
 #define PASSED_MS  5000u /* for so long */
 #define PARTS_MOST 4096u /* of one node's metrics: a node that never ends them is not followed */
@@ -262,6 +265,19 @@ static void *work(void *ctx)
     return NULL;
 }
 
+/* A dashboard may run for months without a visitor. */
+static void *renew(void *ctx)
+{
+    const struct asker *asker = ctx;
+    for (;; sleep(RENEWAL_S)) {
+        struct cell_home *home = cell_home_at(asker->home);
+        if (home)
+            renewal_by_command(home->path, &home->file);
+        free(home);
+    }
+    return NULL;
+}
+
 struct asker *asker_new(const char *home)
 {
     pthread_t thread;
@@ -271,6 +287,8 @@ struct asker *asker_new(const char *home)
     pthread_cond_init(&asker->wake, NULL);
     STAILQ_INIT(&asker->waiters);
     INVARIANT(pthread_create(&thread, NULL, work, asker) == 0);
+    pthread_detach(thread);
+    INVARIANT(pthread_create(&thread, NULL, renew, asker) == 0);
     pthread_detach(thread);
     return asker;
 }

@@ -1,4 +1,5 @@
 core_sources += files(
+  'cell_time.c',
   'delays.c',
   'move.c',
   'placement.c',

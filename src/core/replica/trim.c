@@ -49,7 +49,7 @@ static bool note_machine(void *ctx, const struct object_key *key,
 /* AT3 */
 static void find_floor(struct trim_pass *pass, const struct replica *replica, uint64_t away_ns)
 {
-    uint64_t now = replica->env->ops->wall_ns(replica->env);
+    uint64_t now = env_expiry_ns(replica->env);
     uint64_t late = away_ns && now > away_ns ? stamp_time(now - away_ns) : 0;
     pass->floor = store_last_stamp(replica->store).time;
     for (uint32_t i = 0; i < pass->count && !MUTANT(trim_waits_for_nobody); i++) {

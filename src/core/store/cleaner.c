@@ -555,7 +555,7 @@ static uint64_t sweep_in(const struct store *store)
  * is not. */
 static struct stamp sweep_from(const struct store *store)
 {
-    uint64_t now = store->env->ops->wall_ns(store->env), keep = store->policy.keep_ns;
+    uint64_t now = env_expiry_ns(store->env), keep = store->policy.keep_ns;
     return keep && now > keep ? (struct stamp){stamp_time(now - keep), UINT32_MAX} : STAMP_MAX;
 }
 

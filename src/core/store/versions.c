@@ -15,7 +15,7 @@ void store_lose(struct store *store, uint8_t kind, struct stamp stamp)
 
 bool store_keeps(const struct store *store, uint8_t kind, struct stamp stamp, struct stamp next)
 {
-    uint64_t now = store->env->ops->wall_ns(store->env);
+    uint64_t now = env_expiry_ns(store->env);
     struct version_policy policy = store->policy;
     if (!object_kind_is_tree(kind))
         policy = (struct version_policy){0};

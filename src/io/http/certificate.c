@@ -46,6 +46,7 @@ static bool is_good(const char *path, const char *host)
     X509 *certificate = first_in(text);
     time_t end = time(NULL) + RENEW_DAYS * DAY;
     bool good = certificate && X509_cmp_time(X509_get0_notAfter(certificate), &end) > 0 &&
+                X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
                 (X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
                  X509_check_ip_asc(certificate, host, 0) == 1);
     X509_free(certificate);

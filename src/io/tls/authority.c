@@ -21,7 +21,7 @@
 #define AUTHORITY_NAME "PactFS authority"
 #define AUTHORITY_DAYS 7305 /* twenty years */
 #define DAY            INT64_C(86400)
-#define EARLY          DAY /* clocks of machines that join may be behind */
+#define YEAR_2026      INT64_C(1767225600) /* a clock that is earlier is wrong */
 
 /* --- keys --- */
 
@@ -101,10 +101,11 @@ static bool set_subject(X509 *certificate, const char *common, const char *role,
            add_name(name, "O", text);
 }
 
+/* Certificates are valid from 1970. A later start protects nothing, and would lock the owner out if
+ * the signer's clock is ahead. */
 static bool set_times(X509 *certificate, int64_t end)
 {
-    int64_t now = time(NULL), begin = (end < now ? end : now) - EARLY;
-    return ASN1_TIME_set(X509_getm_notBefore(certificate), begin) &&
+    return ASN1_TIME_set(X509_getm_notBefore(certificate), 0) &&
            ASN1_TIME_set(X509_getm_notAfter(certificate), end);
 }
 
@@ -204,15 +205,15 @@ static bool set_owner(X509 *certificate, const struct identity *identity)
 static X509 *self_signed(EVP_PKEY *key, const uint8_t cell[16])
 {
     X509 *ca = X509_new();
-    bool good = ca && X509_set_version(ca, X509_VERSION_3) == 1 && set_serial(ca, 0) &&
-                set_times(ca, time(NULL) + AUTHORITY_DAYS * DAY) &&
-                set_subject(ca, AUTHORITY_NAME, NULL, cell) &&
-                X509_set_issuer_name(ca, X509_get_subject_name(ca)) == 1 &&
-                X509_set_pubkey(ca, key) == 1 &&
-                extend(ca, ca, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
-                extend(ca, ca, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-                extend(ca, ca, NID_subject_key_identifier, "hash") &&
-                X509_sign(ca, key, tls_digest(key)) > 0;
+    bool good =
+        ca && X509_set_version(ca, X509_VERSION_3) == 1 && set_serial(ca, 0) &&
+        set_times(ca, (time(NULL) > YEAR_2026 ? time(NULL) : YEAR_2026) + AUTHORITY_DAYS * DAY) &&
+        set_subject(ca, AUTHORITY_NAME, NULL, cell) &&
+        X509_set_issuer_name(ca, X509_get_subject_name(ca)) == 1 && X509_set_pubkey(ca, key) == 1 &&
+        extend(ca, ca, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+        extend(ca, ca, NID_key_usage, "critical,keyCertSign,cRLSign") &&
+        extend(ca, ca, NID_subject_key_identifier, "hash") &&
+        X509_sign(ca, key, tls_digest(key)) > 0;
     if (good)
         return ca;
     X509_free(ca);

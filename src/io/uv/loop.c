@@ -17,6 +17,7 @@
 #include "io/uv/reads.h"
 #include "io/uv/turns.h"
 #include "io/uv/waits.h"
+#include "io/uv/wall.h"
 
 #define NS_PER_MS 1000000u
 
@@ -51,7 +52,13 @@ static struct uv_env *uv_env_of(const struct env *env)
 static uint64_t wall_ns(struct env *env)
 {
     (void)env;
-    return clock_ns(CLOCK_REALTIME);
+    return wall_now_ns();
+}
+
+static uint64_t expiry_ns(struct env *env)
+{
+    (void)env;
+    return wall_expiry_ns();
 }
 
 /* Others do not wait while this machine sleeps: what it was promised ends then, too. */
@@ -237,6 +244,7 @@ void env_uv_cache(struct env *env, size_t bytes)
 
 static const struct env_ops uv_ops = {
     .wall_ns = wall_ns,
+    .expiry_ns = expiry_ns,
     .mono_ns = mono_ns,
     .random = random_bits,
     .seal = seal,

@@ -22,6 +22,7 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/groups.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/revoked.h"
@@ -277,6 +278,7 @@ static void serve(struct cell *cell)
     nodes_begin(cell);
     revoked_begin(cell);
     local_copy_begin(cell);
+    cell_clock_begin(cell);
     hosts_load(cell);
     volumes_begin(cell);
     maintenance_begin(cell);

@@ -12,6 +12,7 @@
 #include "io/json.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/machines/certificates.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
@@ -121,7 +122,8 @@ struct purge {
 static bool overdue(const struct cell *cell, const struct cell_volume *volume)
 {
     return volume->revision && volume->record.deleted &&
-           cell_wall(cell) - volume->record.deleted > INT64_C(1000000000) * CELL_DELETED_S;
+           cell_clock_earliest(cell) - volume->record.deleted >
+               INT64_C(1000000000) * CELL_DELETED_S;
 }
 
 static enum err purge_make(struct edit *edit)

@@ -13,6 +13,7 @@
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/departed.h"
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/lost.h"
@@ -28,9 +29,11 @@
 #include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
 
-#define TICK_NS       (1000 * CELL_MS)
-#define ANNOUNCE_NS   (60000 * CELL_MS) /* the figures of the disk */
-#define RENEWAL_TICKS 600u
+#define TICK_NS        (1000 * CELL_MS)
+#define ANNOUNCE_NS    (60000 * CELL_MS) /* the figures of the disk */
+#define RENEWAL_TICKS  600u
+#define STARTING_TICKS 60u
+#define RETRY_TICKS    10u
 
 struct maintenance {
     struct env_timer timer;
@@ -142,7 +145,9 @@ static void tick(struct env_timer *timer)
     renewal_list(cell);
     departed_tick(cell, cell->maintenance->ticks);
     authority_key_tick(cell, cell->maintenance->ticks);
-    if (cell->maintenance->ticks++ % RENEWAL_TICKS == 0)
+    uint64_t ticks = cell->maintenance->ticks++;
+    /* The first attempts may find no registry yet. */
+    if (ticks % (ticks < STARTING_TICKS ? RETRY_TICKS : RENEWAL_TICKS) == 0)
         renewal_tick(cell);
     cell->env->ops->timer_start(cell->env, timer, TICK_NS);
 }
@@ -168,6 +173,7 @@ void maintenance_begin(struct cell *cell)
 void maintenance_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->maintenance->timer);
+    cell_clock_end(cell);
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     labels_end(cell);

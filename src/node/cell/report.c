@@ -21,6 +21,7 @@
 #include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/maintenance.h"
@@ -745,6 +746,7 @@ void request_status(struct ask *ask)
     json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
     json_object_set_new(json, "clones", clones_report(cell));
     json_object_set_new(json, "saved_registry", local_copy_report(cell));
+    json_object_set_new(json, "clock", cell_clock_report(cell));
     json_object_set_new(json, "load", overview_load(cell->overview));
     json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));

@@ -19,6 +19,7 @@
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/hello.h"
 #include "node/cell/migration/migration.h"
@@ -116,6 +117,7 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_guests_here},
     {{"leave", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_leave},
+    {{"clock", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS}, GATE_NODE, AT_ONCE, request_clock},
     {{"locate", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "cell")}},
      GATE_CLIENT, AT_ONCE, request_locate},
     {{"find", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "address")}},
@@ -152,6 +154,8 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_volume_state},
     {{"replica-lineage", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_lineage},
+    {{"volume-undated", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_GUEST, AFTER_REGISTRY, request_volume_undated},
     {{"overview", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_CLIENT, AFTER_REGISTRY, request_overview},
     {{"history", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},

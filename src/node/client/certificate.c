@@ -164,6 +164,15 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
     remote_refuse(connection->remote, ERR_CERTIFICATE);
 }
 
+void certificate_accepted(struct connection *connection)
+{
+    if (!connection->refused || refusal(connection))
+        return;
+    connection_say(connection, "the cell accepts this machine's certificate again");
+    connection->refused = false;
+    remote_hope(connection->remote);
+}
+
 void certificate_tick(struct connection *connection, uint64_t now)
 {
     struct store_error error = {""};

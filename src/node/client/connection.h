@@ -182,6 +182,8 @@ void location_follow(struct connection *connection, uint64_t now);
 
 /* CERTIFICATE: there is none, or it has expired. */
 enum err certificate_choose(struct connection *connection);
+/* A node has answered. That ends a refusal by nodes whose clocks were wrong. */
+void certificate_accepted(struct connection *connection);
 void certificate_tick(struct connection *connection, uint64_t now);
 
 #endif

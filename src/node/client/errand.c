@@ -10,6 +10,7 @@
 
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
+#include "node/cell/machines/renewal.h"
 #include "node/client/connection.h"
 
 #define TICK_MS     100u
@@ -111,6 +112,8 @@ static void end(struct errand *errand)
     uv_close((uv_handle_t *)&errand->tick, NULL);
     uv_run(&errand->loop, UV_RUN_DEFAULT);
     INVARIANT(uv_loop_close(&errand->loop) == 0);
+    if (errand->begun == OK)
+        renewal_by_command(errand->connection.forward.home, errand->connection.file);
     connection_free(&errand->connection);
     free(errand);
 }

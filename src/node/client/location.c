@@ -414,6 +414,7 @@ static void found_again(struct connection *connection, const json_t *answer)
         return;
     }
     connection->vanished = false;
+    certificate_accepted(connection);
     if (!location_take(connection, answer) || memcmp(uuid, connection->uuid, sizeof uuid) != 0) {
         memcpy(connection->uuid, uuid, sizeof uuid);
         return;
@@ -433,7 +434,7 @@ void location_follow(struct connection *connection, uint64_t now)
         return;
     remote_status(connection->remote, &status);
     uint64_t since = now - connection->found_ns;
-    bool silent = status.silent_ns > connection->contract.failover_ns;
+    bool silent = connection->refused || status.silent_ns > connection->contract.failover_ns;
     bool away = forward_due(connection, now);
     bool hurried = silent || connection->node_lost;
     if (connection->found_ns && since < FOLLOW_NS && !(hurried && since >= LOST_NS) && !away)

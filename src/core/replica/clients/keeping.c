@@ -11,6 +11,8 @@
  *       as the volume is served in it. If it was not served in some, the log says so.
  *   KS2  Only snapshots that were taken so are deleted: the oldest first, and no more than the
  *       contract wants to be gone.
+ *   KS3  A snapshot that is named after the future does not count, so a clock that is ahead
+ *       displaces no other.
  */
 #include <string.h>
 
@@ -31,6 +33,7 @@ struct listing {
     bool there;
     uint64_t oldest_at;
     char oldest[KEPT_NAME_MAX];
+    char latest[KEPT_NAME_MAX]; /* KS3: the last name that counts */
 };
 
 static bool look_at(void *ctx, const struct object_key *key, const struct object_version *version)
@@ -45,6 +48,8 @@ static bool look_at(void *ctx, const struct object_key *key, const struct object
     l->there |= entry.name.len == strlen(l->name) && memcmp(name, l->name, entry.name.len) == 0;
     if (!(entry.attr.flags & FS_ATTR_SCHEDULED) || entry.name.len >= KEPT_NAME_MAX ||
         !kept_is_name(l->period, name, entry.name.len))
+        return true;
+    if (strncmp(name, l->latest, entry.name.len) > 0)
         return true;
     uint64_t at = (uint64_t)entry.attr.btime;
     if (contract_is_lazy(&l->c->contract)) /* LS1 of gossip/snapshots.h */
@@ -104,6 +109,7 @@ static bool look(struct clients *c, enum kept_period period, uint64_t wall_ns)
     char name[KEPT_NAME_MAX];
     uint32_t wanted = c->contract.snapshots[period];
     struct listing l = {.c = c, .period = period, .name = kept_name(period, wall_ns, name)};
+    kept_name(period, env_expiry_ns(c->env) + DURATION_H, l.latest);
     if (store_scan(c->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, 0, UINT64_MAX, STAMP_MAX, look_at,
                    &l) != OK)
         return false;

@@ -12,6 +12,7 @@
 
 #include "io/json.h"
 #include "io/whole_file.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/revoked.h"
 #include "node/cell/registry/local_copy.h"
@@ -197,7 +198,7 @@ static enum err revoke_make(struct edit *edit)
 {
     const struct revocation *revocation = (const struct revocation *)edit;
     char key[REGISTRY_KEY_MAX + 1];
-    int64_t until = cell_wall(edit->cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
+    int64_t until = cell_clock_latest(edit->cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
     edit_put(edit, record_key_number(key, "revoked", revocation->serial), bytes_from("revoked"));
     if (revocation->guest)
         guest_note(edit, revocation->serial, "guest", until, false);
@@ -262,7 +263,7 @@ static void tidy_step(struct tidying *tidying);
 static bool has_expired(const struct cell *cell, const struct registry_item *item)
 {
     struct record_invite invite;
-    int64_t now = cell_wall(cell);
+    int64_t now = cell_clock_earliest(cell);
     if (strncmp(item->key, "invite/", 7) == 0)
         return record_decode_invite(item->value, &invite) == OK && invite.expires < now;
     json_t *json = issued_json(item);

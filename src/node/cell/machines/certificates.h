@@ -43,6 +43,9 @@ char *certificate_text(const struct cell *cell, const char *name);
 /* SHA-256, as hexadecimal digits. */
 void certificate_digest(const void *data, size_t len, char out[65]);
 
+/* invite.c: false if it has expired, or ends so late that a wrong clock must have dated it. */
+bool invite_is_current(const struct cell *cell, const struct record_invite *invite);
+
 /* Takes away what has expired, now and then. */
 void certificates_tidy(struct cell *cell);
 

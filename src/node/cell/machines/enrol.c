@@ -17,6 +17,7 @@
 #include "io/json.h"
 #include "node/cell/machines/address.h"
 #include "node/cell/machines/certificates.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/registry/external.h"
 #include "node/cell/registry/manager.h"
@@ -113,7 +114,7 @@ static struct identity identity_for(struct enrolling *e, enum node_role role)
         identity.node = e->number;
         cell_address_host(address, identity.host);
     }
-    identity.not_after = cell_wall(cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
+    identity.not_after = cell_clock_latest(cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
     return identity;
 }
 
@@ -299,7 +300,7 @@ static void decide(struct enrolling *e)
     struct cell *cell = e->ask->cell;
     const char *role = json_get_string(e->ask->json, "role");
     const char *digest = json_get_string(e->given, "digest");
-    if (!e->revisions[READ_INVITE] || e->invite.expires < cell_wall(cell)) {
+    if (!e->revisions[READ_INVITE] || !invite_is_current(cell, &e->invite)) {
         REFUSE(e, ERR_PERM,
                "The invitation is not known here, or has expired. Ask for another: "
                "pactfs invite");

@@ -120,6 +120,13 @@ static void looked_up(struct env_job *job)
     edit_begin(&inviting->edit);
 }
 
+bool invite_is_current(const struct cell *cell, const struct record_invite *invite)
+{
+    const int64_t minute = INT64_C(60000000000), skew = 60 * minute, now = cell_wall(cell);
+    int64_t most = (invite->role == ROLE_GUEST ? GUESTS_MOST : MINUTES_MOST) * minute;
+    return invite->expires >= now && invite->expires - now <= most + skew;
+}
+
 /* A whole number of the request, or what it is without; false: it is no number in that range. */
 static bool number_of(const struct ask *ask, const char *name, json_int_t most, json_int_t *out)
 {

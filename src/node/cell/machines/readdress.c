@@ -14,6 +14,7 @@
 #include "io/tls/identity.h"
 #include "node/cell/machines/address.h"
 #include "node/cell/machines/former.h"
+#include "node/cell/machines/renewal.h"
 #include "node/cell/setup_private.h"
 
 /* The addresses of this node's own member of the registry begin with it. */
@@ -42,7 +43,7 @@ static enum err sign_again(const char *tls, const struct cell_file *file, struct
     enum err err = identity_load(path, &identity, error);
     cell_address_host(file->listen, identity.host);
     identity.serial = 0; /* another one */
-    identity.not_after = (int64_t)time(NULL) + IDENTITY_DAYS * INT64_C(86400);
+    identity.not_after = renewal_end(&identity);
     return err == OK ? authority_sign_own(tls, "node", &identity, error) : err;
 }
 

@@ -14,12 +14,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/cell/calls.h"
 #include "node/cell/machines/certificates.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/machines/departed.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/renewal.h"
@@ -176,7 +179,7 @@ void request_renew(struct ask *ask)
         (struct registry_read){.key = renewing->old_key, .done = old_read, .ctx = renewing};
     record_key_number(renewing->old_key, "issued", identity.serial);
     identity.serial = certificate_serial();
-    identity.not_after = cell_wall(cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
+    identity.not_after = cell_clock_latest(cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
     renewing->ask = ask;
     renewing->identity = identity;
     enum err err = authority_sign(cell->tls, request, &identity, &renewing->certificate, &error);
@@ -209,11 +212,35 @@ json_t *renewal_question(const char *tls, const char *name, uint32_t node,
     return question;
 }
 
+/* A signer whose clock is behind issues a certificate that ends before the present one. */
+static bool shortens(const char *tls, const char *name, const char *text)
+{
+    char path[HOME_PATH_MAX + 32];
+    struct store_error none;
+    struct identity present, offered;
+    X509 *certificate = certificate_in(text);
+    snprintf(path, sizeof path, "%s/%s.crt", tls, name);
+    bool shorter = certificate && identity_of(certificate, &offered, &none) == OK &&
+                   identity_load(path, &present, &none) == OK &&
+                   offered.not_after < present.not_after;
+    X509_free(certificate);
+    return shorter;
+}
+
+int64_t renewal_end(const struct identity *identity)
+{
+    int64_t end = (int64_t)time(NULL) + identity_lasts(identity->role);
+    return end > identity->not_after ? end : identity->not_after;
+}
+
 enum err renewal_keep(const char *tls, const char *name, const json_t *answer,
                       struct store_error *error)
 {
     const char *certificate = json_get_string(answer, "certificate");
     const char *why = json_get_string(answer, "error");
+    if (certificate && shortens(tls, name, certificate))
+        return err_say(error, ERR_CERTIFICATE,
+                       "the new one would expire sooner; compare the machines' clocks.");
     if (certificate)
         return identity_keep(tls, name, certificate, error);
     return err_say(error, ERR_CERTIFICATE, "%s", why ? why : "no node answered.");
@@ -228,6 +255,56 @@ const char *certificate_day(int64_t seconds, char out[32])
     return out;
 }
 
+/* --- a machine without a node --- */
+
+/* True once an hour, so that a renewal that cannot succeed does not burden every command. */
+static bool may_try(const char *tls, const char *name)
+{
+    char path[HOME_PATH_MAX + 32], hour[24];
+    struct store_error none;
+    snprintf(path, sizeof path, "%s/%s.tried", tls, name);
+    snprintf(hour, sizeof hour, "%lld\n", (long long)(time(NULL) / 3600));
+    char *last = whole_file_read(path, NULL);
+    bool tried = last && strcmp(last, hour) == 0;
+    free(last);
+    return !tried && whole_file_write(path, bytes_from(hour), 0600, &none) == OK;
+}
+
+static void renew_by_call(const char *tls, const char *name, const struct cell_file *file)
+{
+    const char *addresses[CELL_NODES_MAX + 1] = {NULL};
+    struct store_error error = {""};
+    json_t *question = renewal_question(tls, name, 0, &error);
+    char *text = question && may_try(tls, name) ? json_dumps(question, JSON_COMPACT) : NULL;
+    char *reply = NULL;
+    for (uint32_t i = 0; i < file->node_count; i++)
+        addresses[i] = file->nodes[i].address;
+    const struct transport_call call = {.dir = tls,
+                                        .name = name,
+                                        .addresses = addresses,
+                                        .text = text,
+                                        .timeout_ms = 2 * FORWARD_MS};
+    if (text && transport_call(&call, &reply, &error) == OK) {
+        json_t *answer = json_loads(reply, 0, NULL);
+        (void)renewal_keep(tls, name, answer, &error);
+        json_decref(answer);
+    }
+    free(reply);
+    free(text);
+    json_decref(question);
+}
+
+void renewal_by_command(const char *home, const struct cell_file *file)
+{
+    char tls[HOME_PATH_MAX + 8];
+    struct stat st;
+    snprintf(tls, sizeof tls, "%s/tls", home);
+    if (file->node || stat(tls, &st) != 0 || st.st_uid != geteuid()) /* files stay their owner's */
+        return;
+    renew_by_call(tls, "client", file);
+    renew_by_call(tls, "admin", file);
+}
+
 /* --- this home's own --- */
 
 static const char *const names[OWN_COUNT] = {"node", "client", "admin"};
@@ -239,6 +316,19 @@ static bool own_identity(const struct cell *cell, unsigned which, struct identit
     struct store_error error = {""};
     snprintf(path, sizeof path, "%s/%s.crt", cell->tls, names[which]);
     return identity_load(path, identity, &error) == OK;
+}
+
+/* Up to release 0.3, a certificate began a day before it was signed, by the signer's clock. */
+static bool is_postdated(const struct cell *cell, unsigned which)
+{
+    char file[16];
+    snprintf(file, sizeof file, "%s.crt", names[which]);
+    char *text = certificate_text(cell, file);
+    X509 *certificate = certificate_in(text);
+    bool postdated = certificate && X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0;
+    X509_free(certificate);
+    free(text);
+    return postdated;
 }
 
 static enum err sign_own(struct cell *cell, const char *name, struct identity *identity,
@@ -260,7 +350,11 @@ enum err renewal_begin(struct cell *cell, struct store_error *error)
     enum err err = departed_begin(cell, error);
     for (unsigned i = 0; i < OWN_COUNT && err == OK; i++) {
         struct identity identity;
-        if (!own_identity(cell, i, &identity) || identity.not_after > cell_wall(cell) / 1000000000)
+        if (!own_identity(cell, i, &identity))
+            continue;
+        if (certificate_authority(cell) && is_postdated(cell, i))
+            err = authority_sign_own(cell->tls, names[i], &identity, error);
+        if (identity.not_after > cell_wall(cell) / 1000000000)
             continue;
         if (certificate_authority(cell))
             err = sign_own(cell, names[i], &identity, error);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "io/tls/signer.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/ring/ring.h"
 #include "node/discovery/pointer.h"
@@ -48,7 +49,7 @@ static enum err retire_make(struct edit *edit)
     if (!is_over(move, volume))
         return OK;
     struct record_volume record = volume->record;
-    record.deleted = cell_wall(edit->cell);
+    record.deleted = cell_clock_latest(edit->cell);
     if (move->in_revision > move->out_revision)
         record.deleted -= SECOND_NS * (int64_t)CELL_DELETED_S;
     edit_expect(edit, record_key_uuid(key, "view", move->uuid), volume->view_revision);
@@ -101,7 +102,7 @@ static void publish(struct cell *cell, struct move *move)
 {
     uint64_t member = cell_ring_member(cell);
     if (!member || !move_out(move) || move->out.state != MIGRATION_DONE ||
-        cell_wall(cell) - move->out.changed > RING_LIFETIME_S * SECOND_NS)
+        cell_clock_earliest(cell) - move->out.changed > RING_LIFETIME_S * SECOND_NS)
         return;
     const struct cell_volume *namesake = volume_named(cell, move->out.name);
     bool reused = namesake && !namesake->record.deleted && !view_is_away(&namesake->view);

@@ -35,6 +35,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
@@ -586,7 +587,7 @@ static void host_step(struct host *host)
     if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
         end_arrival(host, want);
     else if (host->state == HOST_CLOSED && (want || to_be_examined(host)) && !host->resting &&
-             !host->cell->opening)
+             !host->cell->opening && !cell_clock_pending(host->cell))
         open_store(host);
     else if (host->state == HOST_OPEN && (!want || restart_due(host) || arrival))
         stop(host);

@@ -14,6 +14,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
@@ -597,7 +598,7 @@ static enum err delete_make(struct edit *edit)
         return err;
     if (record.deleted)
         return refuse(order, ERR_NO_VOLUME, "The volume '%s' is deleted already.", record.name);
-    record.deleted = cell_wall(edit->cell);
+    record.deleted = cell_clock_latest(edit->cell);
     order->record.deleted = record.deleted;
     if (order->ask->dry_run)
         return OK;
