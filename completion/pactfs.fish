@@ -224,3 +224,4 @@ complete -c pactfs -n "__fish_seen_subcommand_from sim" -l list -d "scenarios an
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from $commands" -l help -d "about this command"
 complete -c pactfs -n "__fish_seen_subcommand_from help" -f -a "$commands"
+complete -c pactfs -n "__fish_seen_subcommand_from ring snapshot versions cache records jobs certificates web down umount demo" -l dry-run -d "change nothing"

@@ -98,6 +98,9 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	Print exactly one JSON document, also after an error. *backup* to *-* and *versions --show* ignore it.
 	*group* prints one object for each event.
 
+*--dry-run*
+	Of a command that deletes, overwrites, revokes or unmounts: say what it would do, and change nothing.
+
 *--allow-other*
 	Open a mount to other users. Root's mounts always are; other users need _user_allow_other_ in _/etc/fuse.conf_.
 

@@ -24,6 +24,7 @@
 #include "automount/commands.h"
 #include "automount/space.h"
 #include "cli/cli.h"
+#include "cli/unmount_preview.h"
 #include "core/base/assert.h"
 #include "io/fuse/mount.h"
 #include "io/whole_file.h"
@@ -352,9 +353,12 @@ static bool umount_all(const struct arguments *arguments, const char *dir, int *
     pid_t pid = count && strcmp(points[0].dir, dir) == 0 ? points[0].pid : 0;
     *code = EXIT_DONE;
     for (size_t i = count; pid && i-- > 1 && *code == EXIT_DONE;)
-        *code = unmount_volume(points[i].dir, option_given(arguments, "--force"));
+        *code = dry_run(arguments)
+                    ? unmount_preview(arguments, points[i].dir)
+                    : unmount_volume(points[i].dir, option_given(arguments, "--force"));
     if (pid && *code == EXIT_DONE)
-        *code = end_process(&points[0]);
+        *code = dry_run(arguments) ? dry_run_report(arguments, NULL, "unmount %s", dir)
+                                   : end_process(&points[0]);
     free(points);
     return pid != 0;
 }

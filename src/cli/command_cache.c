@@ -12,6 +12,7 @@
 
 #include "admin/caches.h"
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "core/base/assert.h"
 #include "io/cache/draft.h"
@@ -115,6 +116,10 @@ static int list(const struct command_state *state)
 
 static int clear(const struct command_state *state)
 {
+    if (dry_run(state->arguments))
+        return dry_run_report(state->arguments, json_pack("{s:O}", "caches", state->caches),
+                              "delete the cached files of %zu volumes; unpublished changes stay",
+                              json_array_size(state->caches));
     for (size_t i = 0; i < json_array_size(state->caches); i++) {
         const json_t *cache = json_array_get(state->caches, i);
         struct disk *disk = disk_of(state, cache);
@@ -177,6 +182,9 @@ static int recover(const struct arguments *arguments, const struct draft *draft)
     INVARIANT(path != NULL);
     bool exists = stat(path, &st) == 0;
     int code = check_target(draft, path, exists ? &st : NULL, option_given(arguments, "--force"));
+    if (code == EXIT_DONE && dry_run(arguments))
+        return dry_run_report(arguments, NULL, "%s %s, and remove the changes from the cache",
+                              exists ? "change" : "create", path);
     enum err err = code == EXIT_DONE ? write_target(draft, path) : OK;
     if (err == ERR_CORRUPT)
         return complain("the saved data is incomplete, perhaps after a power failure; what is left "
@@ -191,7 +199,11 @@ static int settle_draft(const struct command_state *state, struct draft *draft)
 {
     bool recovers = option_given(state->arguments, "--recover");
     int code = recovers ? recover(state->arguments, draft) : EXIT_DONE;
-    if (code != EXIT_DONE) {
+    if (!recovers && dry_run(state->arguments))
+        code =
+            dry_run_report(state->arguments, NULL, "discard the only copy of the changes to '%s'",
+                           draft->contents.base.name);
+    if (code != EXIT_DONE || dry_run(state->arguments)) {
         draft_close(draft);
         return code;
     }

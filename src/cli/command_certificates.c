@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
 #include "io/json.h"
@@ -62,13 +63,23 @@ int command_certificates(const struct arguments *arguments)
         complain("--guests lists guests, and --revoke shuts one out: leave one of them out");
         return EXIT_USAGE;
     }
+    if (dry_run(arguments) && !serial)
+        return dry_run_unsupported("certificates");
     struct cell_home *home = cell_home_find(arguments, NULL);
     if (!home)
         return EXIT_FAILED;
     json_t *request = serial ? cell_request("revoke", "serial", serial)
                              : cell_request(guests ? "guests" : "certificates", NULL, NULL);
-    json_t *answer = cell_ask(home, request, CELL_ASK_MS);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_ASK_MS);
     free(home);
+    const json_t *owner = json_object_get(answer, "certificate");
+    if (dry_run(arguments) && owner)
+        return dry_run_report(arguments, answer, "revoke the %s certificate %s of '%s' for good",
+                              answer_text(owner, "role"), serial, answer_text(owner, "name"));
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer,
+                              "revoke %s, which is not listed: it is a guest's, or nobody's",
+                              serial);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     if (serial)

@@ -15,6 +15,7 @@
 #include "admin/snapshot.h"
 #include "cli/cli.h"
 #include "cli/command_salvage.h"
+#include "cli/unmount_preview.h"
 #include "cli/volume.h"
 #include "core/registry/records.h"
 #include "io/fuse/mount.h"
@@ -125,6 +126,8 @@ static int umount_cell(const struct arguments *arguments, const char *home,
                        const struct mount_entry *entry)
 {
     hint_home(home, false);
+    if (dry_run(arguments))
+        return unmount_preview(arguments, entry->dir);
     json_t *answer = mounts_stop(home, entry, option_given(arguments, "--force"));
     int code = EXIT_DONE;
     if (!answer_ok(answer))
@@ -220,7 +223,7 @@ int command_umount(const struct arguments *arguments)
     struct mounted mounted;
     bool there = word && !is_volume_home(word) && mounted_look(word, &mounted);
     int code = unmount(arguments);
-    if (code == EXIT_DONE && there && mounted_still(word, &mounted))
+    if (code == EXIT_DONE && there && !dry_run(arguments) && mounted_still(word, &mounted))
         return complain("%s is still mounted, though a process that seemed to be behind it has "
                         "answered. As root: umount %s",
                         word, shell_word(word));

@@ -13,6 +13,7 @@
 #include "admin/mounts.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
+#include "cli/unmount_preview.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
 #include "node/local/node.h"
@@ -54,12 +55,30 @@ static void clear_after_death(const char *home)
                  state.mount, shell_word(state.mount));
 }
 
+/* Closes `client`. `stops`: the process would end too. */
+static int preview(const struct arguments *arguments, const char *home, struct client *client,
+                   bool stops)
+{
+    json_t *status = client_ask(client, "status", ANSWER_MS);
+    const char *dir = json_get_string(status, "mount");
+    int code = answer_ok(status) ? EXIT_DONE : complain_answer(status);
+    client_close(client);
+    if (dir)
+        code = unmount_preview(arguments, dir);
+    else if (code == EXIT_DONE && !stops)
+        code = complain("the volume is not mounted.");
+    json_decref(status);
+    return code == EXIT_DONE && stops ? dry_run_report(arguments, NULL, "stop %s", home) : code;
+}
+
 int command_down(const struct arguments *arguments)
 {
     char home[HOME_PATH_MAX];
     struct client client;
     struct home_state state;
     int code = find_node(arguments->words[0], home, &client);
+    if (code == EXIT_STOPPED && dry_run(arguments))
+        return dry_run_report(arguments, NULL, "stop nothing: %s does not run", home);
     if (code == EXIT_STOPPED) {
         clear_after_death(home);
         printf("nothing was running for %s\n", home);
@@ -67,6 +86,8 @@ int command_down(const struct arguments *arguments)
     }
     if (code != EXIT_DONE)
         return code;
+    if (dry_run(arguments))
+        return preview(arguments, home, &client, true);
     home_load_state(home, &state);
     json_t *answer =
         client_ask_to_end(&client, "stop", option_given(arguments, "--force"), STOP_MS);
@@ -140,6 +161,8 @@ int umount_local(const struct arguments *arguments, const char *word)
     int code = find_running(word, home, &client);
     if (code != EXIT_DONE)
         return code;
+    if (dry_run(arguments))
+        return preview(arguments, home, &client, false);
     home_load_state(home, &state);
     json_t *answer =
         client_ask_to_end(&client, "umount", option_given(arguments, "--force"), LEAVE_MS);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -131,7 +132,12 @@ static int do_join(const struct arguments *arguments, const struct cell_home *ho
 
 static int do_leave(const struct arguments *arguments, const struct cell_home *home)
 {
-    json_t *answer = ask(home, cell_request("ring-leave", NULL, NULL));
+    json_t *answer = ask(home, dry_run_request(arguments, cell_request("ring-leave", NULL, NULL)));
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "%s",
+                              json_get_true(answer, "member")
+                                  ? "leave the ring; joining again needs a new code"
+                                  : "change nothing: this cell is in no ring");
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("this cell is in no ring now\n");
@@ -155,6 +161,8 @@ int command_ring(const struct arguments *arguments)
                  run[verb] == do_join ? "the code is missing" : "one argument too many");
         return EXIT_USAGE;
     }
+    if (dry_run(arguments) && run[verb] != do_leave)
+        return dry_run_unsupported("ring invite|join|show");
     struct cell_home *home = cell_home_find(arguments, NULL);
     int code = home ? run[verb](arguments, home) : EXIT_FAILED;
     free(home);

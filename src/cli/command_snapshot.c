@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
@@ -27,6 +28,7 @@
 
 static int refused(const struct errand *errand, const char *volume, const char *name, enum err err)
 {
+    output_code(err_name(err));
     if (errand_refuses(errand, FEATURE_SNAPSHOTS))
         return EXIT_FAILED;
     switch (err) {
@@ -116,9 +118,25 @@ static int take(const struct arguments *arguments, struct errand *errand, const 
     return EXIT_DONE;
 }
 
+static int preview_drop(const struct arguments *arguments, struct errand *errand,
+                        const char *const *words)
+{
+    char taken[TIME_TEXT_MAX];
+    struct snapshot_found found;
+    enum err err = snapshot_find(errand, words[1], &found);
+    if (err != OK)
+        return refused(errand, words[0], words[1], err);
+    return dry_run_report(
+        arguments, described(words[1], &found),
+        "delete the snapshot '%s' of '%s', taken at %s, and the data that only it holds", words[1],
+        words[0], time_print(found.ns, taken));
+}
+
 static int drop(const struct arguments *arguments, struct errand *errand, const char *const *words)
 {
     const char *volume = words[0], *name = words[1];
+    if (dry_run(arguments))
+        return preview_drop(arguments, errand, words);
     enum err err = change(errand, FS_RMDIR, name);
     if (err != OK)
         return refused(errand, volume, name, err);
@@ -313,6 +331,9 @@ int command_snapshot(const struct arguments *arguments)
     const char *const *words = arguments->words;
     struct verb verb = {NULL, 2, take};
     unsigned count = arguments->word_count;
+    if (dry_run(arguments) &&
+        (strcmp(words[0], "delete") != 0 || option_given(arguments, "--mkdir")))
+        return dry_run_unsupported("snapshot create|list|--mkdir");
     if (option_given(arguments, "--mkdir"))
         return change_setting(arguments, option_value(arguments, "--mkdir"));
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)

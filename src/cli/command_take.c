@@ -381,7 +381,8 @@ int command_take(const struct arguments *arguments)
     struct subject subject = {.mounted = false};
     bool lists = option_given(arguments, "--list"), off = option_given(arguments, "--off");
     bool dry = option_given(arguments, "--dry-run");
-    if (dry && (!off || (arguments->words[0] && arguments->words[1]))) {
+    if (dry && !option_given(arguments, "--gone") &&
+        (!off || (arguments->words[0] && arguments->words[1]))) {
         complain("only a copy that is given up as a whole can lose something: pactfs take --off "
                  "--dry-run VOLUME");
         return EXIT_USAGE;

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
@@ -562,6 +563,10 @@ static int restore(const struct arguments *arguments, const struct past_file *fi
     struct bringing b = {.file = file, .version = version};
     enum err err = open_version(file, version, &b.from);
     b.unread = err != OK;
+    if (err == OK && dry_run(arguments))
+        return dry_run_report(arguments, NULL, "%s %s with the %llu bytes of its version %s",
+                              file->gone ? "create" : "overwrite", file->path,
+                              (unsigned long long)version->size, text);
     if (err == OK)
         err = bring(&b);
     if (err != OK)
@@ -592,6 +597,8 @@ int command_versions(const struct arguments *arguments)
         complain("--show and --restore do not go together; name one");
         return EXIT_USAGE;
     }
+    if (dry_run(arguments) && !restored)
+        return dry_run_unsupported("versions FILE");
     int code = open_file(arguments, &file);
     if (code == EXIT_DONE && chosen)
         code = choose(&file, chosen, &version);

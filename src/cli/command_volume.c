@@ -415,6 +415,27 @@ static bool add_on(const struct arguments *arguments, const struct cell_home *ho
     return numbers != NULL;
 }
 
+/* Consumes `answer`. */
+static int preview_change(const struct arguments *arguments, json_t *answer, const char *was,
+                          const struct contract *after)
+{
+    struct contract before;
+    struct contract_fault fault;
+    if (contract_parse(bytes_from(was), &before, &fault) != OK)
+        before = *after;
+    bool versions =
+        after->versions_ns < before.versions_ns || after->versions_last < before.versions_last;
+    bool snapshots = false;
+    for (unsigned i = 0; i < KEPT_PERIODS; i++)
+        snapshots |= after->snapshots[i] < before.snapshots[i];
+    return dry_run_report(
+        arguments, answer, "change the contract of '%s'%s%s%s%s", arguments->words[1],
+        versions ? "; delete versions beyond the new retention" : "",
+        snapshots ? "; delete scheduled snapshots beyond the new number" : "",
+        after->replicas < before.replicas ? "; remove replicas" : "",
+        option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
+}
+
 static int send_change(const struct arguments *arguments, const struct cell_home *home,
                        const char *was, const struct contract *after)
 {
@@ -429,7 +450,9 @@ static int send_change(const struct arguments *arguments, const struct cell_home
         json_decref(request);
         return EXIT_FAILED;
     }
-    json_t *answer = cell_ask_work(home, request, &work);
+    json_t *answer = cell_ask_work(home, dry_run_request(arguments, request), &work);
+    if (dry_run(arguments))
+        return preview_change(arguments, answer, was, after);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     say_hint(
@@ -601,7 +624,7 @@ static int do_purge(const struct arguments *arguments, const struct cell_home *h
 static const struct verb {
     const char *name, *form;
     unsigned least, most;
-    const char *options[5]; /* beside --home, --json and --help */
+    const char *options[6]; /* beside --home, --json and --help */
     int (*run)(const struct arguments *arguments, const struct cell_home *home);
 } verbs[] = {
     {"create",
@@ -621,7 +644,7 @@ static const struct verb {
      "volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...",
      2,
      2 + CONTRACT_WORDS_MAX,
-     {"--on"},
+     {"--on", "--dry-run"},
      do_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
     {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_delete},
@@ -631,7 +654,7 @@ static const struct verb {
      "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",
      2,
      3,
-     {"--from", "--cancel", "--yes", "--to", "--force"},
+     {"--from", "--cancel", "--yes", "--to", "--force", "--dry-run"},
      volume_migrate},
     {"rescue",
      "volume rescue NAME [--node NODE | --release] [--yes]",
@@ -660,7 +683,7 @@ static bool options_fit(const struct arguments *arguments, const struct verb *ve
     for (unsigned i = 0; i < arguments->given_count; i++) {
         const char *name = arguments->given[i].option->name;
         bool fits = strcmp(name, "--home") == 0 || strcmp(name, "--json") == 0;
-        for (unsigned j = 0; j < 5 && verb->options[j]; j++)
+        for (unsigned j = 0; j < 6 && verb->options[j]; j++)
             fits = fits || strcmp(name, verb->options[j]) == 0;
         if (!fits) {
             complain("%s has no meaning for 'volume %s': pactfs %s", name, verb->name, verb->form);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -142,7 +143,12 @@ json_t *web_revoke(const char *home)
 
 static int end_all(const struct arguments *arguments, const struct cell_home *home)
 {
-    json_t *answer = web_revoke(home->path);
+    struct client client;
+    if (dry_run(arguments) && client_open_named(&client, home->path, WEB_CONTROL)) {
+        client_close(&client);
+        return dry_run_report(arguments, NULL, "end all links and sessions of the dashboard");
+    }
+    json_t *answer = dry_run(arguments) ? NULL : web_revoke(home->path);
     if (!answer) {
         complain("no dashboard runs for %s", home->path);
         return EXIT_STOPPED;
@@ -173,6 +179,8 @@ static int show(const struct arguments *arguments, const struct web_options *opt
 
 int command_web(const struct arguments *arguments)
 {
+    if (dry_run(arguments) && !option_given(arguments, "--revoke"))
+        return dry_run_unsupported("web");
     struct start *start = calloc(1, sizeof *start);
     struct cell_home *home = cell_home_find(arguments, NULL);
     int code = home && start ? read_options(arguments, home, start) : EXIT_FAILED;

@@ -47,6 +47,7 @@ cli_sources += files(
   'taken.c',
   'time_warnings.c',
   'travellers.c',
+  'unmount_preview.c',
   'volume_migrate.c',
   'volume_move.c',
   'volume_owner.c',

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/snapshot.h"
 #include "core/base/assert.h"
@@ -187,6 +188,9 @@ static int say_dismissed(const struct arguments *arguments, enum err err, uint32
         return complain(
             "no machine '%s' hoards '%s'; pactfs take --machines %s lists those that do", word,
             volume, volume);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL,
+                              "stop waiting for '%s'; its changes could no longer be merged", word);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:I}", "ok", 1, "machines", (json_int_t)count));
     else
@@ -208,7 +212,8 @@ int travellers_dismiss(const struct arguments *arguments)
     for (uint32_t i = 0; i < t.count && err == OK; i++) {
         if (!is_meant(&t.all[i], option_value(arguments, "--gone")))
             continue;
-        err = dismiss(t.errand, t.all[i].number, false);
+        if (!dry_run(arguments))
+            err = dismiss(t.errand, t.all[i].number, false);
         count++;
     }
     enum err ended = end(&t);

@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
@@ -262,6 +263,10 @@ static int move_to_cell(struct moving *moving)
     json_t *answer = read_code(moving);
     answer = answer ? answer : check_cells(moving);
     answer = answer ? answer : check_clients(moving);
+    if (dry_run(moving->arguments))
+        return dry_run_report(
+            moving->arguments, answer, "move '%s' to the cell '%s'%s", moving->name, moving->cell,
+            json_get_true(moving->offer, "versions") ? ", without old versions of files" : "");
     if (!answer && json_get_true(moving->offer, "versions") &&
         !volume_confirmed(moving->arguments, "old versions of files stay behind, so moving",
                           "The new cell gets files and snapshots, but no old versions. Move?"))
@@ -284,11 +289,19 @@ static int move_to_cell(struct moving *moving)
 static int cancel(const struct moving *moving)
 {
     bool force = option_given(moving->arguments, "--force");
-    json_t *answer = ask_source(moving, "migration-cancel", json_pack("{s:b}", "force", force));
+    json_t *request = json_pack("{s:s, s:s, s:b}", "request", "migration-cancel", "volume",
+                                moving->name, "force", force);
+    json_t *answer =
+        cell_ask(moving->home, dry_run_request(moving->arguments, request), REQUEST_MS);
     if (refusal_code(answer) == ERR_NOENT || refusal_code(answer) == ERR_NOTSUP) {
         json_decref(answer);
         return volume_move(moving->arguments, moving->home);
     }
+    if (dry_run(moving->arguments))
+        return dry_run_report(moving->arguments, answer, "%s '%s'",
+                              json_get_true(answer, "discarded") ? "discard what has arrived of"
+                                                                 : "cancel the move of",
+                              moving->name);
     if (moving->json || !answer_ok(answer))
         return print_answer(answer);
     if (json_get_true(answer, "discarded"))

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
@@ -159,7 +160,13 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     bool cancels = json_get_true(request, "cancel");
     json_object_set_new(request, "request", json_string("volume-relocate"));
     json_object_set(request, "volume", json_object_get(volume, "uuid"));
-    json_t *answer = cell_ask(home, request, REQUEST_MS);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), REQUEST_MS);
+    const json_t *move = json_object_get(answer, "move");
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "%s the replica on %s to %s%s",
+                              cancels ? "stop moving" : "move", answer_text(move, "from"),
+                              answer_text(move, "to"),
+                              cancels ? "" : "; old versions of files may not follow");
     if (!answer_ok(answer))
         return print_answer(answer);
     struct watch watch = {.home = home,
@@ -201,6 +208,9 @@ static json_t *ask_hand_over(const struct cell_home *home, const char *name, jso
 static int hand_over(const struct arguments *arguments, const struct cell_home *home, json_t *to)
 {
     const char *name = arguments->words[1];
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL, "make %s the primary of '%s'", arguments->words[2],
+                              name);
     json_t *answer = ask_hand_over(home, name, to);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
@@ -257,7 +267,7 @@ static int move_to_node(const struct arguments *arguments, const struct cell_hom
     int code = EXIT_FAILED;
     if (nodes && is_hand_over(volume, nodes))
         code = hand_over(arguments, home, json_object_get(nodes, "to"));
-    else if (nodes && may_lose_versions(arguments, volume))
+    else if (nodes && (dry_run(arguments) || may_lose_versions(arguments, volume)))
         code = relocate(arguments, home, volume, json_incref(nodes));
     json_decref(nodes);
     return code;

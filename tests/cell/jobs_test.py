@@ -207,9 +207,11 @@ class Use(Case):
         self.printed(job, 'runs')
         self.assertIn('without --checkpoint', self.jobs('--move', job, code=1).stderr)
         self.assertIn('has not ended', self.jobs('--remove', job, code=1).stderr)
+        self.assertIn('would cancel', self.jobs('--cancel', job, '--dry-run').stdout)
         self.jobs('--cancel', job)
         self.assertIn('cancelled', self.jobs('--wait', job, code=125).stderr)
         subprocess.run(['flock', f'{self.work}/held', 'true'], timeout=cell.PATIENCE_S, check=True)  # its processes are gone
+        self.assertIn('would remove 1 job', self.jobs('--remove', job, '--dry-run').stdout)
         self.assertIn('has ended', self.jobs('--cancel', job, code=1).stderr)
         with subprocess.Popen([self.program, 'run', self.queue, '--on', 'nowhere', '--', 'true'], stderr=subprocess.PIPE, text=True) as run:
             job = JOB_ID.search(run.stderr.readline())[0]  # it says why it waits

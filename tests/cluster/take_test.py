@@ -378,6 +378,7 @@ class Take(unittest.TestCase):
             write(f'{self.there}/{name}', 'as it was\n')
         self.take()
         self.cut()
+        self.assertTrue(self.node.json('take', '--gone', 'x', 'work', '--dry-run')['dry_run'])
         self.node.run('take', '--gone', 'x', 'work', '--home', self.node.home)
         self.assertEqual(self.travellers(), [])
         write(f'{self.there}/note', 'by the others\n')

@@ -231,6 +231,8 @@ class WholeFile(unittest.TestCase):
         self.assertIn('--force', self.pactfs('cache', '--recover', saved['new']['id'], f'{here}/other', code=1))
         self.assertIn('no unpublished changes', self.pactfs('cache', '--discard', '../state', code=1))
         for name, draft in saved.items():
+            self.assertIn('would discard', self.pactfs('cache', '--discard', draft['id'], '--dry-run'))
+            self.assertIn('would', self.pactfs('cache', '--recover', draft['id'], f'{here}/{name}', '--dry-run'))
             self.pactfs('cache', '--recover', draft['id'], f'{here}/{name}')
         self.assertTrue(read(f'{there}/new') == DATA[:3 * MIB])
         self.assertTrue(read(f'{there}/old') == DATA[:MIB] + b'changed' + DATA[MIB + 7:2 * MIB])

@@ -1,6 +1,7 @@
 # Accidents, and recovery from them by the commands of the manual (../harness/site.py).
 recovery_tests = []
 recovery_tests += 'clock'
+recovery_tests += 'dry_run'
 recovery_tests += 'patience'
 recovery_tests += 'health'
 recovery_tests += 'addresses'

@@ -96,10 +96,12 @@ static const struct option for_web[] = {{"--listen", "10.0.0.1:4780"},
                                         {"--ready-fd", "3"},
                                         HOME_OPTION,
                                         JSON,
+                                        DRY_RUN,
                                         HELP,
                                         END};
 static const struct option for_certificates[] = {
-    {"--revoke", "1f3a"}, {"--guests", NULL}, HOME_OPTION, JSON, HELP, END};
+    {"--revoke", "1f3a"}, {"--guests", NULL}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
+static const struct option for_ring[] = {DRY_RUN, HOME_OPTION, JSON, HELP, END};
 static const struct option for_demo[] = {{"--contract", "strong"},
                                          {"--nodes", "5"},
                                          {"--mounts", "2"},
@@ -109,6 +111,7 @@ static const struct option for_demo[] = {{"--contract", "strong"},
                                          {"--mount", "./demo"},
                                          {"--keep", NULL},
                                          JSON,
+                                         DRY_RUN,
                                          HELP,
                                          END};
 
@@ -191,7 +194,7 @@ const struct command cell_commands[] = {
      "  pactfs ring invite\n"
      "  pactfs ring join RING-PF04G...\n"
      "  pactfs ring show",
-     for_cell, 0, 2, command_ring},
+     for_ring, 0, 2, command_ring},
     {"leave", "leave [NODE] [--dry-run] [--home HOME] [--json]", "remove a node from the cell",
      "Moves its replicas and chunks to other nodes first, then revokes its certificate. NODE\n"
      "defaults to this machine. A dead node also leaves if no other can take its place "

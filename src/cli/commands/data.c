@@ -26,6 +26,7 @@ static const struct option for_cache[] = {{"--clear", NULL},
                                           FORCE,
                                           HOME_OPTION,
                                           JSON,
+                                          DRY_RUN,
                                           HELP,
                                           END};
 static const struct option for_records[] = {{"--stdin", NULL},
@@ -42,6 +43,7 @@ static const struct option for_records[] = {{"--stdin", NULL},
                                             {"--skip", "2"},
                                             {"--timeout", "60"},
                                             JSON,
+                                            DRY_RUN,
                                             HELP,
                                             END};
 static const struct option for_conflicts[] = {{"--forget", NULL},
@@ -71,11 +73,12 @@ static const struct option for_backup[] = {{"--restore", NULL},
                                            END};
 static const struct option for_salvage[] = {
     {"--volume", "work"}, REBUILD_INDEX, {"--ready-fd", "3"}, JSON, HELP, END};
-static const struct option for_snapshot[] = {{"--mkdir", "root"}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_snapshot[] = {
+    {"--mkdir", "root"}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
 static const struct option for_restore[] = {
     {"--at", "'10m ago'"}, {"--over", NULL}, HOME_OPTION, HELP, END};
 static const struct option for_versions[] = {
-    {"--show", "3"}, {"--restore", "3"}, {"--all", NULL}, HOME_OPTION, JSON, HELP, END};
+    {"--show", "3"}, {"--restore", "3"}, {"--all", NULL}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
 static const struct option for_txn[] = {
     {"--retry", "10"}, {"--timeout", "60"}, HOME_OPTION, HELP, {"--", "COMMAND"}, END};
 

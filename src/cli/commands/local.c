@@ -15,9 +15,9 @@ static const struct option for_mount[] = {{"--at", "'10m ago'"},
                                           MOUNT_FLAGS,
                                           HELP,
                                           END};
-static const struct option for_umount[] = {HOME_OPTION, FORCE, HELP, END};
 static const struct option for_scrub[] = {{"--files", NULL}, HOME_OPTION, JSON, HELP, END};
-static const struct option for_down[] = {FORCE, HELP, END};
+static const struct option for_umount[] = {HOME_OPTION, FORCE, DRY_RUN, HELP, END};
+static const struct option for_down[] = {FORCE, DRY_RUN, HELP, END};
 static const struct option for_up[] = {MOUNT,
                                        JSON,
                                        ALLOW_OTHER,

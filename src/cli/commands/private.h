@@ -23,6 +23,7 @@
 #define MOUNT         {"--mount", "./mnt"}
 #define CACHE         {"--cache", "256M"}
 #define ALLOW_OTHER   {"--allow-other", NULL}
+#define DRY_RUN       {"--dry-run", NULL}
 #define FORCE         {"--force", NULL}
 #define REBUILD_INDEX {"--rebuild-index", NULL}
 #define LOG           {"--log", "debug"}

@@ -45,6 +45,7 @@ static const struct option for_jobs[] = {{"--why", NULL},
                                          {"--on", "beta"},
                                          {"--remove", NULL},
                                          JSON,
+                                         DRY_RUN,
                                          HELP,
                                          END};
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
 #include "cli/commands/contract_option.h"
@@ -526,6 +527,9 @@ static int hurt(const struct arguments *arguments, struct demo *demo, unsigned n
 
 static int down(const struct arguments *arguments, struct demo *demo)
 {
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL, "stop the demo, and %s its data in %s",
+                              option_given(arguments, "--keep") ? "keep" : "delete", demo->dir);
     for (unsigned i = 0; i < demo->node_count; i++)
         json_decref(web_revoke(demo->nodes[i].home));
     demo_stop(demo);
@@ -578,6 +582,8 @@ int command_demo(const struct arguments *arguments)
     unsigned node = 0;
     if (word && !among(word, simple) && !among(word, harmful))
         return usage(word);
+    if (dry_run(arguments) && (!word || strcmp(word, "down") != 0))
+        return dry_run_unsupported("demo");
     int code = find_place(arguments, &demo);
     if (code != EXIT_DONE)
         return code;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "admin/dry_run.h"
 #include "cli/records/private.h"
 #include "core/base/text.h"
 
@@ -69,9 +70,31 @@ static int delete_one(const struct records *file, const char *key)
     return sqlite3_changes(file->db) ? EXIT_DONE : records_missing(file, key);
 }
 
+static int preview_delete(const struct arguments *arguments)
+{
+    const char *key = arguments->words[2];
+    struct records file;
+    int code = records_find(&file, arguments, RECORDS_CHANGE), step = SQLITE_DONE;
+    file.access = RECORDS_READ;
+    if (code == EXIT_DONE)
+        code = records_begin(&file, "SELECT value FROM records WHERE key = ?1");
+    if (code == EXIT_DONE && !file.empty) {
+        records_bind(file.statement, 1, bytes_from(key));
+        step = sqlite3_step(file.statement);
+    }
+    if (step == SQLITE_ROW)
+        code = dry_run_report(arguments, NULL, "delete '%s' (%zu bytes) from %s", key,
+                              records_column(file.statement, 0).len, file.name);
+    else if (code == EXIT_DONE)
+        code = step == SQLITE_DONE ? records_missing(&file, key) : records_failed(&file);
+    return records_end(&file, code);
+}
+
 static int records_delete(const struct arguments *arguments)
 {
     struct records file;
+    if (dry_run(arguments))
+        return preview_delete(arguments);
     int code = records_find(&file, arguments, RECORDS_CHANGE);
     if (code == EXIT_DONE)
         code = records_begin(&file, "DELETE FROM records WHERE key = ?1");
@@ -90,10 +113,10 @@ static const struct verb {
 } verbs[] = {
     {"put", "FILE KEY VALUE", 2, 3, " --stdin ", records_put},
     {"get", "FILE KEY", 2, 2, " --raw ", records_get},
-    {"delete", "FILE KEY", 2, 2, "", records_delete},
+    {"delete", "FILE KEY", 2, 2, " --dry-run ", records_delete},
     {"scan", "FILE", 1, 1, " --from --to --prefix --limit ", records_scan},
-    {"load", "FILE [TABLE]", 1, 2, " --header --no-header --key --separator --no-quotes --skip ",
-     records_load},
+    {"load", "FILE [TABLE]", 1, 2,
+     " --header --no-header --key --separator --no-quotes --skip --dry-run ", records_load},
 };
 #define VERBS (sizeof verbs / sizeof *verbs)
 

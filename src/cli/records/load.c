@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "admin/dry_run.h"
 #include "cli/records/private.h"
 #include "core/import/import.h"
 
@@ -186,15 +187,18 @@ int records_load(const struct arguments *arguments)
         code = stage(&l);
     if (code == EXIT_DONE)
         code = check_keys(&l);
-    if (code == EXIT_DONE)
+    if (code == EXIT_DONE && !dry_run(arguments)) {
         code = records_begin(&file, RECORDS_PUT);
-    if (code == EXIT_DONE)
-        code = copy_sorted(&l, &file);
-    code = records_end(&file, code);
+        code = records_end(&file, code == EXIT_DONE ? copy_sorted(&l, &file) : code);
+    }
     sqlite3_finalize(l.sorted);
     sqlite3_close(l.staging);
     if (l.input && l.input != stdin)
         fclose(l.input);
+    if (code == EXIT_DONE && dry_run(arguments))
+        return dry_run_report(arguments, NULL,
+                              "load %llu records into %s, replacing those with the same keys",
+                              (unsigned long long)l.count, file.name);
     if (code == EXIT_DONE && l.doubtful_line && !option_given(arguments, "--json"))
         complain("note: line %llu was loaded as a record. If it is a header, delete that record, "
                  "and use --header; --no-header omits this note",

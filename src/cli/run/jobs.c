@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
@@ -192,8 +193,12 @@ static int print_log(struct job *job, bool json)
     return code;
 }
 
-static int cancel(struct job *job, bool json)
+static int cancel(struct job *job, const struct arguments *arguments)
 {
+    bool json = option_given(arguments, "--json");
+    if (dry_run(arguments))
+        return job->state.finished ? complain("job %s cannot be cancelled: it has ended", job->id)
+                                   : dry_run_report(arguments, NULL, "cancel job %s", job->id);
     if (!job_conclude(job, "cancelled", "yes"))
         return complain("job %s cannot be cancelled: %s", job->id,
                         errno == EEXIST ? "it has ended" : strerror(errno));
@@ -204,12 +209,14 @@ static int cancel(struct job *job, bool json)
 }
 
 /* It leaves done/ first, so that nobody sees half of it. */
-static int remove_job(struct job *job)
+static int remove_job(struct job *job, const struct arguments *arguments)
 {
     const struct queue *queue = job->queue;
     if (!job->state.finished)
         return complain("job %s has not ended. Cancel it first: pactfs jobs %s --cancel %s",
                         job->id, shell_word(queue->name), job->id);
+    if (dry_run(arguments))
+        return EXIT_DONE;
     job_retire(job);
     if (!rename_new(queue->done, job->id, queue->fresh, job->id) ||
         !tree_remove(queue->fresh, job->id))
@@ -217,8 +224,12 @@ static int remove_job(struct job *job)
     return EXIT_DONE;
 }
 
-static int say_removed(int code, unsigned count, bool json)
+static int say_removed(int code, unsigned count, const struct arguments *arguments)
 {
+    bool json = option_given(arguments, "--json");
+    if (code == EXIT_DONE && dry_run(arguments))
+        return dry_run_report(arguments, NULL, "remove %u %s, with all output", count,
+                              count == 1 ? "job" : "jobs");
     if (code == EXIT_DONE && json)
         print_json(json_pack("{s:b, s:i}", "ok", 1, "removed", (int)count));
     else if (code == EXIT_DONE)
@@ -226,7 +237,7 @@ static int say_removed(int code, unsigned count, bool json)
     return code;
 }
 
-static int remove_own_ended(const struct queue *queue, bool json)
+static int remove_own_ended(const struct queue *queue, const struct arguments *arguments)
 {
     struct fields ids = {0};
     unsigned count = 0;
@@ -234,12 +245,12 @@ static int remove_own_ended(const struct queue *queue, bool json)
     for (uint32_t i = 0; i < ids.count && code == EXIT_DONE; i++) {
         struct job job;
         if (job_open(queue, ids.list[i].value, &job) && job.owner == geteuid() &&
-            job.state.finished && (code = remove_job(&job)) == EXIT_DONE)
+            job.state.finished && (code = remove_job(&job, arguments)) == EXIT_DONE)
             count++;
         job_close(&job);
     }
     fields_free(&ids);
-    return say_removed(code, count, json);
+    return say_removed(code, count, arguments);
 }
 
 static int act(struct job *job, const struct arguments *arguments)
@@ -251,11 +262,11 @@ static int act(struct job *job, const struct arguments *arguments)
     if (option_given(arguments, "--wait"))
         return job_wait(job, json, false);
     if (option_given(arguments, "--cancel"))
-        return cancel(job, json);
+        return cancel(job, arguments);
     if (option_given(arguments, "--move"))
         return job_move(job, option_value(arguments, "--on"), json);
     if (option_given(arguments, "--remove"))
-        return say_removed(remove_job(job), 1, json);
+        return say_removed(remove_job(job, arguments), 1, arguments);
     return show(job->queue, job, arguments);
 }
 
@@ -276,6 +287,9 @@ static int check_options(const struct arguments *arguments)
             return complain("%s needs a job: pactfs jobs QUEUE %s JOB", actions[i], actions[i]);
         chosen = actions[i];
     }
+    if (dry_run(arguments) && !option_given(arguments, "--cancel") &&
+        !option_given(arguments, "--remove"))
+        return dry_run_unsupported("jobs --why|--log|--wait|--move");
     if (option_given(arguments, "--on") && !option_given(arguments, "--move"))
         return complain("--on is for a move: pactfs jobs QUEUE --move JOB --on NODE");
     return EXIT_DONE;
@@ -292,9 +306,8 @@ int command_jobs(const struct arguments *arguments)
     if (code != EXIT_DONE)
         return code;
     if (!id)
-        return option_given(arguments, "--remove")
-                   ? remove_own_ended(&queue, option_given(arguments, "--json"))
-                   : show(&queue, NULL, arguments);
+        return option_given(arguments, "--remove") ? remove_own_ended(&queue, arguments)
+                                                   : show(&queue, NULL, arguments);
     if (job_open(&queue, id, &job))
         code = act(&job, arguments);
     else if (errno == ENOENT)

@@ -209,7 +209,16 @@ static void issued_read(struct registry_read *read)
 {
     struct revocation *revocation = read->ctx;
     revocation->guest = read->err == OK && read->count == 0;
-    edit_begin(&revocation->edit);
+    if (!revocation->ask->dry_run) {
+        edit_begin(&revocation->edit);
+        return;
+    }
+    if (read->err == OK)
+        ask_finish(revocation->ask, json_pack("{s:b, s:o*}", "ok", 1, "certificate",
+                                              read->count ? issued_json(read->items) : NULL));
+    else
+        ask_fail_registry(revocation->ask, ERR_REGISTRY);
+    free(revocation);
 }
 
 static void revoked(struct edit *edit, enum err err)

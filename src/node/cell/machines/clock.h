@@ -2,7 +2,7 @@
  *
  * clock.h: compares the nodes' clocks, and steers this process's (core/membership/cell_time.h).
  *
- * HOME/clock.json keeps the settled time, the last jumps, and the undated periods. A volume's period
+ * HOME/clock.json keeps the settled time, the last jumps and undated periods. A volume's period
  * is undated if its timestamps ran ahead then, so that a time in it names no state.
  */
 #ifndef PACTFS_NODE_CELL_MACHINES_CLOCK_H

@@ -279,6 +279,8 @@ void request_migration_cancel(struct ask *ask)
     } else if (!out || out->state != MIGRATION_COPYING) {
         ask_fail(ask, ERR_NOENT, "The volume '%s' is not moving to another cell.",
                  out ? out->name : move->in.name);
+    } else if (ask->dry_run) {
+        ask_done(ask);
     } else {
         struct cancelling *cancelling = zalloc(sizeof *cancelling);
         migration_cancel(&cancelling->swap, out, move->out_revision);

@@ -327,6 +327,7 @@ void move_discard(struct ask *ask, const struct move *move)
         edit_new(sizeof *discarding, ask->cell, discard_make, discarded);
     discarding->ask = ask;
     discarding->move = move;
+    discarding->edit.dry_run = ask->dry_run;
     edit_begin(&discarding->edit);
 }
 

@@ -87,7 +87,7 @@ static void try(struct edit *edit)
     arena_reset(&edit->arena);
     edit->condition_count = edit->write_count = 0;
     edit->outcome = registry ? edit->make(edit) : ERR_REGISTRY; /* none: the node stops */
-    if (edit->outcome != OK) /* which may rest on what has changed since */
+    if (edit->outcome != OK || edit->dry_run) /* a refusal may rest on what has changed since */
         edit->write_count = 0;
     if (edit->write_count == 0 && (edit->outcome == OK || edit->condition_count == 0)) {
         end_soon(edit, edit->outcome);

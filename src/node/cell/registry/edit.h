@@ -27,6 +27,7 @@ struct edit {
     /* Making it twice does no harm. It is then repeated when the connection to etcd breaks, as it
      * does after each revocation. */
     bool repeatable;
+    bool dry_run; /* `make` runs, but nothing is written */
     /* out, and private */
     struct arena arena;
     uint64_t revision;

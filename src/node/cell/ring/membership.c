@@ -305,6 +305,11 @@ static bool leave_finish(struct change *change)
 
 void request_ring_leave(struct ask *ask)
 {
-    if (cell_ring_known(ask))
+    if (!cell_ring_known(ask))
+        return;
+    if (ask->dry_run)
+        ask_finish(ask,
+                   json_pack("{s:b, s:b}", "ok", 1, "member", cell_ring_secret(ask->cell) != NULL));
+    else
         edit_begin(&change_new(ask, leave_make, leave_finish)->edit);
 }

@@ -354,6 +354,7 @@ void request_volume_relocate(struct ask *ask)
     struct relocation *r = edit_new(sizeof *r, ask->cell, relocation_make, relocation_done);
     r->ask = ask;
     r->move = move;
+    r->edit.dry_run = ask->dry_run;
     memcpy(r->uuid, volume->record.identity.uuid, sizeof r->uuid);
     if (move.cancelled)
         edit_begin(&r->edit);

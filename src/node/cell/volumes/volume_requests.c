@@ -580,6 +580,7 @@ void request_volume_set(struct ask *ask)
         return;
     struct order *order = order_new(ask, volume, set_make, set_done);
     order->on = named;
+    order->edit.dry_run = ask->dry_run;
     if (take_contract(order, &order->contract))
         edit_begin(&order->edit);
     else

@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Every destructive command has --dry-run, which changes nothing."""
+import os
+
+import harness
+from harness import site, until
+
+
+class DryRun(site.Case):
+    def test_cell(self):
+        node, = self.cell(1)
+        node.run('volume', 'create', 'v', 'replicas=2', 'least=1', 'versions=close')
+        laptop = self.machine('laptop').join(node, role='client')
+        serial, = (row['serial'] for row in node.json('certificates')['certificates'] if row['name'] == 'laptop')
+        where = node.mount('v')
+        file, records = f'{where}/file', f'{where}/records'
+        site.write(file, b'first')
+        until('the first version', lambda: node.succeeds('versions', file, '--show', '1'))
+        site.write(file, b'second')
+        node.run('snapshot', 'v', 'kept')
+        node.run('records', 'put', records, 'key', 'value')
+        node.run('ring', 'invite')
+
+        def state():
+            return (site.read(file), site.read(records), laptop.json('volume', 'show', 'v')['contract'],
+                    node.json('snapshot', 'list', 'v')['snapshots'])
+
+        before = state()
+        for says, *words in (("'kept'", 'snapshot', 'delete', 'v', 'kept'), ('overwrite', 'versions', file, '--restore', '1'),
+                             ("'laptop'", 'certificates', '--revoke', serial), ('leave the ring', 'ring', 'leave'),
+                             ('5 bytes', 'records', 'delete', records, 'key'), ('1 records', 'records', 'load', records, '--no-header'),
+                             ('delete versions', 'volume', 'set', 'v', 'versions=none'), ('primary', 'volume', 'move', 'v', 'n1'),
+                             ('cached', 'cache', '--clear')):
+            self.assertIn(says, node.run(*words, '--dry-run', input='key,other\n').stdout)
+            self.assertIn(says, node.json(*words, '--dry-run', input='key,other\n')['would'])
+        for words in (('umount', where, '--force'), ('down', '--force')):
+            self.assertIn('would', node.run(*words, '--dry-run').stdout)
+        for words in (('snapshot', 'v', 'new'), ('ring', 'invite'), ('records', 'put', records, 'key', 'other'), ('web',), ('demo',),
+                      ('jobs', where, '--move', 'job'), ('volume', 'create', 'new')):
+            node.run(*words, '--dry-run', code=2)
+        self.assertEqual(node.json('snapshot', 'delete', 'v', 'other', '--dry-run', code=1)['code'], 'NOENT')
+        self.assertEqual(node.json('volume', 'set', 'other', 'least=1', '--dry-run', code=1)['code'], 'NO_VOLUME')
+        self.assertEqual(state(), before)
+
+    def test_local_volume_in_use(self):
+        local, where = self.machine('local'), self.path('mount')
+        local.up('--mount', where)
+        with open(f'{where}/file', 'wb'):
+            for command in ('umount', 'down'):
+                self.assertIn('--force', local.run(command, local.home, '--dry-run', code=1).stderr)
+                self.assertIn(f'process {os.getpid()}', local.run(command, local.home, '--force', '--dry-run').stdout)
+        self.assertEqual(os.listdir(where), ['file'])
+
+
+if __name__ == '__main__':
+    harness.main()
