@@ -13,7 +13,7 @@ _pactfs() {
     local word=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]} options=
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
-        mapfile -t COMPREPLY < <(compgen -W 'up down status explain scrub mount umount sync clean checkpoint serve init
+        mapfile -t COMPREPLY < <(compgen -W 'up down status doctor explain scrub mount umount sync clean checkpoint serve init
             invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
@@ -24,7 +24,7 @@ _pactfs() {
     metrics) options='--home --help' ;;
     log) options='--log --slow --home --help' ;;
     scrub) options='--files --home --json --help' ;;
-    status | explain | clean) options='--home --json --help' ;;
+    status | doctor | explain | clean) options='--home --json --help' ;;
     mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
@@ -60,7 +60,7 @@ _pactfs() {
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
+    help) options='up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
         versions cache take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;

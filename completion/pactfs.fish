@@ -8,7 +8,7 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
+set -l commands up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
     cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore purge move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
@@ -29,7 +29,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from up" -x -l listen -d "the new 
 complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l log -a "error info debug" -d "how much is logged"
 complete -c pactfs -n "__fish_seen_subcommand_from up serve log" -x -l slow -d "what counts as slow, as 500ms"
 complete -c pactfs -n "__fish_seen_subcommand_from top" -x -l sort -a "operations time read written longest" -d "by what"
-complete -c pactfs -n "__fish_seen_subcommand_from up status explain scrub top" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from up status doctor explain scrub top" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from scrub" -l files -d "list the files that cannot be read"
 complete -c pactfs -n "__fish_seen_subcommand_from down umount" -l force -d "also while programs use it"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l force -d "changes may be lost"
@@ -83,7 +83,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start ane
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
 complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
-set -l cell group status explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+set -l cell group status doctor explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
 complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
@@ -165,7 +165,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subco
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from create set" -f -a "(__pactfs_names keys)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume; and __fish_seen_subcommand_from move" -f -a "(__pactfs_names nodes)"
 complete -c pactfs -n "__fish_seen_subcommand_from mount where explain scrub clean backup snapshot trash take conflicts agree top metrics log" -a "(__pactfs_names volumes)"
-complete -c pactfs -n "__fish_seen_subcommand_from salvage" -a "(__fish_complete_directories)"
+complete -c pactfs -n "__fish_seen_subcommand_from salvage doctor" -a "(__fish_complete_directories)"
 complete -c pactfs -n "__fish_seen_subcommand_from salvage" -x -l volume -d "name or UUID"
 complete -c pactfs -n "__fish_seen_subcommand_from salvage" -l rebuild-index -d "ignore the stored index"
 complete -c pactfs -n "__fish_seen_subcommand_from salvage" -l json -d "print JSON"

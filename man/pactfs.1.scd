@@ -10,6 +10,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *down* [_HOME_] [*--force*]++
 *pactfs* *status* [_HOME_] [*--json*]++
 *pactfs* *explain* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
+*pactfs* *doctor* [_HOME_|_DISK_]... [*--home* _HOME_] [*--json*]++
 *pactfs* *scrub* _VOLUME_|[_HOME_] [*--files*] [*--home* _HOME_] [*--json*]++
 *pactfs* *mount* [_CELL_/]_VOLUME_ _DIR_ [*--at* _TIME_|_SNAPSHOT_ | *--committed*] [*--cache* _SIZE_] [*--home* _HOME_] [*--allow-other*]++
 *pactfs* *mount* _DIR_ [_HOME_] [*--allow-other*]++
@@ -226,6 +227,10 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *quota*
 	Show usage and quotas. *quota set* limits a directory tree, a *--user* or a *--group* to _SIZE_ (500M, 10G, 2T) and *--files*.
 	*quota remove* removes a quota. Root and the owner of the volume's root directory may set them. See _docs/guides/quotas.md_.
+
+*doctor*
+	Examine a running or dead cell without changing it. Print what is wrong, where the newest data is, the next command, and what
+	that would lose. The exit code is 0 (healthy), 4 (warning), 5 (critical) or 6 (unknown).
 
 *scrub*
 	Verify every checksum while programs run, and list the damage by file and offset. A replicated volume also compares its

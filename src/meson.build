@@ -20,6 +20,7 @@ cli_variant_sources = [] # those that test PACTFS_INSTRUMENTED: the others are c
 subdir('admin')
 subdir('backup')
 subdir('dashboard')
+subdir('doctor')
 subdir('automount')
 subdir('mount_helper')
 subdir('sim_runner')

@@ -10,7 +10,7 @@
 #include "io/os/crash_note.h"
 #include "mount_helper/helper.h"
 
-#define COMMANDS_MAX 48u
+#define COMMANDS_MAX 64u
 
 static int unknown_command(const char *name)
 {

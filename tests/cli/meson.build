@@ -11,6 +11,9 @@ test('cli_install', python, suite: 'cli', args: [files('install_test.py'), meson
 # The functions of the command, with another main.
 state_tool = executable('state_tool', 'state_tool.c', objects: pactfs.extract_all_objects(recursive: false), dependencies: cli_deps,
   link_args: '-Wl,--defsym=main=state_tool', build_by_default: false)
+doctor_tool = executable('doctor_tool', 'doctor_tool.c', objects: pactfs.extract_all_objects(recursive: false), dependencies: cli_deps,
+  link_args: '-Wl,--defsym=main=doctor_tool', build_by_default: false)
+test('cli_diagnosis', python, suite: 'cli', args: [files('diagnosis_test.py'), doctor_tool], timeout: 300)
 test('cli_dashboard', python, suite: 'cli', args: [files('dashboard_test.py'), state_tool])
 test('cli_search_domain', python, suite: ['cli', 'quick'], args: files('search_domain_test.py'), depends: pactfs, env: cli_env, timeout: 120)
 test('harness', python, suite: 'cli', args: files('harness_test.py'), depends: pactfs, env: cli_env, timeout: 300)

@@ -5,6 +5,7 @@
 #include "automount/commands.h"
 #include "cli/commands/private.h"
 #include "cli/top/top.h"
+#include "doctor/doctor.h"
 
 static const struct option for_mount[] = {{"--at", "'10m ago'"},
                                           {"--committed", NULL},
@@ -85,6 +86,15 @@ const struct command local_commands[] = {
      "\n"
      "  pactfs status --json ~/vol",
      for_cell, 0, 1, command_status},
+    {"doctor", "doctor [HOME|DISK]... [--home HOME] [--json]", "what is wrong, and what to do next",
+     "Examines a running or dead cell, and changes nothing. Name all homes and data disks on\n"
+     "this machine; other nodes are asked over the network. Prints what is wrong, where the\n"
+     "newest data is, the next command, and what that would lose. Also checks clocks, ports,\n"
+     "certificates, versions and space.\n" DEFAULTS "\n"
+     "Exit code 0: healthy; 4: warning; 5: critical; 6: unknown.\n"
+     "\n"
+     "  pactfs doctor /srv/cell /mnt/disk2",
+     for_cell, 0, WORDS_MAX - 1, command_doctor},
     {"top", "top [VOLUME|DIR|HOME] [--sort ORDER] [--home HOME] [--json]",
      "the busiest clients and files, with latency and throughput",
      "Shows VOLUME, the volume mounted at DIR, or everything that runs here for HOME: programs\n"

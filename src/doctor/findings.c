@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * findings.c: what is wrong, and where the newest data is. plan.c says what to do about it.
+ */
+#include <stdlib.h>
+
+#include "doctor/private.h"
+#include "node/cell/machines/renewal.h"
+
+/* A notice needs no action, and leaves the cell healthy. */
+enum severity { NOTICE, WARNING, UNKNOWN, CRITICAL, SEVERITIES };
+static const char *const severity_names[] = {"notice", "warning", "unknown", "critical"};
+
+struct findings {
+    const json_t *facts;
+    const char *subject; /* of those that are added next */
+    json_t *lists[SEVERITIES];
+};
+
+__attribute__((format(printf, 4, 5))) static void find(struct findings *f, enum severity severity,
+                                                       const char *code, const char *format, ...)
+{
+    char text[HOME_PATH_MAX + 1024];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    json_array_append_new(f->lists[severity],
+                          json_pack("{s:s, s:s, s:s, s:o}", "code", code, "severity",
+                                    severity_names[severity], "subject", f->subject, "text",
+                                    json_name(text)));
+}
+
+/* --- machines --- */
+
+static void check_condition(struct findings *f, const json_t *node)
+{
+    const json_t *home = best_home(f->facts, node);
+    const char *address = answer_text(node, "address");
+    switch (node_condition(f->facts, node)) {
+    case NODE_RUNNING:
+        break;
+    case NODE_OLD_HOME:
+        find(f, CRITICAL, "old-home", "the node runs from an outdated copy of %s", path_of(home));
+        break;
+    case NODE_STOPPED:
+        find(f, WARNING, "node-stopped", "the node is not running");
+        break;
+    case NODE_MOVED:
+        find(f, WARNING, "address-changed", "this machine does not have the address %s", address);
+        break;
+    case NODE_PORT_TAKEN:
+        find(f, WARNING, "port-taken", "the node is not running, and its port %llu is in use",
+             answer_number(home, "busy_port"));
+        break;
+    case NODE_DISK_FULL:
+        find(f, WARNING, "disk-full", "the node is not running, and its disk is full");
+        break;
+    case NODE_READ_ONLY:
+        find(f, WARNING, "disk-read-only", "the disk of its home refuses writes");
+        break;
+    case NODE_HUNG:
+        find(f, UNKNOWN, "node-hangs", "the node's process does not answer");
+        break;
+    case NODE_UNREACHABLE:
+    case NODE_ABSENT:
+        find(f, WARNING, "node-silent", "no answer from %s. %s", address,
+             answer_text(node, "error"));
+        break;
+    }
+}
+
+static void check_space(struct findings *f, const json_t *disk)
+{
+    char available[32], total[32];
+    if (space_is_low(disk))
+        find(f, WARNING, "space-low", "%s has only %s of %s free", path_of(disk),
+             print_bytes(answer_number(disk, "available"), available, sizeof available),
+             print_bytes(answer_number(disk, "total"), total, sizeof total));
+}
+
+static void check_expiry(struct findings *f, uint64_t not_after)
+{
+    char day[32];
+    if (certificate_ends(f->facts, not_after))
+        find(f, WARNING, "certificate-ends", "its certificate %s on %s",
+             not_after < answer_number(f->facts, "now_s") ? "expired" : "expires",
+             certificate_day((int64_t)not_after, day));
+}
+
+static void check_status(struct findings *f, const json_t *node)
+{
+    const json_t *status = status_of(node), *quarantine = json_object_get(status, "quarantine");
+    const char *unsaved = answer_text(json_object_get(status, "saved_registry"), "trouble");
+    json_int_t ahead_ms = json_get_integer(node, "clock_ms");
+    char words[32];
+    if (clock_is_wrong(node))
+        find(f, WARNING, "clock", "its clock is %s %s this machine's",
+             time_roughly((uint64_t)llabs(ahead_ms), words), ahead_ms > 0 ? "ahead of" : "behind");
+    if (json_get_true(status, "isolated"))
+        find(f, WARNING, "partitioned", "the node is partitioned on request");
+    if (!json_get_true(node, "current") && current_node(f->facts))
+        find(f, WARNING, "registry-unreachable", "the node does not reach the registry");
+    if (unsaved[0])
+        find(f, WARNING, "registry-unsaved", "%s", unsaved);
+    if (node == oldest_release(f->facts))
+        find(f, WARNING, "old-version", "it runs an older release than other nodes");
+    if (answer_number(quarantine, "entries"))
+        find(f, NOTICE, "quarantine", "%s are in quarantine",
+             print_bytes(answer_number(quarantine, "bytes"), words, sizeof words));
+    check_expiry(f, answer_number(json_object_get(status, "certificate"), "not_after"));
+    EACH (clone, status, "clones")
+        find(f, NOTICE, "clone", "it has refused a clone of %s at %s", name_of(clone),
+             answer_text(clone, "address"));
+    EACH (disk, status, "disks")
+        if (text_is(disk, "state", "ok"))
+            check_space(f, disk);
+        else if (text_is(disk, "state", "ahead"))
+            find(f, WARNING, "disk-ahead", "a newer home has used the disk %s", path_of(disk));
+        else if (!json_get_true(disk, "home"))
+            find(f, WARNING, "disk", "the disk %s is %s", path_of(disk),
+                 answer_text(disk, "state"));
+}
+
+static void check_node(struct findings *f, const json_t *node)
+{
+    f->subject = name_of(node);
+    check_condition(f, node);
+    if (json_get_true(node, "leaving"))
+        find(f, WARNING, "node-leaving", "the node is leaving the cell");
+    if (status_of(node))
+        check_status(f, node);
+}
+
+static void check_local_volume(struct findings *f, const json_t *home)
+{
+    const json_t *store = json_object_get(status_of(home), "store");
+    if (!store)
+        find(f, CRITICAL, "volume-stopped", "the local volume %s",
+             json_get_true(home, "running") ? "does not answer" : "is not running");
+    if (json_get_true(store, "failed") || json_get_true(home, "read_only"))
+        find(f, CRITICAL, "disk-read-only", "its disk refuses writes");
+    if (json_get_true(store, "full"))
+        find(f, CRITICAL, "disk-full", "the volume is full");
+    if (replica_damage(store))
+        find(f, CRITICAL, "volume-damaged", "the volume is damaged");
+    check_space(f, home);
+}
+
+static void check_unused(struct findings *f, const json_t *home)
+{
+    if (text_is(home, "role", "remains"))
+        find(f, NOTICE, "home-damaged", "only pactfs salvage can read its replicas: %s",
+             answer_text(home, "error"));
+    else if (json_get_true(home, "removed"))
+        find(f, NOTICE, "home-removed", "%s was removed from the cell", name_of(home));
+    else
+        find(f, NOTICE, "home-copy", "this is a copy of the home of %s; do not start it",
+             name_of(home));
+    EACH (replica, home, "replicas")
+        if (has_diverged(f->facts, home, replica))
+            find(f, WARNING, "home-diverged", "it may have changes of %s that the cell lacks",
+                 name_of(replica));
+}
+
+static void check_home(struct findings *f, const json_t *home)
+{
+    f->subject = path_of(home);
+    if (text_is(home, "role", "local")) {
+        check_local_volume(f, home);
+        return;
+    }
+    if (is_unused(f->facts, home) || json_get_true(home, "removed")) {
+        check_unused(f, home);
+        return;
+    }
+    if (json_object_get(home, "error"))
+        find(f, WARNING, "certificate-unreadable", "%s", answer_text(home, "error"));
+    if (answer_number(home, "not_before") > answer_number(f->facts, "now_s"))
+        find(f, WARNING, "clock", "its certificate is not valid yet by this machine's clock");
+    if (!status_of(home))
+        check_expiry(f, answer_number(home, "not_after"));
+    if (unknown_address(f->facts, home))
+        find(f, WARNING, "address-unknown", "it does not know the address of %s",
+             name_of(unknown_address(f->facts, home)));
+    EACH (entry, home, "quarantine")
+        if (text_is(entry, "kind", "replica"))
+            find(f, WARNING, "replica-in-quarantine", "a replica of %s is in quarantine: %s",
+                 answer_text(entry, "volume"), answer_text(entry, "reason"));
+}
+
+/* --- the cell and its volumes --- */
+
+static void check_cell(struct findings *f)
+{
+    const json_t *registry = registry_status(f->facts);
+    bool local = count_of(f->facts, "disks") == 0;
+    EACH (home, f->facts, "homes")
+        local = local && text_is(home, "role", "local");
+    f->subject = "cell";
+    if (!registry && !local)
+        find(f, CRITICAL, "cell-down", "no node answers");
+    else if (json_get_true(registry, "space_alarm"))
+        find(f, CRITICAL, "registry-alarm", "etcd has raised its space alarm, and refuses changes");
+    else if (registry && !current_node(f->facts))
+        find(f, CRITICAL, "registry-down",
+             "the registry does not answer, so the cell cannot change or fail over");
+    if (json_object_get(f->facts, "volumes_error"))
+        find(f, UNKNOWN, "volumes-unknown", "the list of volumes is incomplete: %s",
+             answer_text(f->facts, "volumes_error"));
+    EACH (disk, f->facts, "disks") {
+        f->subject = path_of(disk);
+        if (is_orphan(f->facts, disk))
+            find(f, WARNING, "disk-orphaned", "no node uses this data disk of node %llu",
+                 answer_number(disk, "node"));
+    }
+}
+
+static void check_volume(struct findings *f, const json_t *volume)
+{
+    const char *cause = json_get_string(volume, "cause");
+    const char *text = cause ? cause : answer_text(volume, "health_text");
+    f->subject = name_of(volume);
+    if (answer_number(volume, "deleted"))
+        find(f, NOTICE, "volume-deleted", "%s", text);
+    if (!needs_care(volume))
+        return;
+    if (text_is(volume, "health", "degraded"))
+        find(f, WARNING, "volume-degraded", "%s", text);
+    else if (text_is(volume, "health", "unavailable"))
+        find(f, CRITICAL, "volume-unavailable", "%s", text);
+    else
+        find(f, UNKNOWN, "volume-unknown", "%s", text);
+    EACH (replica, volume, "evidence")
+        if (json_object_get(replica, "trouble"))
+            find(f, WARNING, "replica-failed", "on %s: %s", name_of(replica),
+                 answer_text(replica, "trouble"));
+}
+
+/* --- where the newest data is --- */
+
+/* Keeps in `newest` the places with the latest time. */
+static void offer(json_t *newest, const char *node, const char *path, uint64_t us)
+{
+    uint64_t best = answer_number(json_array_get(newest, 0), "last_us");
+    if (us > best)
+        json_array_clear(newest);
+    if (us >= best)
+        json_array_append_new(newest, json_pack("{s:s, s:s, s:o}", "node", node, "path", path,
+                                                "last_us", json_number(us)));
+}
+
+static json_t *newest_of(const json_t *facts, const json_t *volume)
+{
+    json_t *newest = json_array();
+    uint64_t running_us = 0;
+    EACH (node, facts, "nodes") {
+        const json_t *own = row_of_volume(status_of(node), "volumes", volume);
+        uint64_t us = answer_number(json_object_get(own, "last"), "us");
+        running_us = us > running_us ? us : running_us;
+    }
+    EACH (node, facts, "nodes") {
+        const json_t *own = row_of_volume(status_of(node), "volumes", volume);
+        /* Replicas that follow each other differ only by when they were asked. */
+        uint64_t us = text_is(volume, "health", "healthy")
+                          ? running_us
+                          : answer_number(json_object_get(own, "last"), "us");
+        if (json_get_true(own, "whole") && !text_is(own, "here", "witness") &&
+            node_condition(facts, node) != NODE_OLD_HOME)
+            offer(newest, name_of(node), answer_text(status_of(node), "home"), us);
+    }
+    EACH (home, facts, "homes") {
+        const json_t *replica = row_of_volume(home, "replicas", volume);
+        if (!status_of(home) && text_is(replica, "state", "complete"))
+            offer(newest, name_of(home), path_of(home),
+                  answer_number(replica, is_unused(facts, home) ? "contents_us" : "last_us"));
+    }
+    return newest;
+}
+
+static void add_volume(const json_t *facts, json_t *result, const json_t *volume)
+{
+    const char *health = json_get_string(volume, "health");
+    if (!row_of_volume(result, "volumes", volume))
+        json_array_append_new(json_object_get(result, "volumes"),
+                              json_pack("{s:s, s:s, s:s, s:o}", "name", name_of(volume), "uuid",
+                                        answer_text(volume, "uuid"), "state",
+                                        health ? health : "unknown", "newest",
+                                        newest_of(facts, volume)));
+}
+
+static void add_volumes(const json_t *facts, json_t *result)
+{
+    EACH (volume, facts, "volumes")
+        if (!answer_number(volume, "deleted") && !json_get_true(volume, "elsewhere"))
+            add_volume(facts, result, volume);
+    EACH (home, facts, "homes")
+        EACH (replica, home, "replicas")
+            if (!row_of_volume(facts, "volumes", replica))
+                add_volume(facts, result, replica);
+}
+
+json_t *doctor_diagnose(const json_t *facts)
+{
+    struct findings f = {.facts = facts};
+    const char *state = NULL;
+    json_t *all = json_array();
+    for (unsigned i = 0; i < SEVERITIES; i++)
+        f.lists[i] = json_array();
+    check_cell(&f);
+    EACH (node, facts, "nodes")
+        check_node(&f, node);
+    EACH (home, facts, "homes")
+        check_home(&f, home);
+    EACH (volume, facts, "volumes")
+        check_volume(&f, volume);
+    for (unsigned i = SEVERITIES; i-- > 0;) {
+        if (!state && i != NOTICE && json_array_size(f.lists[i]))
+            state = severity_names[i];
+        json_array_extend(all, f.lists[i]);
+        json_decref(f.lists[i]);
+    }
+    json_t *result =
+        json_pack("{s:b, s:s, s:o, s:[], s:o}", "ok", 1, "state", state ? state : "healthy",
+                  "findings", all, "volumes", "next", state ? plan_next(facts) : json_null());
+    INVARIANT(result); /* DR4 */
+    add_volumes(facts, result);
+    return result;
+}

@@ -1,0 +1,2 @@
+cli_sources += files('ask_nodes.c', 'command.c', 'findings.c', 'inspect.c', 'plan.c', 'plan_machines.c', 'plan_volumes.c', 'situation.c',
+  'step.c')

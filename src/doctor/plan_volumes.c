@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * plan_volumes.c: the rules about volumes and their replicas; see step.h.
+ */
+#include <stdlib.h>
+#include <strings.h>
+
+#include "doctor/step.h"
+
+#define SELF_REPAIR_S 20u /* a node tries so long to repair its log from the other replicas */
+
+/* Is it no place for replicas any more? */
+static bool is_given_up(const json_t *facts, const json_t *node)
+{
+    return node_condition(facts, node) != NODE_RUNNING || json_get_true(node, "leaving");
+}
+
+/* --- volumes that do not serve --- */
+
+/* From `only`, or from all stopped homes. NULL: these have no replica of the volume. */
+static json_t *salvage(const json_t *facts, const json_t *volume, const json_t *only)
+{
+    const char **words =
+        zarray(count_of(facts, "homes") + count_of(facts, "disks") + 5, sizeof *words);
+    size_t count = 0;
+    bool found = false;
+    words[count++] = "salvage";
+    EACH (home, facts, "homes") {
+        const json_t *replica = row_of_volume(home, "replicas", volume);
+        if (only ? home != only : json_get_true(home, "running") || !count_of(home, "replicas"))
+            continue;
+        words[count++] = path_of(home);
+        found = found || text_is(replica, "state", "complete");
+    }
+    EACH (disk, facts, "disks")
+        words[count++] = path_of(disk);
+    words[count++] = "DIR";
+    words[count++] = "--volume";
+    words[count] = answer_text(volume, "uuid");
+    json_t *step = found ? step_run(step_new("salvage",
+                                             "Mount %s read-only from the disks, and copy "
+                                             "its files out.",
+                                             name_of(volume)),
+                                    "", words)
+                         : NULL;
+    free(words);
+    return step;
+}
+
+/* No node can run. */
+json_t *plan_salvage(const json_t *facts)
+{
+    json_t *step = NULL;
+    EACH (node, facts, "nodes")
+        if (node_condition(facts, node) == NODE_RUNNING)
+            return NULL;
+    EACH (home, facts, "homes")
+        EACH (replica, home, "replicas")
+            step = step ? step : salvage(facts, replica, NULL);
+    step = step ? step : plan_certificates(facts);
+    return step ? step
+                : step_new("find-disks",
+                           "Name the homes and data disks of all nodes to "
+                           "doctor. If none is left, restore a backup into a new cell.");
+}
+
+static json_t *open_damaged(const json_t *facts, const json_t *volume)
+{
+    EACH (replica, volume, "evidence") {
+        const json_t *node = row_numbered(facts, "nodes", answer_number(replica, "node"));
+        if (!json_get_true(replica, "damaged_log") || !status_of(node) ||
+            !names_node(json_object_get(volume, "view"), "members", node))
+            continue;
+        if (answer_number(status_of(node), "up_seconds") < SELF_REPAIR_S)
+            return step_new("wait", "Wait: %s tries to repair its replica from the others.",
+                            name_of(node));
+        json_t *step = step_new("rebuild-index",
+                                "Open the replica of %s on %s without its damaged "
+                                "records.",
+                                name_of(volume), name_of(node));
+        return step_loses(step_restart(step, node, "--rebuild-index"),
+                          "the changes in the damaged records");
+    }
+    return NULL;
+}
+
+static json_t *promote(const json_t *facts, const json_t *volume)
+{
+    const json_t *rescue = json_object_get(volume, "rescue");
+    const char *node = name_of(row_numbered(facts, "nodes", answer_number(rescue, "node")));
+    char time[32] = "its last one";
+    EACH (replica, rescue, "replicas")
+        if (answer_number(replica, "node") == answer_number(rescue, "node"))
+            print_moment(answer_number(json_object_get(replica, "last"), "us"), time);
+    json_t *step = step_new("rescue-volume",
+                            "Let %s go on from its replica on %s. Keep the lost "
+                            "machines switched off.",
+                            name_of(volume), node);
+    step_run_in_cell(step, facts,
+                     WORDS("volume", "rescue", name_of(volume), "--node", node, "--yes"));
+    return step_loses(step, "any changes of %s after %s", name_of(volume), time);
+}
+
+static bool is_stranded(const json_t *volume)
+{
+    return needs_care(volume) && json_object_get(volume, "cause");
+}
+
+json_t *plan_rescue(const json_t *facts)
+{
+    json_t *step = NULL;
+    EACH (volume, facts, "volumes") {
+        if (!step && is_stranded(volume))
+            step = open_damaged(facts, volume);
+        if (!step && is_stranded(volume) && answer_ok(json_object_get(volume, "rescue")))
+            step = promote(facts, volume);
+    }
+    return step;
+}
+
+/* --- damage --- */
+
+json_t *plan_scrub(const json_t *facts)
+{
+    EACH (volume, facts, "volumes")
+        EACH (replica, volume, "evidence")
+            if (replica_damage(replica) && !json_get_true(replica, "scrub_failed") &&
+                json_get_true(volume, "serves"))
+                return step_run_in_cell(step_new("scrub", "Repair the replica of %s on %s.",
+                                                 name_of(volume), name_of(replica)),
+                                        facts, WORDS("scrub", name_of(volume)));
+    return NULL;
+}
+
+static json_t *restore_files(const json_t *facts, const json_t *volume)
+{
+    json_t *step = step_new(
+        "restore-files",
+        "Put back any missing disk or S3 object of %s. Then list "
+        "the files that are still unreadable, and restore them from a backup or delete them.",
+        name_of(volume));
+    step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
+    return step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files"));
+}
+
+static json_t *without_replica(const json_t *facts, const json_t *volume)
+{
+    const json_t *refusal = json_object_get(volume, "rescue");
+    if (text_is(refusal, "code", err_name(ERR_PERM)))
+        return step_new("ask-node", "Run pactfs doctor on a node, which may plan a rescue.");
+    if (!text_is(refusal, "code", err_name(ERR_NO_VIEW)))
+        return step_new("wait", "Wait. %s", answer_text(refusal, "error"));
+    json_t *step = salvage(facts, volume, NULL);
+    step = step ? step : plan_read_set_aside(facts);
+    return step ? step
+                : step_loses(step_new("restore-backup",
+                                      "No complete replica of %s is left. "
+                                      "Delete the volume, and restore a backup.",
+                                      name_of(volume)),
+                             "the changes since that backup");
+}
+
+json_t *plan_lost_data(const json_t *facts)
+{
+    EACH (volume, facts, "volumes") {
+        const json_t *chunks = json_object_get(volume, "chunks");
+        if (is_stranded(volume))
+            return without_replica(facts, volume);
+        if (json_object_get(chunks, "s3_failure") && !answer_number(chunks, "lost_objects"))
+            return step_new("repair-store", "Repair the S3 store of %s, or its definition: %s",
+                            name_of(volume), answer_text(chunks, "s3_failure"));
+        if (json_get_true(chunks, "searching") || json_is_false(json_object_get(chunks, "counted")))
+            return step_new("wait", "Wait: %s is looking for its chunks.", name_of(volume));
+        if (answer_number(chunks, "unreadable"))
+            return restore_files(facts, volume);
+    }
+    return NULL;
+}
+
+json_t *plan_release(const json_t *facts)
+{
+    EACH (volume, facts, "volumes") {
+        if (!needs_care(volume) || !json_get_true(volume, "chunks_held") ||
+            !json_object_get(volume, "chunks"))
+            continue;
+        json_t *step = step_new("release-volume", "Check the files of %s, and end its rescue.",
+                                name_of(volume));
+        step_run_in_cell(step, facts,
+                         WORDS("volume", "rescue", name_of(volume), "--release", "--yes"));
+        return step_loses(step, "the chunks of the lost changes, after a week in quarantine");
+    }
+    return NULL;
+}
+
+/* --- replacing nodes --- */
+
+static const json_t *spare_for(const json_t *facts, const json_t *volume)
+{
+    EACH (node, facts, "nodes")
+        if (!is_given_up(facts, node) && !names_node(volume, "replicas", node))
+            return node;
+    return NULL;
+}
+
+static bool has_lost_witness(const json_t *facts, const struct contract *contract)
+{
+    EACH (node, facts, "nodes")
+        if (strcasecmp(contract->witness, name_of(node)) == 0)
+            return is_given_up(facts, node);
+    return contract->witness[0] != '\0';
+}
+
+json_t *plan_add_node(const json_t *facts)
+{
+    uint32_t usable = 0;
+    struct contract contract;
+    EACH (node, facts, "nodes")
+        usable += !is_given_up(facts, node);
+    EACH (volume, facts, "volumes") {
+        if (answer_number(volume, "deleted") || is_stranded(volume) ||
+            !volume_contract(volume, &contract))
+            continue;
+        if (usable >= contract.replicas &&
+            (!has_lost_witness(facts, &contract) || spare_for(facts, volume)))
+            continue;
+        json_t *step = step_new("add-node",
+                                "Add a machine for the replicas of %s. The first command "
+                                "prints CODE.",
+                                name_of(volume));
+        step_run_in_cell(step, facts, WORDS("invite"));
+        return step_run(step, "new", WORDS("join", "CODE", "HOME", "--listen", "ADDRESS"));
+    }
+    return NULL;
+}
+
+/* The volume's nodes that stay, and spares up to `wanted`. False: no spare is needed. */
+static bool list_places(const json_t *facts, const json_t *volume, uint32_t wanted, struct text *on)
+{
+    const char *member = count_of(volume, "on") ? "on" : "replicas";
+    uint32_t count = 0, kept = 0;
+    for (int spares = 0; spares < 2; spares++) {
+        kept = count;
+        EACH (node, facts, "nodes")
+            if (!is_given_up(facts, node) && (spares ? count < wanted : true) &&
+                names_node(volume, member, node) != spares)
+                text_add(on, "%s%s", count++ ? "," : "", name_of(node));
+    }
+    return count > kept;
+}
+
+/* The cell replaces neither a pinned replica, nor a named witness, nor a multi-site replica. */
+static json_t *repin(const json_t *facts, const json_t *volume, const struct contract *contract)
+{
+    const char *words[7] = {"volume", "set", name_of(volume)};
+    char witness[RECORD_NAME_MAX + 16];
+    struct text on = {0};
+    size_t count = 3;
+    bool pinned = count_of(volume, "on") && !answer_text(volume, "on_labels")[0];
+    if (has_lost_witness(facts, contract) && spare_for(facts, volume)) {
+        snprintf(witness, sizeof witness, "witness=%s", name_of(spare_for(facts, volume)));
+        words[count++] = witness;
+    }
+    if ((pinned || contract_is_lazy(contract)) &&
+        list_places(facts, volume, contract->replicas, &on)) {
+        words[count++] = "--on";
+        words[count++] = text_string(&on);
+    }
+    json_t *step = NULL;
+    if (count > 3)
+        step = step_run_in_cell(
+            step_new("move-replica", "Name other nodes for %s%s.", name_of(volume),
+                     json_object_get(volume, "charter") ? ", from the home with its owner's key"
+                                                        : ""),
+            facts, words);
+    if (step && contract_is_lazy(contract))
+        step_loses(step, "the changes that the lost replicas had not sent");
+    text_free(&on);
+    return step;
+}
+
+json_t *plan_remove_nodes(const json_t *facts)
+{
+    struct contract contract;
+    json_t *step = NULL;
+    EACH (volume, facts, "volumes")
+        if (!step && !answer_number(volume, "deleted") && volume_contract(volume, &contract))
+            step = repin(facts, volume, &contract);
+    EACH (node, facts, "nodes") {
+        if (step || !is_given_up(facts, node) || json_get_true(node, "leaving"))
+            continue;
+        step = step_new("remove-node", "Remove %s from the cell.", name_of(node));
+        step_run_in_cell(step, facts, WORDS("leave", name_of(node)));
+        step_loses(step, "any data that only %s has; it can return only as a new node",
+                   name_of(node));
+    }
+    return step;
+}
+
+/* --- what remains --- */
+
+json_t *plan_await_volumes(const json_t *facts)
+{
+    EACH (volume, facts, "volumes") {
+        const json_t *chunks = json_object_get(volume, "chunks");
+        if (!needs_care(volume))
+            continue;
+        if (volume_damage(volume) && json_get_true(volume, "serves"))
+            return restore_files(facts, volume);
+        if (count_of(volume, "liars") || answer_number(chunks, "unplaceable") ||
+            json_object_get(chunks, "cold_obstacle") || answer_number(volume, "missing"))
+            return step_run_in_cell(
+                step_new("inspect-volume", "See what %s needs.", name_of(volume)), facts,
+                WORDS("volume", "show", name_of(volume)));
+        return step_new("wait", "Wait while the cell repairs %s.", name_of(volume));
+    }
+    return NULL;
+}
+
+static json_t *read_quarantine(const json_t *home, const json_t *entry)
+{
+    const char *id = answer_text(entry, "id");
+    json_t *read = step_new("read-quarantine",
+                            "Mount the replica of %s that is in quarantine, and copy "
+                            "back any files that the volume lacks.",
+                            answer_text(entry, "volume"));
+    json_t *purge = step_new("purge-quarantine", "Delete it, once none of it is needed.");
+    step_run(read, name_of(home), WORDS("quarantine", "mount", id, "DIR", "--home", path_of(home)));
+    step_run(purge, name_of(home),
+             WORDS("quarantine", "purge", id, "--yes", "--home", path_of(home)));
+    return step_or(read, step_loses(purge, "the changes that only this replica has"));
+}
+
+json_t *plan_read_set_aside(const json_t *facts)
+{
+    EACH (home, facts, "homes")
+        EACH (entry, home, "quarantine")
+            if (text_is(entry, "kind", "replica") && !is_unused(facts, home))
+                return read_quarantine(home, entry);
+    EACH (home, facts, "homes")
+        EACH (replica, home, "replicas")
+            if (is_unused(facts, home) && has_diverged(facts, home, replica))
+                return salvage(facts, replica, home);
+    return NULL;
+}

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""What doctor makes of facts that are written by hand: diagnosis_test.py DOCTOR_TOOL."""
+import itertools
+import json
+import subprocess
+import sys
+import unittest
+
+TOOL = sys.argv.pop(1)
+NOW, DAY = 1_800_000_000, 86400
+
+
+class Cell:
+    """Sound at first, with the volume v and the registry on n1, n2 and n3."""
+
+    def __init__(self, count=3):
+        self.nodes, self.homes, self.status, self.disks = {}, {}, {}, []
+        for n in range(1, count + 1):
+            self.status[n] = {'home': f'/{n}', 'up_seconds': 99, 'registry': {'kind': 'etcd'}, 'wire': {'version': 4},
+                              'saved_registry': {'revision': n}}
+            self.nodes[n] = {'number': n, 'name': f'n{n}', 'address': f'host{n}:1', 'registry': n <= 3, 'current': True, 'status': self.status[n]}
+            self.homes[n] = {'path': f'/{n}', 'role': 'node', 'node': n, 'name': f'n{n}', 'running': True, 'member': n <= 3, 'revision': n,
+                             'status': self.status[n], 'replicas': [replica(100)]}
+        self.volume = {'name': 'v', 'uuid': 'V', 'contract': 'preset = strong', 'health': 'healthy', 'replicas': [1, 2, 3], 'serves': True}
+
+    def stop(self, number, **home):
+        self.nodes[number].pop('status', None)
+        self.nodes[number]['current'] = False
+        self.homes[number].pop('status', None)
+        self.homes[number].update(running=False, **home)
+
+    def lose(self, *numbers):
+        for number in numbers:
+            self.stop(number, lost=True)
+
+    def lose_registry(self):
+        for node in self.nodes.values():
+            node['current'] = False
+
+    def strand(self):
+        self.volume.update(health='unavailable', serves=False, cause='No replica',
+                           rescue={'ok': True, 'node': 3, 'replicas': [{'node': 3, 'last': {'us': NOW * 10**6}}]})
+
+    def copy_home(self, number, us, **more):
+        self.homes['copy'] = {'path': '/copy', 'role': 'node', 'node': number, 'name': f'n{number}', 'replicas': [replica(us)], **more}
+
+    def diagnose(self):
+        facts = {'now_s': NOW, 'nodes': list(self.nodes.values()), 'homes': [home for home in self.homes.values() if 'lost' not in home],
+                 'disks': self.disks, 'volumes': [self.volume]}
+        return json.loads(subprocess.check_output([TOOL], input=json.dumps(facts), text=True))
+
+    def steps(self):
+        """The next step and its alternatives."""
+        steps = [self.diagnose()['next']]
+        while steps[-1]:
+            steps.append(steps[-1].get('otherwise'))
+        return steps[:-1]
+
+
+def replica(us, **more):
+    return {'uuid': 'V', 'name': 'v', 'state': 'complete', 'last_us': us, 'contents_us': us, **more}
+
+
+def advice(step):
+    return '; '.join(' '.join(command['argv'][1:]) for command in step['commands']) or step['code']
+
+
+def damage(cell, **more):
+    cell.volume.update(health='degraded', evidence=[{'node': 2, 'name': 'n2', 'unrepaired': 1, **more}])
+
+
+# Each fault, and the advice for it alone.
+JOIN = 'invite --home /1; join CODE HOME --listen ADDRESS'
+FILES = 'scrub v --home /1; scrub v --files --home /1'
+FAULTS = [
+    (lambda c: c.stop(3), ['up /3']),
+    (lambda c: c.stop(3, foreign_address=True), ['up /3 --listen ADDRESS']),
+    (lambda c: c.stop(3, busy_port=4701), ['free-port', JOIN]),
+    (lambda c: c.stop(3, total=100, available=0), ['free-space', JOIN]),
+    (lambda c: c.status[3].update(read_only=True), ['repair-disk', JOIN]),
+    (lambda c: c.lose(2), ['start-machine', JOIN]),
+    (lambda c: (c.lose(2), c.nodes[2].update(alive=True)), ['wait']),
+    (lambda c: (c.lose(1, 2), c.lose_registry()), ['start-machine', 'down /3; up /3 --rescue-registry']),
+    (Cell.lose_registry, ['wait', 'down /1; down /2; down /3; up /3 --rescue-registry']),
+    (Cell.strand, ['volume rescue v --node n3 --yes --home /1']),
+    (lambda c: c.status[2]['registry'].update(space_alarm=True), ['wait']),
+    (lambda c: c.copy_home(2, 200), ['down /2']),
+    (lambda c: c.nodes[2].update(clock_ms=-60_000), ['set-clock']),
+    (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),
+    (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2; up /2']),
+    (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
+    (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk remove /d --home /2']),
+    (lambda c: c.disks.append({'path': '/d', 'number': 7, 'node': 9}), ['disk add /d --home /1']),
+    (damage, ['scrub v --home /1']),
+    (lambda c: damage(c, scrub_failed=True), [FILES]),
+    (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1}, chunks_held=True), [FILES]),
+    (lambda c: c.volume.update(health='degraded', chunks={}, chunks_held=True), ['volume rescue v --release --yes --home /1']),
+    (lambda c: c.homes[1].update(quarantine=[{'kind': 'replica', 'id': 'q'}]),
+     ['quarantine mount q DIR --home /1', 'quarantine purge q --yes --home /1']),
+    (lambda c: c.homes.update(client={'path': '/c', 'role': 'client', 'nodes': [{'number': 8}]}), ['nodes host3:1 --home /c']),
+    (lambda c: c.homes.update(client={'path': '/c', 'role': 'client', 'not_after': NOW - DAY}), ['join-again']),
+]
+
+
+class Diagnosis(unittest.TestCase):
+    def check(self, cell, *expected):
+        self.assertEqual(list(map(advice, cell.steps())), list(expected))
+
+    def test_each_fault(self):
+        self.assertEqual(Cell().diagnose()['state'], 'healthy')
+        for fault, expected in FAULTS:
+            with self.subTest(expected):
+                fault(cell := Cell())
+                self.check(cell, *expected)
+
+    def test_pairs_lose_nothing_early_or_silently(self):
+        for pair in itertools.combinations(FAULTS, 2):
+            cell = Cell(4)
+            for fault, _ in pair:
+                fault(cell)
+            steps = cell.steps()
+            if not all('status' in node for node in cell.nodes.values()):
+                self.assertIsNone(steps[0]['loses'], steps)
+            for step in steps:
+                self.assertEqual(bool(step['loses']), any(word in advice(step) for word in ('rescue', 'leave', 'purge')), step)
+
+    def test_dead_cell(self):
+        cell = Cell()
+        for number, us in (1, 5), (2, 9), (3, 7):
+            cell.stop(number, replicas=[replica(us)])
+        self.assertEqual([place['path'] for place in cell.diagnose()['volumes'][0]['newest']], ['/2'])
+        self.check(cell, 'up /3; up /1; up /2')
+        cell.lose(1, 3)
+        cell.homes[2]['read_only'] = True
+        self.check(cell, 'repair-disk', 'salvage /2 DIR --volume V')
+
+    def test_rescue_names_its_loss(self):
+        (cell := Cell()).strand()
+        self.assertIn('after 2027-01-15T08:00:00Z', cell.steps()[0]['loses'])
+
+    def test_copies_of_a_home(self):
+        cell = Cell()
+        for us, more in (50, {'revision': 99}), (100, {}), (200, {'clone': True}), (200, {'removed': True}):
+            cell.copy_home(2, us, **more)
+            self.check(cell)
+        cell.copy_home(2, 50)
+        cell.homes[2]['replicas'] = [replica(100, gaps=[{'after_us': 40, 'before_us': 60}])]
+        self.check(cell, 'salvage /copy DIR --volume V')
+
+    def test_replacing_a_node(self):
+        (cell := Cell(4)).lose(3)
+        self.check(cell, 'start-machine', 'leave n3 --home /1')
+        cell.volume.update(on=[{'node': number} for number in (1, 2, 3)], contract='preset = mirror\nwitness = n3')
+        self.check(cell, 'start-machine', 'volume set v witness=n4 --on n1,n2,n4 --home /1')
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs doctor on a running and on a dead cell. tests/cli/diagnosis_test.py has its rules, and tests/chaos/accidents.py obeys it."""
+import pathlib
+import re
+import socket
+
+import harness
+from harness import site, until
+
+
+def files_in(homes):
+    return {path: (path.stat().st_mtime_ns, path.stat().st_size) for home in homes for path in pathlib.Path(home).rglob('*')}
+
+
+class Doctor(site.Case):
+    def test_running_and_dead_cell(self):
+        n1, n2, n3 = nodes = self.cell(3, disk='2g')
+        homes = [node.home for node in nodes]
+        n1.create('v')
+        client = self.machine('client').join(n1, role='client')
+        until('a client finds nothing wrong', lambda: client.succeeds('doctor'))
+        n3.down()
+        where = n1.mount('v')
+        site.write(f'{where}/file', b'newer')
+        n1.umount(where)
+        until('the node is missed', lambda: (n1.json('doctor', code=None)['next'] or {}).get('code') == 'start-machine')
+        self.kill(n1, n2)
+
+        before = files_in(homes)
+        found = client.json('doctor', *homes, code=5)
+        self.assertIn({place['node'] for place in found['volumes'][0]['newest']}, ({'n1'}, {'n2'}, {'n1', 'n2'}))
+        with socket.create_server(('127.0.0.1', int(n3.address.split(':')[1]))):
+            self.assertEqual(n3.json('doctor', code=5)['next']['code'], 'free-port')
+        said = client.run('doctor', *homes, code=5).stdout
+        self.assertEqual(files_in(homes), before)
+        self.assertRegex(said, r'loses +nothing')
+        client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said, re.M)))
+        until('the cell is healthy', lambda: client.succeeds('doctor', *homes))
+
+    def test_other_paths(self):
+        local = self.machine('local', disk='2g')
+        self.assertIn('no home', local.run('doctor', code=1).stderr)
+        self.assertIn('no home', local.run('doctor', self.path('missing'), code=1).stderr)
+        local.up()
+        until('it is healthy', lambda: local.succeeds('doctor'))
+        local.down()
+        self.assertEqual(local.json('doctor', code=5)['next']['commands'][0]['argv'], ['pactfs', 'up', local.home])
+        cells = [self.machine(name).init().home for name in 'ab']
+        self.assertIn('another cell', local.run('doctor', *cells, code=1).stderr)
+
+
+if __name__ == '__main__':
+    harness.main()
