@@ -70,8 +70,8 @@ static void listing(uint32_t count)
                                                 .btime = INT64_C(1700000000123456789)}};
     }
     struct message message = {.kind = MESSAGE_REPLY, .session = 5, .serial = 7};
-    message.result.entries = entries;
-    message.result.entry_count = count;
+    message.reply.result.entries = entries;
+    message.reply.result.entry_count = count;
     measure(&message, ROUNDS / count + 1);
 }
 
@@ -79,17 +79,17 @@ static void listing(uint32_t count)
 static void reply(void)
 {
     struct message message = {.kind = MESSAGE_REPLY, .session = 5, .serial = 300, .number = 7};
-    message.result.attr = (struct fs_attr){.ino = 1000,
-                                           .size = 4096,
-                                           .blocks = 8,
-                                           .mode = 0100644,
-                                           .uid = 1000,
-                                           .gid = 1000,
-                                           .nlink = 1,
-                                           .atime = INT64_C(1700000000123456789),
-                                           .mtime = INT64_C(1700000000123456789),
-                                           .ctime = INT64_C(1700000000123456789),
-                                           .btime = INT64_C(1700000000123456789)};
+    message.reply.result.attr = (struct fs_attr){.ino = 1000,
+                                                 .size = 4096,
+                                                 .blocks = 8,
+                                                 .mode = 0100644,
+                                                 .uid = 1000,
+                                                 .gid = 1000,
+                                                 .nlink = 1,
+                                                 .atime = INT64_C(1700000000123456789),
+                                                 .mtime = INT64_C(1700000000123456789),
+                                                 .ctime = INT64_C(1700000000123456789),
+                                                 .btime = INT64_C(1700000000123456789)};
     memset(message.volume, 7, sizeof message.volume);
     measure(&message, ROUNDS);
 }

@@ -257,7 +257,7 @@ static enum err put_blocks(struct save *save, const struct fs_attr *attr, struct
     for (;;) {
         const struct fs_result *result = &(*ask)->request.result;
         struct cursor c = cursor_over(result->value.data, result->value.len);
-        uint64_t next = result->offset;
+        uint64_t next = result->next_block;
         while (err == OK && cursor_left(&c) > 0 && !c.bad)
             err = add_block(map, &c);
         if (err != OK || !next)
@@ -359,11 +359,11 @@ static struct ask *ask_page(struct save *save, uint32_t kind, uint64_t ino, uint
     return source_ask(save->source,
                       &(struct fs_op){.code = FS_SEEK,
                                       .flags = FS_SEEK_CHANGES,
-                                      .mask = kind,
                                       .ino = ino,
-                                      .offset = save->since,
-                                      .length = source_revives(save->source) ? CHANGES_NAMELESS : 0,
-                                      .offset2 = block});
+                                      .changes = {.kind = kind,
+                                                  .nameless = source_revives(save->source),
+                                                  .since = save->since,
+                                                  .block = block}});
 }
 
 /* The next page is on its way while this one is worked on. */
@@ -374,11 +374,9 @@ static enum err put_changed(struct save *save, uint32_t kind)
     while (page && err == OK) {
         struct ask *next = NULL;
         err = source_await(page);
-        if (err == ERR_INVAL || err == ERR_STALE)
-            err = ERR_NOTSUP; /* a primary of an earlier version looks for a file */
         const struct fs_result *result = &page->request.result;
-        if (err == OK && result->offset)
-            next = ask_page(save, kind, result->offset, result->length);
+        if (err == OK && result->next_ino)
+            next = ask_page(save, kind, result->next_ino, result->next_sub);
         if (err == OK)
             err = put_page(save, result);
         save->progress(save->ctx, save);

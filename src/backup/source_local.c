@@ -54,11 +54,12 @@ static enum err take_reply(struct request *request, const char *text, size_t len
         reply.kind != MESSAGE_REPLY)
         return ERR_DECODE;
     if (request->into && reply.err == OK) {
-        if (reply.payload.len > request->op.length || reply.payload.len != reply.result.length)
+        if (reply.payload.len > request->op.length ||
+            reply.payload.len != reply.reply.result.length)
             return ERR_DECODE;
         memcpy(request->into, reply.payload.data, reply.payload.len);
     }
-    request->result = reply.result;
+    request->result = reply.reply.result;
     return reply.err;
 }
 
@@ -122,7 +123,7 @@ static void send_question(struct arena *arena, struct node_line *line,
                           const struct request *request)
 {
     static const char start[] = "{\"request\":\"read\",\"message\":\"", stop[] = "\"}\n";
-    struct message message = {.kind = MESSAGE_REQUEST, .op = request->op};
+    struct message message = {.kind = MESSAGE_REQUEST, .request.op = request->op};
     struct bytes bytes = wire_encode(&message, arena);
     struct question_sent *sent =
         allocated(malloc(sizeof *sent + sizeof start + sizeof stop + bytes.len / 3 * 4 + 8));

@@ -131,8 +131,8 @@ static int ask(struct applying *a, struct errand *errand, bool json)
     if (len)
         memcpy(answer, result->value.data, len);
     answer[len] = 0;
-    if (result->offset)
-        return say_fault(a, answer, result->length);
+    if (result->rule_failed)
+        return say_fault(a, answer, result->fault_line);
     if (json)
         print_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", a->mount.volume, "answer",
                              json_name(answer)));

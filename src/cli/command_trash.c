@@ -84,15 +84,15 @@ static enum err read_all(struct trash *trash)
         struct fs_op *op = &errand_request(trash->paths.errand)->op;
         op->code = FS_READDIR;
         op->ino = FS_TRASH_INO;
-        op->offset = ino;
-        op->offset2 = sub;
+        op->from_ino = ino;
+        op->from_sub = sub;
         op->length = PAGE;
         err = errand_do(trash->paths.errand);
         const struct fs_result *result = errand_result(trash->paths.errand);
         if (!err)
             take_page(trash, result);
-        ino = result->offset;
-        sub = result->length;
+        ino = result->next_ino;
+        sub = result->next_sub;
         end = result->end;
     }
     sort(trash);

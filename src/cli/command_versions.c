@@ -78,8 +78,8 @@ static enum err find_removed(struct past_file *file)
     enum err err = OK;
     for (bool end = false; !end && !err;) {
         struct fs_op *op = ask(file, FS_READDIR, FS_TRASH_INO, 0);
-        op->offset = ino;
-        op->offset2 = sub;
+        op->from_ino = ino;
+        op->from_sub = sub;
         op->length = PAGE;
         err = errand_do(file->errand);
         const struct fs_result *result = errand_result(file->errand);
@@ -92,8 +92,8 @@ static enum err find_removed(struct past_file *file)
             latest = (uint64_t)entry->attr.ctime;
             file->ino = entry->attr.ino;
         }
-        ino = result->offset;
-        sub = result->length;
+        ino = result->next_ino;
+        sub = result->next_sub;
         end = result->end || ino != file->dir;
     }
     file->gone = true;
@@ -186,16 +186,15 @@ static enum err read_page(const struct past_file *file, struct place *at, uint32
 {
     struct fs_op *op = ask(file, FS_READDIR, FS_VERSIONS_INO, 0);
     op->ino2 = at->ino;
-    op->offset = at->from;
-    op->offset2 = at->limit;
-    op->rdev = at->until;
+    op->state_time = at->from;
+    op->listed = (struct fs_listed){at->limit, at->until};
     op->length = most < PAGE ? most : PAGE;
     enum err err = errand_do(file->errand);
     const struct fs_result *result = errand_result(file->errand);
-    *at = (struct place){.from = result->offset,
+    *at = (struct place){.from = result->state_time,
                          .ino = result->attr.ino,
-                         .limit = result->attr.size,
-                         .until = result->attr.rdev,
+                         .limit = result->listed.limit,
+                         .until = result->listed.until_ns,
                          .end = result->end || err != OK};
     return err;
 }
@@ -377,7 +376,7 @@ static enum err open_version(const struct past_file *file, struct file_version *
     *txn = new_txn();
     struct fs_op *op = ask(file, FS_BEGIN, 0, *txn);
     op->flags = FS_BEGIN_AT;
-    op->offset = version->state;
+    op->state_time = version->state;
     op->ino2 = version->ino;
     enum err err = errand_do(file->errand);
     if (err != OK)
@@ -510,10 +509,10 @@ static enum err finish(struct bringing *b)
         op->name = bytes_from(machine[0] ? machine : "localhost");
         op->length = b->version->number ? b->version->number + 1 : 0;
         op->ino2 = b->file->ino;
-        op->offset = b->version->last;
+        op->base_version = b->version->last;
     }
     enum err err = errand_do(b->file->errand);
-    b->number = err == OK && b->version->last ? errand_result(b->file->errand)->offset : 0;
+    b->number = err == OK && b->version->last ? errand_result(b->file->errand)->version_number : 0;
     return err;
 }
 

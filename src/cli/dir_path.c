@@ -34,7 +34,7 @@ enum err dir_paths_begin(struct dir_paths *paths, uint64_t time, bool snapshot)
         return OK;
     struct fs_op *op = ask(paths, FS_BEGIN, 0);
     op->flags = FS_BEGIN_AT;
-    op->offset = time;
+    op->state_time = time;
     return errand_do(paths->errand);
 }
 

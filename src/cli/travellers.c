@@ -52,15 +52,15 @@ static enum err read_all(struct travellers *t)
         op->code = FS_READDIR;
         op->ino = FS_TOLD_INO;
         op->flags = 1; /* replica/reconcile/serving/told.c */
-        op->offset = ino;
-        op->offset2 = sub;
+        op->from_ino = ino;
+        op->from_sub = sub;
         op->length = PAGE;
         err = errand_do(t->errand);
         const struct fs_result *result = errand_result(t->errand);
         for (uint32_t i = 0; !err && i < result->entry_count; i++)
             take_one(t, &result->entries[i]);
-        ino = result->offset;
-        sub = result->length;
+        ino = result->next_ino;
+        sub = result->next_sub;
         end = result->end;
     }
     return err;

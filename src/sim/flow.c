@@ -10,7 +10,7 @@
  */
 #include <string.h>
 
-#include "core/wire/priority.h"
+#include "core/wire/message.h"
 #include "sim/lane.h"
 
 #define LARGE  16384u /* bytes: no control message has so many */
@@ -32,7 +32,7 @@ bool flow_is_control(const struct message_copy *message)
     arena_init(&arena);
     enum err err = wire_decode((struct bytes){message->data, message->len}, &arena, &decoded);
     arena_free(&arena);
-    return err == OK && message_kind_is_control((uint32_t)decoded.kind);
+    return err == OK && message_kind_is_control(decoded.kind);
 }
 
 bool flow_is_queued(const struct sim *sim, const struct message_copy *message)

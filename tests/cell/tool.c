@@ -129,9 +129,9 @@ static void request(struct sender *sender)
                               .number = sender->number,
                               .slot = 0,
                               .serial = 1};
-    message.op = (struct fs_op){.code = FS_MKDIR, .ino = FS_ROOT_INO, .mode = 0755};
-    message.op.name = (struct bytes){(const uint8_t *)"once", 4};
-    message.op.cred = (struct fs_cred){
+    message.request.op = (struct fs_op){.code = FS_MKDIR, .ino = FS_ROOT_INO, .mode = 0755};
+    message.request.op.name = (struct bytes){(const uint8_t *)"once", 4};
+    message.request.op.cred = (struct fs_cred){
         .uid = sender->uid, .gid = sender->uid, .checked = strcmp(sender->what, "checked") == 0};
     send_message(sender, &message);
 }
@@ -157,7 +157,11 @@ static void begin(struct sender *sender)
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (strcmp(sender->what, kinds[i].what) == 0) {
             struct message message = {.kind = kinds[i].kind, .serial = 1};
-            message.view = (struct view){.number = 1000, .primary = 1, .count = 1, .members = {1}};
+            const struct view view = {.number = 1000, .primary = 1, .count = 1, .members = {1}};
+            if (message.kind == MESSAGE_HEARTBEAT)
+                message.heartbeat = (struct message_heartbeat){.view = view, .sent_ns = 1};
+            if (message.kind == MESSAGE_TAKE_OVER)
+                message.take_over.view = view;
             send_message(sender, &message);
             return;
         }
@@ -191,11 +195,11 @@ static void replied(struct sender *sender, const struct message *message)
         finish(sender);
     }
     if (sender->replies == 1) {
-        sender->ino = message->result.attr.ino;
+        sender->ino = message->reply.result.attr.ino;
         request(sender);
         return;
     }
-    printf("%s\n", message->result.attr.ino == sender->ino ? "the same" : "another");
+    printf("%s\n", message->reply.result.attr.ino == sender->ino ? "the same" : "another");
     finish(sender);
 }
 

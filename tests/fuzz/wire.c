@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/wire/private.h"
 #include "fuzz.h"
 #include "samples.h"
 
@@ -26,13 +27,11 @@ static uint64_t sum_of(struct bytes bytes)
 
 /* --- what every receiver relies on --- */
 
-static uint64_t look_at_op(const struct message *m)
+static uint64_t look_at_op(const struct wire_head *m)
 {
     const struct fs_op *op = &m->op;
     uint64_t sum = sum_of(op->name) + sum_of(op->name2) + sum_of(op->value);
 
-    if (m->kind != MESSAGE_REQUEST)
-        return 0;
     INVARIANT(op->code > 0 && op->code < FS_CODE_COUNT && !op->owner);
     INVARIANT(op->name.data && op->name2.data && op->value.data);
     INVARIANT(op->value.len <= (op->code == FS_WRITE ? FS_IO_MAX : FS_XATTR_MAX));
@@ -42,7 +41,7 @@ static uint64_t look_at_op(const struct message *m)
     return sum;
 }
 
-static uint64_t look_at_result(const struct message *m)
+static uint64_t look_at_result(const struct wire_head *m)
 {
     const struct fs_result *r = &m->result;
     uint64_t sum = sum_of(r->value);
@@ -58,7 +57,7 @@ static uint64_t look_at_result(const struct message *m)
     return sum;
 }
 
-static uint64_t look_at_lists(const struct message *m)
+static uint64_t look_at_lists(const struct wire_head *m)
 {
     uint64_t sum = sum_of(m->head) + sum_of(m->text) + sum_of(m->body) + sum_of(m->payload);
 
@@ -74,7 +73,7 @@ static uint64_t look_at_lists(const struct message *m)
 }
 
 /* An operation may be handed on as it is, with a number for what it makes. */
-static void apply(const struct message *m)
+static void apply(const struct wire_head *m)
 {
     struct workspace ws;
     struct fs_volume volume = {.salt = 1};
@@ -106,17 +105,20 @@ static void round_trip(const struct message *m, struct arena *arena)
 static void try_message(struct bytes bytes, struct arena *arena)
 {
     struct message m;
+    struct wire_head head;
     char text[3000];
     static volatile uint64_t sink; /* so that the bytes are really read */
 
     if (wire_decode(bytes, arena, &m) != OK)
         return;
-    INVARIANT(m.version >= WIRE_OLDEST && (m.view.number == 0 || view_sound(&m.view)));
-    sink = look_at_op(&m) + look_at_result(&m) + look_at_lists(&m);
+    wire_head_of(&m, &head);
+    INVARIANT(m.version >= WIRE_OLDEST && (head.view.number == 0 || view_sound(&head.view)));
+    sink = (m.kind == MESSAGE_REQUEST ? look_at_op(&head) : 0) +
+           (m.kind == MESSAGE_REPLY ? look_at_result(&head) : 0) + look_at_lists(&head);
     (void)sink;
     message_print(&m, text, sizeof text);
     INVARIANT(strlen(text) < sizeof text);
-    apply(&m);
+    apply(&head);
     round_trip(&m, arena);
 }
 
@@ -126,11 +128,11 @@ static void try_kept(struct bytes value, struct arena *arena)
     enum err err;
     struct message m = {.kind = MESSAGE_REPLY}, again = {.kind = MESSAGE_REPLY};
 
-    if (wire_kept_reply(value, arena, &serial, &err, &m.result) != OK ||
-        m.result.value.len > FS_SYMLINK_MAX)
+    if (wire_kept_reply(value, arena, &serial, &err, &m.reply.result) != OK ||
+        m.reply.result.value.len > FS_SYMLINK_MAX)
         return;
-    value = wire_keep_reply(serial, err, &m.result, arena);
-    INVARIANT(wire_kept_reply(value, arena, &again.serial, &again.err, &again.result) == OK);
+    value = wire_keep_reply(serial, err, &m.reply.result, arena);
+    INVARIANT(wire_kept_reply(value, arena, &again.serial, &again.err, &again.reply.result) == OK);
     INVARIANT(again.serial == serial && again.err == err);
     again.serial = 0;
     again.err = OK;
@@ -190,9 +192,9 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         size = seed_of(out, number % 2 ? ONLY_HEAD : AS_IT_IS, sample_bytes(&m, &arena));
     } else if (number == 2 * samples) {
         m = (struct message){0};
-        m.result.attr.ino = m.result.length = 17;
-        m.result.value = (struct bytes){(const uint8_t *)"target", 6};
-        size = seed_of(out, KEPT, wire_keep_reply(300, ERR_EXIST, &m.result, &arena));
+        m.reply.result.attr.ino = m.reply.result.length = 17;
+        m.reply.result.value = (struct bytes){(const uint8_t *)"target", 6};
+        size = seed_of(out, KEPT, wire_keep_reply(300, ERR_EXIST, &m.reply.result, &arena));
     }
     arena_free(&arena);
     return size;

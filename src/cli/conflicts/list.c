@@ -57,15 +57,15 @@ static enum err read_list(struct conflicts *c, uint32_t flags,
         op->code = FS_READDIR;
         op->ino = FS_TOLD_INO;
         op->flags = flags;
-        op->offset = ino;
-        op->offset2 = sub;
+        op->from_ino = ino;
+        op->from_sub = sub;
         op->length = PAGE;
         err = errand_do(c->errand);
         const struct fs_result *result = errand_result(c->errand);
         for (uint32_t i = 0; !err && i < result->entry_count; i++)
             take(c, &result->entries[i]);
-        ino = result->offset;
-        sub = result->length;
+        ino = result->next_ino;
+        sub = result->next_sub;
         end = result->end;
     }
     return err;

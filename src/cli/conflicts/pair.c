@@ -81,7 +81,7 @@ static bool open_state(struct conflicts *c, uint64_t state)
     c->state_txn = new_txn();
     struct fs_op *op = ask(c, FS_BEGIN, 0, c->state_txn);
     op->flags = FS_BEGIN_AT;
-    op->offset = state;
+    op->state_time = state;
     if (errand_do(c->errand) != OK) {
         uint64_t snapshot = find_snapshot(c, state);
         if (!snapshot)

@@ -57,8 +57,8 @@ struct chunk_peer *chunk_peer(struct chunk_client *client, uint32_t node, uint32
 void chunk_call(struct chunk_client *client, struct chunk_call *call,
                 const struct chunk_packet *request)
 {
-    uint32_t kind = request->op == CHUNK_LEND ? MESSAGE_CHUNK_LOAN : MESSAGE_CHUNK_REQUEST;
-    struct message message = {.kind = (enum message_kind)kind, .session = client->session};
+    enum message_kind kind = request->op == CHUNK_LEND ? MESSAGE_CHUNK_LOAN : MESSAGE_CHUNK_REQUEST;
+    struct message message = {.kind = kind, .session = client->session};
     INVARIANT(!call->active && call->timeout_ns > 0);
     if (!client->serial) /* an answer to an earlier process must match no call of this one */
         client->serial = client->env->ops->random(client->env) >> 2 |

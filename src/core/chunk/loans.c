@@ -53,8 +53,7 @@ static void extend(struct chunk_keeper *k, struct loan *loan)
 
 static void answer(struct chunk_keeper *k, const struct loan *loan, enum err err)
 {
-    struct message message = {
-        .kind = (enum message_kind)MESSAGE_CHUNK_LENT, .serial = loan->serial, .err = err};
+    struct message message = {.kind = MESSAGE_CHUNK_LENT, .serial = loan->serial, .err = err};
     struct chunk_packet packet = {.op = CHUNK_LEND};
     if (err == OK) {
         INVARIANT(keeper_is_stable(k, loan->allocated) || MUTANT(chunk_lent_early)); /* L1 */

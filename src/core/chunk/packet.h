@@ -11,7 +11,6 @@
 #define PACTFS_CHUNK_PACKET_H
 
 #include "core/fs/extent.h"
-#include "core/wire/chunk.h"
 #include "core/wire/message.h"
 
 #define CHUNK_FRAME     (PAGE_BYTES + 4u)

@@ -164,7 +164,7 @@ static void answer(const struct work *work)
     struct chunk_server *server = work->server;
     uint32_t disks[CHUNK_DISKS_MAX];
     struct message message = {
-        .kind = (enum message_kind)MESSAGE_CHUNK_ANSWER, .serial = work->serial, .err = work->err};
+        .kind = MESSAGE_CHUNK_ANSWER, .serial = work->serial, .err = work->err};
     struct chunk_packet packet = {.op = work->request.op,
                                   .total = work->space.total,
                                   .available = work->space.available,
@@ -419,9 +419,8 @@ static void keep_request(struct work *work)
 
 bool chunk_server_takes(const struct message *message)
 {
-    return (uint32_t)message->kind == MESSAGE_CHUNK_REQUEST ||
-           ((uint32_t)message->kind == MESSAGE_CHUNK_ANSWER &&
-            message->serial & CHUNK_SERVER_SERIAL);
+    return message->kind == MESSAGE_CHUNK_REQUEST ||
+           (message->kind == MESSAGE_CHUNK_ANSWER && message->serial & CHUNK_SERVER_SERIAL);
 }
 
 void chunk_server_deliver(struct chunk_server *server, uint32_t from, const struct message *message)
@@ -429,7 +428,7 @@ void chunk_server_deliver(struct chunk_server *server, uint32_t from, const stru
     INVARIANT(chunk_server_takes(message));
     if (server->stopped)
         return;
-    if ((uint32_t)message->kind == MESSAGE_CHUNK_ANSWER) {
+    if (message->kind == MESSAGE_CHUNK_ANSWER) {
         chunk_client_answered(&server->client, from, message);
         return;
     }

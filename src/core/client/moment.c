@@ -24,7 +24,7 @@ static void ask(struct moment *moment, enum fs_code code, void (*answered)(struc
     request->op.code = code;
     request->op.txn = moment->txn;
     request->op.flags = code == FS_BEGIN ? FS_BEGIN_AT : 0;
-    request->op.offset = code == FS_BEGIN ? moment->time : 0;
+    request->op.state_time = code == FS_BEGIN ? moment->time : 0;
     request->done = answered;
     request->ctx = moment;
     if (moment->executor.inner->ops->execute(moment->executor.inner, request))
@@ -63,7 +63,7 @@ static void begun(struct request *request)
 {
     struct moment *moment = request->ctx;
     enum err err = request->err;
-    uint64_t time = request->result.offset, clock = request->result.length;
+    uint64_t time = request->result.state_time, clock = request->result.clock;
     void (*done)(void *ctx, enum err err) = moment->done;
     request_end(request);
     moment->asking = false;

@@ -35,7 +35,8 @@
 /* A request, and when it came. */
 struct asked {
     struct request *request;
-    uint64_t order, at_ns;
+    uint64_t order;
+    uint64_t at_ns;
     uint64_t sequence; /* write_back.c: its number, or 0 */
     uint64_t after;    /* the last that was answered before */
     uint64_t covers;   /* so many changes had been answered */
@@ -59,18 +60,21 @@ struct slot {
     bool read;             /* cannot change anything */
     bool held_asked;       /* was under way when the question of `holds` came */
     bool primary_now;      /* a read that the replica nearby did not answer */
-    bool ordered, hidden;  /* tokens.c: the primary has to answer it; for a replica could not */
+    bool ordered;          /* tokens.c: the primary has to answer it */
+    bool hidden;           /* for a replica could not */
     uint32_t asked_of;     /* route_any.c: which candidates, a bit for each */
     uint64_t sent_ns;      /* likewise: when the last of them was */
     struct slot_progress progress;
     struct direct_read *download; /* direct/direct.h; or NULL */
     struct direct_write *upload;
-    bool indirect, outdated; /* all its bytes pass the primary; `head` does not say so yet */
+    bool indirect; /* all its bytes pass the primary */
+    bool outdated; /* `head` does not say so yet */
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
     uint32_t touched_count;
-    bool exposed, unsure, astray, leased; /* leased: a backup may answer; leased_reads.c */
+    bool exposed, unsure, astray;
+    bool leased; /* a backup may answer: leased_reads.c */
 };
 
 /* The primary's question what the kernel knows; answered when all that was under way has been. */
@@ -126,9 +130,11 @@ struct remote {
     /* with options.synced: changes answered; of them synced; the view in which the first that is
      * not was answered */
     uint64_t changes, synced, unsynced_since;
-    uint32_t since_sync, before_sync, usual; /* changes since, before the last sync; syncs.c */
-    uint64_t order;                          /* of the last request */
-    uint64_t on_way;                         /* bytes of payload, sent and not answered */
+    uint32_t since_sync;  /* syncs.c: changes since the last sync */
+    uint32_t before_sync; /* and before it */
+    uint32_t usual;
+    uint64_t order;    /* of the last request */
+    uint64_t on_way;   /* bytes of payload, sent and not answered */
     uint64_t asked_ns; /* since when something is under way, or data last moved for it */
     struct drain drain;
     struct direct *direct; /* or NULL */

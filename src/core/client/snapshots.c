@@ -234,7 +234,7 @@ static bool ask_list(struct snapshots_view *view, struct request *request)
     struct asked *asked = zalloc(sizeof *asked);
     *asked = (struct asked){.view = view, .code = op->code, .ino = op->ino};
     if (op->code == FS_MKDIR || op->code == FS_RMDIR)
-        op->offset2 = below(op->ino); /* the volume decides whether that directory may */
+        op->directory = below(op->ino); /* the volume decides whether that directory may */
     op->ino = op->code == FS_READDIR ? below(op->ino) : FS_SNAPSHOTS_INO;
     op->code = op->code == FS_READDIR ? FS_GETATTR : op->code;
     request_push(request, asked, stepped);

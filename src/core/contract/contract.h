@@ -127,7 +127,8 @@ struct contract {
     enum contract_guests guests;   /* likewise */
     enum contract_data data;       /* CHUNKS with REPLICATE_PRIMARY only */
     struct cold_policy cold;       /* with DATA_CHUNKS; else zeros */
-    bool page_cache, by_rack;      /* with leases and SHARE_UNIX; with REPLICATE_PRIMARY */
+    bool page_cache;               /* with leases and SHARE_UNIX */
+    bool by_rack;                  /* with REPLICATE_PRIMARY */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
     uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */

@@ -33,14 +33,15 @@ enum err fs_seek_blocks(struct fs_call *call)
         err = data_has(&inode);
     if (err == OK)
         err = perm_use(call, &inode, PERM_R);
-    if (err == OK && op->offset > last)
+    if (err == OK && op->first_block > last)
         err = ERR_INVAL;
     if (err == OK)
-        err = ws_scan(call->ws, &(struct ws_range){OBJECT_BLOCK, op->ino, op->offset, last, MOST},
-                      &scan);
+        err =
+            ws_scan(call->ws,
+                    &(struct ws_range){OBJECT_BLOCK, op->ino, op->first_block, last, MOST}, &scan);
     if (err != OK)
         return err;
     call->result->value = encode(&call->ws->arena, &scan);
-    call->result->offset = scan.more && scan.count ? scan.found[scan.count - 1].key.sub + 1 : 0;
+    call->result->next_block = scan.more && scan.count ? scan.found[scan.count - 1].key.sub + 1 : 0;
     return OK;
 }

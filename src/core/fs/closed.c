@@ -16,7 +16,7 @@ enum err closed_note(struct fs_call *call, struct inode *inode)
     uint64_t last = closed->number, began = op->length ? op->length - 1 : last;
     bool instead = !last && op->ino2 && op->ino2 != inode->ino; /* V3 */
     if (instead)
-        last = op->offset > began ? op->offset : began;
+        last = op->base_version > began ? op->base_version : began;
     if (op->name.len > CLOSED_BY_MAX || name_valid(op->name) != OK || began > last ||
         (instead && last > NUMBER_MOST))
         return ERR_INVAL;
@@ -25,7 +25,7 @@ enum err closed_note(struct fs_call *call, struct inode *inode)
                                     .before = instead ? op->ino2 : 0,
                                     .at = op->now,
                                     .by = op->name};
-    call->result->offset = closed->number;
+    call->result->version_number = closed->number;
     return OK;
 }
 

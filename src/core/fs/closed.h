@@ -10,7 +10,7 @@
  *       number.
  *   V2  The numbers of a file only grow. Two versions that began from the same one were made by two
  *       who did not know of each other.
- *   V3  A new file that is made in the place of another (`ino2`, whose last number is `offset` or
+ *   V3  A new file that is made in the place of another (`ino2`, last numbered base_version or
  *       the one that it began from), or renamed over it, as many editors save, goes on with its
  *       numbers, and says which inode has the earlier versions. A file that has more versions of
  *       its own than such an editor makes keeps those.
@@ -24,7 +24,7 @@
 #define FS_SET_CLOSED 2048u /* another bit of fs_op.set */
 #define CLOSED_BY_MAX 64u
 
-/* V1. The number is result->offset. INVAL: that is no name of a machine. */
+/* V1. The number is result->version_number. INVAL: that is no name of a machine. */
 enum err closed_note(struct fs_call *call, struct inode *inode);
 /* V3. `moved` takes the place of `other`, which loses a name then, and keeps its versions. */
 void closed_replaces(const struct fs_call *call, struct inode *moved, struct inode *other);

@@ -84,7 +84,7 @@ enum fs_code {
     FS_REMOVEXATTR, /* ino, name */
     FS_RECLAIM,     /* ino: an orphan that nobody has open any more ceases to exist; OK when it is
                        gone already */
-    FS_LOCK,        /* ino, lock, flags FS_LOCK_*, offset: number of the wait -> lock. Says whether
+    FS_LOCK,        /* ino, lock, flags FS_LOCK_*, wait -> lock. Says whether
                        the caller may lock the file so; replica control does the rest */
     FS_BEGIN,       /* txn, flags FS_BEGIN_*: a transaction begins. NOSYS here: replica control has
                        transactions (replica/clients/transaction.h) */
@@ -126,12 +126,16 @@ enum {
     FS_WRITE_CHANGES = 4, /* the value is what an offline machine did: replica/reconcile/take.h */
     FS_READDIR_PLUS = 1,  /* with attributes */
     FS_READDIR_ATIME = 2, /* as FS_READ_ATIME */
-    FS_SEEK_BLOCKS = 16,  /* offset: number of a block -> value: of each block from there on its
-                             number (8 bytes), which pages hold data (4), the time of its stamp
-                             (8); offset: where to go on, 0: that was all */
+    /* first_block -> next_block; value: of each block its number (8 bytes), which pages hold
+     * data (4), the time of its stamp (8) */
+    FS_SEEK_BLOCKS = 16,
     FS_SEEK_CHANGES = 17, /* in the volume as it was: core/replica/changes.h. INVAL here */
+    /* ino, version (an offline client and an order) -> version_ino: the inode that has what the
+     * client wrote to `ino` since */
+    FS_SEEK_VERSION = 24,
     FS_LOCK_WAIT = 1,     /* until it can be had */
     FS_LOCK_TEST = 2,     /* only tells what is in the way */
+    FS_LOCK_DELEGATE = 4, /* asks for a delegation */
     FS_RENAME_NOREPLACE = 1,
     FS_RENAME_EXCHANGE = 2,
     FS_RENAME_WHITEOUT = 4, /* leaves a character device 0:0 in its place: to an overlay, a name
@@ -141,9 +145,9 @@ enum {
                            for all */
     FS_PREPARE_COMMITS = 1, /* it is decided: it takes effect */
     FS_PREPARE_READS = 2,   /* it changes nothing: is what it has read as it was? */
-    FS_BEGIN_AT = 16,       /* only reads, the volume as it was: `offset` is a stamp's time, and the
+    FS_BEGIN_AT = 16,       /* only reads, the volume as it was: `state_time` is of a stamp; the
                            last commit not behind it counts (0: the earliest state there is)
-                           -> offset: what names the state at every primary */
+                           -> state_time: names the state at every primary */
     FS_COMMIT_KEEP = 32, /* ABORTED does not end the transaction: it goes on, over its snapshot */
 };
 
@@ -176,6 +180,27 @@ struct fs_work {
     uint32_t step_bytes; /* that take effect in one record; STAGED_BYTES at most */
 };
 
+/* Parameters of FS_SEEK_CHANGES: core/replica/changes.h. */
+struct fs_changes {
+    uint32_t kind;  /* OBJECT_INODE: inodes that have changed; OBJECT_BLOCK: only their data has */
+    bool nameless;  /* also removed files, to which a concurrent change may give a name again */
+    uint64_t since; /* the time of a stamp; 0: all that there are */
+    uint64_t block; /* the first that counts, of `ino` */
+};
+
+/* What a listing of a file's versions has covered: replica/clients/closed_list.c. */
+struct fs_listed {
+    uint64_t limit;    /* version numbers from here on; 0: none */
+    uint64_t until_ns; /* times from here on */
+};
+
+/* The version of a file that an open file stays with: replica/open_version.h. */
+struct open_version {
+    uint64_t ino; /* 0: nothing is known */
+    struct stamp token;
+};
+
+/* Here and in the result, `code` and `flags` select one member of each union. */
 struct fs_op {
     enum fs_code code;
     struct fs_cred cred;
@@ -184,7 +209,24 @@ struct fs_op {
     struct bytes name, name2;
     struct bytes value;
     struct shared *owner; /* of value.data for FS_WRITE; may be NULL */
-    uint64_t offset, offset2, length;
+    union {
+        uint64_t offset;
+        uint64_t state_time;   /* FS_BEGIN_AT, and the list of versions */
+        uint64_t wait;         /* FS_LOCK: its number */
+        uint64_t base_version; /* that a closed file began from: closed.h */
+        uint64_t first_block;  /* FS_SEEK_BLOCKS */
+        uint64_t from_ino;     /* the lists of removed files and conflicts: the last next_ino */
+    };
+    union {
+        uint64_t offset2;
+        uint64_t from_sub;  /* with from_ino */
+        uint64_t directory; /* in which a snapshot is taken or deleted: snapshots.h */
+    };
+    uint64_t length;
+    uint64_t lock_number; /* FS_LOCK: counts the client's lock requests (lock/delegation.h) */
+    struct stamp version; /* the token of an open_version; time 0: none */
+    struct fs_changes changes;
+    struct fs_listed listed;
     uint64_t rdev;
     uint32_t mode, umask, mask, flags, set;
     struct fs_attr attr;
@@ -214,7 +256,27 @@ struct fs_entry {
 struct fs_result {
     struct fs_attr attr, attr2;
     struct bytes value;
-    uint64_t offset, length;
+    union {
+        uint64_t offset;
+        uint64_t state_time;     /* FS_BEGIN_AT, and the list of versions */
+        uint64_t next_block;     /* FS_SEEK_BLOCKS: where to go on; 0: that was all */
+        uint64_t next_ino;       /* FS_SEEK_CHANGES likewise; the list of removed files */
+        uint64_t version_ino;    /* FS_SEEK_VERSION */
+        uint64_t version_number; /* of a file that was closed: closed.h */
+        uint64_t delegation;     /* FS_LOCK: the lock_number, if it is granted */
+        uint64_t taken;          /* FS_WRITE_CHANGES: the number of the last change */
+        uint64_t last_serial;    /* UNSURE from PBFT replicas: replica/pbft/letter.h */
+        uint64_t rule_failed;    /* not 0: `value` is the rule's error */
+        uint64_t update_count;   /* that a lazy replica gives to another */
+    };
+    union {
+        uint64_t length;
+        uint64_t next_sub;   /* with next_ino */
+        uint64_t clock;      /* with state_time: names the lazy replica's clock, or 0 */
+        uint64_t fault_line; /* with rule_failed */
+    };
+    struct open_version version;
+    struct fs_listed listed;
     const struct fs_piece *pieces;
     uint32_t piece_count;
     const struct fs_entry *entries;

@@ -97,7 +97,7 @@ static enum err may_change(struct fs_call *call)
     enum err err = inode_get(call, FS_ROOT_INO, ERR_NOENT, &root);
     if (err != OK)
         return err;
-    uint64_t dir = call->op->offset2;
+    uint64_t dir = call->op->directory;
     if (dir && dir != FS_ROOT_INO && (root.flags & INODE_SNAPSHOTS_AT_ROOT))
         return ERR_PERM;
     return cred->uid == 0 || cred->uid == root.uid ? OK : ERR_PERM;

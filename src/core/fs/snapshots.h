@@ -8,7 +8,7 @@
 
 #include "core/fs/fs.h"
 
-/* The list: LOOKUP, READDIR; MKDIR takes a snapshot, RMDIR deletes one; `offset2` of these two is
+/* The list: LOOKUP, READDIR; MKDIR takes a snapshot, RMDIR deletes one; `directory` of these two is
  * the directory in whose `.snapshots` a program has asked, or 0. The inode number of an
  * entry is its time, that of a stamp; btime is the same for people. GETATTR of the list, asked of a
  * replica: `size` is about how many bytes only snapshots hold there. */

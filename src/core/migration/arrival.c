@@ -121,8 +121,10 @@ static void follow(struct arrival *a, uint32_t from, const struct message *messa
     follower_deliver(a->follower, from, message);
     bool moved = !stamp_equal(before, store_last_stamp(a->store));
     INVARIANT(!a->held || !moved); /* AR1 */
-    if (moved || message->kind == MESSAGE_OBJECTS)
-        a->received += message->head.len + message->payload.len;
+    if (message->kind == MESSAGE_OBJECTS)
+        a->received += message->objects.head.len + message->payload.len;
+    else if (moved && message->kind == MESSAGE_RECORD)
+        a->received += message->record.head.len + message->payload.len;
     if (arrival_is_whole(a)) {
         a->copied = a->copied || moved;
     } else {
@@ -245,9 +247,10 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
                  const struct migration_packet *order)
 {
     bool copying = a->record.state == MIGRATION_COPYING;
-    if (a->follower && view_sound(&message->view) && !view_is_away(&message->view))
-        follower_view(a->follower, &message->view);
-    if (order->word != MIGRATION_ORDER_WAIT || from == message->view.primary) {
+    if (a->follower && view_sound(&message->migration.view) &&
+        !view_is_away(&message->migration.view))
+        follower_view(a->follower, &message->migration.view);
+    if (order->word != MIGRATION_ORDER_WAIT || from == message->migration.view.primary) {
         a->primary = from;
         a->primary_heard = now_of(a);
     }
@@ -255,7 +258,7 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
         resume(a, order);
     } else if (order->word == MIGRATION_ORDER_FREEZE && copying) {
         a->freeze = *order;
-        a->freeze.view = message->view.number + 1;
+        a->freeze.view = message->migration.view.number + 1;
         sync_store(a);
         vote(a);
         if (MUTANT(move_serves_on_vote))
@@ -271,7 +274,7 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
 void arrival_deliver(struct arrival *a, uint32_t from, const struct message *message)
 {
     struct migration_packet order;
-    if ((uint32_t)message->kind != MESSAGE_MIGRATION) {
+    if (message->kind != MESSAGE_MIGRATION) {
         follow(a, from, message);
         return;
     }

@@ -297,7 +297,7 @@ static void order_copying(struct departure *d, const struct migration_packet *re
     note_report(d, report);
     enum export_stage stage = advance(d);
     if (d->point.view.number)
-        message->view = d->point.view;
+        message->migration.view = d->point.view;
     order->word = d->attempt                ? MIGRATION_ORDER_FREEZE
                   : stage == EXPORT_SERVING ? MIGRATION_ORDER_COPY
                                             : MIGRATION_ORDER_WAIT;

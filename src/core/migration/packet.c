@@ -61,7 +61,7 @@ void migration_packet_send(struct net *net, uint32_t to, struct message *message
     struct bytes bytes = migration_packet_encode(packet, buffer);
     struct arena arena;
     arena_init(&arena);
-    message->kind = (enum message_kind)MESSAGE_MIGRATION;
+    message->kind = MESSAGE_MIGRATION;
     /* What does not go out is as good as lost; the next report follows soon. */
     (void)wire_send(net, to, message, &(struct env_iov){buffer, bytes.len}, 1, &arena);
     arena_free(&arena);

@@ -7,7 +7,6 @@
 #define PACTFS_CORE_MIGRATION_PACKET_H
 
 #include "core/wire/message.h"
-#include "core/wire/migration.h"
 
 #define MIGRATION_PACKET_MAX 96u
 

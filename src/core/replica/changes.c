@@ -34,7 +34,7 @@ static void add_inode(struct looking *l, uint64_t ino, struct bytes value)
 {
     struct inode inode;
     l->err = inode_decode(l->arena, ino, value, &inode);
-    bool nameless_too = l->request->op.length == CHANGES_NAMELESS;
+    bool nameless_too = l->request->op.changes.nameless;
     if (l->err != OK || (inode.nlink == 0 && !nameless_too && !(inode.flags & INODE_LINKABLE)))
         return;
     bool more = inode.xattr_names || inode.acl_access.len || inode.acl_default.len;
@@ -87,9 +87,11 @@ static enum err add_quiet(struct looking *l, struct store *store, struct stamp a
 static enum err look(struct looking *l, struct store *store, struct stamp at)
 {
     const struct fs_op *op = &l->request->op;
-    bool inodes = op->mask == OBJECT_INODE;
-    struct store_walk walk = {
-        .from = {(uint8_t)op->mask, op->ino, op->offset2}, .at = at, .brief = true, .more = true};
+    bool inodes = op->changes.kind == OBJECT_INODE;
+    struct store_walk walk = {.from = {(uint8_t)op->changes.kind, op->ino, op->changes.block},
+                              .at = at,
+                              .brief = true,
+                              .more = true};
     while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
         walk.most = CHANGES_LOOK - l->looked;
         enum err err = store_walk(store, &walk, inodes ? look_at_inode : look_at_block, l);
@@ -103,9 +105,9 @@ static enum err look(struct looking *l, struct store *store, struct stamp at)
         if (inodes)
             break;
     }
-    l->ended |= !walk.more || walk.from.kind != op->mask;
-    l->request->result.offset = l->ended ? 0 : walk.from.ino;
-    l->request->result.length = l->ended ? 0 : walk.from.sub; /* a file may have more blocks */
+    l->ended |= !walk.more || walk.from.kind != op->changes.kind;
+    l->request->result.next_ino = l->ended ? 0 : walk.from.ino;
+    l->request->result.next_sub = l->ended ? 0 : walk.from.sub; /* a file may have more blocks */
     return OK;
 }
 
@@ -129,7 +131,7 @@ static bool look_through_block(void *ctx, const struct object_key *key,
     if (changed)
         l->inos[l->count++] = key->ino;
     else if (++l->looked >= CHANGES_LOOK)
-        l->request->result.length = key->sub + 1;
+        l->request->result.next_sub = key->sub + 1;
     return !changed && l->looked < CHANGES_LOOK;
 }
 
@@ -138,22 +140,22 @@ static enum err look_through(struct looking *l, struct store *store, struct stam
     const struct fs_op *op = &l->request->op;
     struct fs_result *result = &l->request->result;
     struct store_walk walk = {.from = key_inode(op->ino), .at = at, .brief = true, .more = true};
-    result->length = 0;
+    result->next_sub = 0;
     while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
         walk.most = CHANGES_LOOK - l->looked;
         l->found = 0;
         enum err err = store_walk(store, &walk, next_inode, l);
-        struct blocks_range blocks = {key_block(l->found, l->found == op->ino ? op->offset2 : 0),
-                                      UINT64_MAX, at};
+        struct blocks_range blocks = {
+            key_block(l->found, l->found == op->ino ? op->changes.block : 0), UINT64_MAX, at};
         if (err == OK && l->found)
             err = blocks_scan(store, &blocks, look_through_block, l);
-        result->offset = l->found;
-        if (err != OK || result->length)
+        result->next_ino = l->found;
+        if (err != OK || result->next_sub)
             return err;
         walk.from = l->found ? key_inode(l->found + 1) : walk.next;
         l->looked++; /* a step costs something, too */
     }
-    result->offset = l->ended || !walk.more || walk.from.kind != OBJECT_INODE ? 0 : walk.from.ino;
+    result->next_ino = l->ended || !walk.more || walk.from.kind != OBJECT_INODE ? 0 : walk.from.ino;
     return OK;
 }
 
@@ -161,14 +163,14 @@ enum err changes_list(struct store *store, struct stamp at, struct request *requ
 {
     struct arena *arena = &request->ws.arena;
     const struct fs_op *op = &request->op;
-    if (op->mask != OBJECT_INODE && op->mask != OBJECT_BLOCK)
+    if (op->changes.kind != OBJECT_INODE && op->changes.kind != OBJECT_BLOCK)
         return ERR_INVAL;
-    struct looking l = {.request = request, .arena = arena, .since = op->offset};
+    struct looking l = {.request = request, .arena = arena, .since = op->changes.since};
     l.inos = arena_alloc(arena, sizeof *l.inos * CHANGES_LOOK);
     l.entries = arena_alloc(arena, sizeof *l.entries * CHANGES_LOOK);
-    bool extents = op->mask == OBJECT_BLOCK && store_has_chunks(store);
+    bool extents = op->changes.kind == OBJECT_BLOCK && store_has_chunks(store);
     enum err err = extents ? look_through(&l, store, at) : look(&l, store, at);
-    if (err == OK && op->mask == OBJECT_BLOCK)
+    if (err == OK && op->changes.kind == OBJECT_BLOCK)
         err = add_quiet(&l, store, at);
     request->result.entries = l.entries;
     request->result.entry_count = err == OK ? l.count : 0;

@@ -8,18 +8,12 @@
 
 #include "core/replica/request.h"
 
-#define CHANGES_LOOK     4096u /* objects that one request looks at */
-#define CHANGES_NAMELESS 1u
+#define CHANGES_LOOK 4096u /* objects that one request looks at */
 
 /* FS_SEEK with FS_SEEK_CHANGES, of the volume as it was at `at`, which is pinned. In request->op:
- *   mask    OBJECT_INODE: inodes that have changed themselves; OBJECT_BLOCK: those of which only
- *           data has
- *   offset  the time of a stamp: changed behind it; 0: all that there are
- *   ino     the first that counts; offset2: of its blocks, the first that does
- *   length  CHANGES_NAMELESS: also removed files that are not reclaimed yet, to which a concurrent
- *           change may give a name again
+ * `changes`, and `ino`, the first that counts.
  * Out: entries: cookie and attributes of each, named "x" when it has extended attributes or ACLs,
- * else "-"; offset and length: where to go on (ino and offset2), offset 0: that was all. There may
+ * else "-"; next_ino and next_sub: where to go on; next_ino 0: that was all. There may
  * be more when there are no entries. A file without a name that a link may still give one
  * (O_TMPFILE) is among them: nlink 0.
  * INVAL; errors of the store. */

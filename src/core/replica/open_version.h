@@ -4,8 +4,7 @@
  *
  * Where that can happen, the answer to a read, write or truncation has a token that names the
  * version, and the inode that has it. Whoever holds the file open uses that inode from then on, and
- * shows the token with its next request. Both travel in fields that these operations do not use
- * otherwise, so release 0.2 ignores them.
+ * shows the token with its next request.
  */
 #ifndef PACTFS_REPLICA_OPEN_VERSION_H
 #define PACTFS_REPLICA_OPEN_VERSION_H
@@ -15,11 +14,6 @@
 
 /* The token of a caller that stands for one who opens the file by its name each time. */
 #define OPEN_VERSION_BY_NAME ((struct stamp){UINT64_MAX, 0})
-
-struct open_version {
-    uint64_t ino; /* 0: nothing is known */
-    struct stamp token;
-};
 
 static inline bool open_version_applies(const struct fs_op *op)
 {
@@ -38,26 +32,13 @@ static inline bool open_version_routes(const struct fs_op *op)
 static inline void open_version_show(struct fs_op *op, struct open_version version)
 {
     op->ino = version.ino;
-    op->offset2 = version.token.time;
-    op->mask = version.token.node;
+    op->version = version.token;
 }
 
 /* Time 0: it shows none. */
 static inline struct stamp open_version_shown(const struct fs_op *op)
 {
-    return open_version_routes(op) ? (struct stamp){op->offset2, op->mask} : STAMP_ZERO;
-}
-
-static inline void open_version_tell(struct fs_result *result, struct open_version version)
-{
-    result->attr2 =
-        (struct fs_attr){.ino = version.ino, .size = version.token.time, .uid = version.token.node};
-}
-
-/* Of an operation that it routes. */
-static inline struct open_version open_version_told(const struct fs_result *result)
-{
-    return (struct open_version){result->attr2.ino, {result->attr2.size, result->attr2.uid}};
+    return open_version_routes(op) ? op->version : STAMP_ZERO;
 }
 
 #endif

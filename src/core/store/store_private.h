@@ -201,10 +201,11 @@ struct store {
     struct log log;
     struct spare_job spare;
     struct env_timer spare_timer;
-    bool full, scarce;           /* space.c says what that is */
-    uint64_t most;               /* see store_set_most */
-    struct env_space space;      /* of the disk, when it was last looked at */
-    uint64_t space_ns, freed_ns; /* when that was; when a commit last gave space back */
+    bool full, scarce;      /* space.c says what that is */
+    uint64_t most;          /* see store_set_most */
+    struct env_space space; /* of the disk, when it was last looked at */
+    uint64_t space_ns;      /* when that was */
+    uint64_t freed_ns;      /* when a commit last gave space back */
 
     struct env_index *index;
     struct env_cursor *cursor; /* for lookups and scans on the loop */
@@ -244,8 +245,9 @@ struct store {
     struct stamp note_stamp; /* counts how often it was set */
 
     void (*room)(void *ctx);
+    void *room_ctx;
     void (*close_done)(void *ctx, enum err err);
-    void *room_ctx, *close_ctx;
+    void *close_ctx;
     struct store_sync close_sync;
     enum err close_err;
     bool close_synced, close_submitted;

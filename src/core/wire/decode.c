@@ -29,7 +29,7 @@ ProtobufCAllocator wire_allocator(struct wire_budget *budget)
         .alloc = budget_alloc, .free = budget_free, .allocator_data = budget};
 }
 
-/* --- what any kind may have --- */
+/* --- plain fields --- */
 
 static struct stamp unpack_stamp(const Pactfs__Wire__Stamp *stamp)
 {
@@ -69,13 +69,13 @@ static bool unpack_volume(ProtobufCBinaryData volume, uint8_t out[16])
     return true;
 }
 
-static struct message_space unpack_space(const Pactfs__Wire__Space *space)
+static struct wire_space unpack_space(const Pactfs__Wire__Space *space)
 {
-    return space ? (struct message_space){space->total, space->left, space->state, space->limits}
-                 : (struct message_space){0};
+    return space ? (struct wire_space){space->total, space->left, space->state, space->limits}
+                 : (struct wire_space){0};
 }
 
-static bool unpack_common(const Pactfs__Wire__Message *head, struct message *out)
+static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *out)
 {
     out->number = head->number;
     out->session = head->session;
@@ -100,17 +100,17 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct message *out
            unpack_key(head->to, &out->to) && unpack_view(head->view, &out->view);
 }
 
-/* --- what only some have; the payload is set already --- */
+/* --- parts; the payload is set already --- */
 
 /* The bytes of a read are as many as the result says. */
 static bool unpack_reply(const Pactfs__Wire__Message *head, struct arena *arena,
-                         struct message *out)
+                         struct wire_head *out)
 {
     return wire_unpack_result(head->result, arena, &out->result) && out->payload.len <= FS_IO_MAX &&
            (out->payload.len == 0 || out->payload.len == out->result.length);
 }
 
-static bool unpack_inos(const Pactfs__Wire__Message *head, struct message *out)
+static bool unpack_inos(const Pactfs__Wire__Message *head, struct wire_head *out)
 {
     out->inos = head->n_inos ? head->inos : NULL;
     out->ino_count = (uint32_t)head->n_inos;
@@ -118,35 +118,21 @@ static bool unpack_inos(const Pactfs__Wire__Message *head, struct message *out)
 }
 
 static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
-                         struct message *out)
+                         struct wire_head *out)
 {
-    uint32_t parts = wire_kind_of((uint32_t)out->kind)->parts;
-    if (!(parts & WIRE_PAYLOAD) && out->payload.len)
+    wire_unpack_behind(head->behind, out);
+    out->head = wire_bytes(head->head);
+    out->text = wire_bytes(head->text);
+    out->body = wire_bytes(head->body);
+    if (out->kind == MESSAGE_REQUEST &&
+        (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))
         return false;
-    wire_unpack_behind(head->behind, &out->behind);
-    if (!wire_unpack_visit(head->visit, &out->visit))
+    if (out->kind == MESSAGE_REPLY && !unpack_reply(head, arena, out))
         return false;
-    if (!wire_unpack_lease(head->lease, parts & WIRE_SUPPLY, arena, &out->lease))
-        return false;
-    if ((parts & WIRE_OP) && (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))
-        return false;
-    if ((parts & WIRE_RESULT) && !unpack_reply(head, arena, out))
-        return false;
-    if ((parts & WIRE_INOS) && !unpack_inos(head, out))
-        return false;
-    if ((parts & WIRE_LEAVES) && !wire_unpack_leaves(head, arena, out))
-        return false;
-    if ((parts & WIRE_NAMES) && !wire_unpack_names(head, arena, out))
-        return false;
-    if ((parts & WIRE_LOCKS) && !wire_unpack_locks(head, arena, out))
-        return false;
-    if (parts & WIRE_HEAD)
-        out->head = wire_bytes(head->head);
-    if (parts & WIRE_TEXT)
-        out->text = wire_bytes(head->text);
-    if (parts & WIRE_BODY)
-        out->body = wire_bytes(head->body);
-    return out->text.len <= WIRE_TEXT_MAX && out->body.len <= WIRE_BODY_MAX;
+    return wire_unpack_visit(head->visit, &out->visit) &&
+           wire_unpack_lease(head->lease, out->kind == MESSAGE_REPLY, arena, &out->lease) &&
+           unpack_inos(head, out) && wire_unpack_lists(head, arena, out) &&
+           out->text.len <= WIRE_TEXT_MAX;
 }
 
 /* --- the whole --- */
@@ -168,7 +154,10 @@ enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *ou
     const Pactfs__Wire__Message *head = pactfs__wire__message__unpack(&allocator, len, packed);
     if (!head)
         return ERR_DECODE;
-    out->payload = (struct bytes){packed + len, cursor_left(&c)};
-    bool sound = unpack_common(head, out) && unpack_parts(head, arena, out);
-    return sound ? OK : ERR_DECODE;
+    struct wire_head fields = {.kind = out->kind, .payload = {packed + len, cursor_left(&c)}};
+    if (!unpack_common(head, &fields) || !unpack_parts(head, arena, &fields))
+        return ERR_DECODE;
+    wire_message_of(&fields, out);
+    bool stray_payload = out->payload.len != fields.payload.len;
+    return stray_payload || out->body.len > WIRE_BODY_MAX ? ERR_DECODE : OK;
 }

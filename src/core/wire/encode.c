@@ -58,9 +58,9 @@ static Pactfs__Wire__View *pack_view(const struct view *view, Pactfs__Wire__View
     return out;
 }
 
-static Pactfs__Wire__Space *pack_space(const struct message_space *space, Pactfs__Wire__Space *out)
+static Pactfs__Wire__Space *pack_space(const struct wire_space *space, Pactfs__Wire__Space *out)
 {
-    if (!space->total && !space->state && !space->limits)
+    if (!space->total && !space->left && !space->state && !space->limits)
         return NULL;
     pactfs__wire__space__init(out);
     out->total = space->total;
@@ -70,8 +70,7 @@ static Pactfs__Wire__Space *pack_space(const struct message_space *space, Pactfs
     return out;
 }
 
-/* What any kind may have. */
-static void pack_common(const struct message *message, struct packing *p)
+static void pack_common(const struct wire_head *message, struct packing *p)
 {
     static const uint8_t none[sizeof message->volume];
     Pactfs__Wire__Message *head = &p->head;
@@ -100,36 +99,26 @@ static void pack_common(const struct message *message, struct packing *p)
     head->space = pack_space(&message->space, &p->space);
 }
 
-static void pack_parts(const struct message *message, struct packing *p, struct arena *arena)
+static void pack_parts(const struct wire_head *message, struct packing *p, struct arena *arena)
 {
     Pactfs__Wire__Message *head = &p->head;
-    uint32_t parts = wire_kind_of((uint32_t)message->kind)->parts;
-    head->behind = wire_pack_behind(&message->behind, arena);
+    INVARIANT(message->ino_count <= WIRE_ENTRIES_MAX && message->body.len <= WIRE_BODY_MAX);
+    head->behind = wire_pack_behind(message, arena);
     head->visit = wire_pack_visit(&message->visit, arena);
-    head->lease = wire_pack_lease(&message->lease, parts & WIRE_SUPPLY, arena);
-    if (parts & WIRE_OP) {
+    head->lease = wire_pack_lease(&message->lease, message->kind == MESSAGE_REPLY, arena);
+    if (message->kind == MESSAGE_REQUEST) {
         wire_pack_op(&message->op, arena, &p->op);
         head->op = &p->op;
-    }
-    if (parts & WIRE_RESULT) {
+    } else if (message->kind == MESSAGE_REPLY) {
         wire_pack_result(&message->result, arena, &p->result);
         head->result = &p->result;
     }
-    if (parts & WIRE_INOS) {
-        INVARIANT(message->ino_count <= WIRE_ENTRIES_MAX);
-        head->n_inos = message->ino_count;
-        head->inos = (uint64_t *)(uintptr_t)message->inos;
-    }
-    if (parts & (WIRE_LEAVES | WIRE_NAMES | WIRE_LOCKS))
-        wire_pack_lists(message, arena, head);
-    if (parts & WIRE_HEAD)
-        head->head = wire_binary(message->head);
-    if (parts & WIRE_TEXT)
-        head->text = wire_binary(message->text);
-    if (parts & WIRE_BODY) {
-        INVARIANT(message->body.len <= WIRE_BODY_MAX);
-        head->body = wire_binary(message->body);
-    }
+    head->n_inos = message->ino_count;
+    head->inos = (uint64_t *)(uintptr_t)message->inos;
+    wire_pack_lists(message, arena, head);
+    head->head = wire_binary(message->head);
+    head->text = wire_binary(message->text);
+    head->body = wire_binary(message->body);
 }
 
 #if WIRE_VERSION > WIRE_CURRENT
@@ -149,10 +138,11 @@ static void pack_newest(struct packing *p)
 struct bytes wire_encode(const struct message *message, struct arena *arena)
 {
     struct packing p;
-    INVARIANT(wire_kind_of((uint32_t)message->kind) != NULL);
+    struct wire_head head;
+    wire_head_of(message, &head);
     pactfs__wire__message__init(&p.head);
-    pack_common(message, &p);
-    pack_parts(message, &p, arena);
+    pack_common(&head, &p);
+    pack_parts(&head, &p, arena);
 #if WIRE_VERSION > WIRE_CURRENT
     pack_newest(&p);
 #endif

@@ -6,6 +6,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
+#include "core/fs/fs.h"
 
 static const struct row {
     uint32_t version;
@@ -47,6 +48,16 @@ enum err wire_require(uint32_t version, enum wire_feature feature, const char *n
                    "Node %s runs an older version of PactFS, which %s. Upgrade it to 0.%u or "
                    "later. A node that has just joined needs a few seconds to report its version.",
                    node, row_of(feature)->refusal, wire_since(feature));
+}
+
+enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err)
+{
+    if (err == OK || op->code != FS_SEEK)
+        return err;
+    bool unknown =
+        (op->flags == FS_SEEK_CHANGES && !wire_has(version, WIRE_FEATURE_CHANGE_LISTS)) ||
+        (op->flags == FS_SEEK_VERSION && !wire_has(version, WIRE_FEATURE_OPEN_VERSIONS));
+    return unknown ? ERR_NOTSUP : err;
 }
 
 enum wire_feature wire_contract_feature(const struct contract *c)

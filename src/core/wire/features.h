@@ -32,6 +32,7 @@ enum wire_scope {
     X(SCHEMES, 2, REPLICAS, "cannot read such a contract")                             \
     X(SNAPSHOTS, 2, REPLICAS, "would lose the volume's snapshots")                     \
     X(QUOTAS, 2, REPLICAS, "would lose the volume's quotas")                           \
+    X(CHANGE_LISTS, 2, PEER, "cannot list changes for a backup")                       \
     X(GROUPS, 2, PEER, "has no process groups")                                        \
     X(CONTRACT_KEYS, 3, REPLICAS, "cannot read such a contract")                       \
     X(CHUNKS, 3, REPLICAS, "cannot store chunks")                                      \
@@ -39,6 +40,7 @@ enum wire_scope {
     X(REPLICA_MOVE, 3, REPLICAS, "cannot move a replica")                              \
     X(VOTE_RESCUE, 3, PEER, "cannot go on without the votes of the others")            \
     X(AMENDMENTS, 3, REPLICAS, "cannot replace a replica of a Byzantine volume")       \
+    X(OPEN_VERSIONS, 3, PEER, "cannot keep an open file with its version")             \
     X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
     X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
@@ -60,6 +62,11 @@ enum err wire_require(uint32_t version, enum wire_feature feature, const char *n
                       struct store_error *why);
 
 struct contract;
+struct fs_op;
+
+/* The error of an operation that a replica of this version has refused with `err`: NOTSUP if it
+ * does not know the operation, and took it for another. */
+enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err);
 
 /* The feature that a node needs to read the contract's text. */
 enum wire_feature wire_contract_feature(const struct contract *contract);

@@ -1,117 +1,201 @@
 /* SPDX-License-Identifier: MIT
  *
- * kind.c: the kinds of messages: what each has beside the fields that all have, the version that
- * it came with, and who may send it.
+ * kind.c: the encoding of each kind. All kinds share one protobuf message, whose fields the
+ * releases have used for different things. Only this table knows which carries what.
+ *
+ * Invariants
+ *   WK1  A released entry never changes. A new field gets its own number in proto/wire.proto.
+ *   WK2  A member has the size of the field that carries it, or is a bool in a 64-bit field.
  */
-#include "core/wire/chunk.h"
-#include "core/wire/migration.h"
-#include "core/wire/multicast.h"
+#include <string.h>
+
 #include "core/wire/private.h"
 
+#define MEMBER(type, name) (((struct type *)0)->name)
+#define PLACE(type, name)                                                          \
+    {                                                                              \
+#name, offsetof(struct type, name), sizeof(__typeof__(MEMBER(type, name))) \
+    }
+/* clang-format off */
+#define TYPE(name)                                                                        \
+    _Generic(MEMBER(message, name), bool: FIELD_FLAG, uint32_t: FIELD_U32,                \
+             uint64_t: FIELD_U64, int64_t: FIELD_U64, struct stamp: FIELD_STAMP,          \
+             struct object_key: FIELD_KEY, struct view: FIELD_VIEW,                       \
+             struct bytes: FIELD_BYTES, struct message_lease: FIELD_LEASE, default: FIELD_OTHER)
+#define AS(member, field) {TYPE(member), PLACE(message, member), PLACE(wire_head, field)}
+/* clang-format on */
+#define SAME(member)      AS(member, member)
+#define CLIENT            SAME(session), SAME(slot), SAME(visit), AS(visit.txn_life, life)
+#define LAYOUT(name, ...) static const struct wire_field name##_fields[] = {__VA_ARGS__}
+
+LAYOUT(client, CLIENT);
+LAYOUT(work, CLIENT, SAME(serial), SAME(body), SAME(payload));
+LAYOUT(packet, SAME(body), SAME(payload));
+LAYOUT(raw, SAME(payload));
+LAYOUT(chunk, SAME(session), SAME(serial), SAME(body), SAME(payload));
+LAYOUT(loan, CLIENT, SAME(serial), SAME(body));
+LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
+LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able));
+LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
+       AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to));
+LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
+       AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
+       AS(terms.direct_least, count), AS(terms.numbers, numbers));
+LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total),
+       AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
+       AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.lease, lease),
+       AS(terms.sent_ns, serial));
+LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
+       AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
+       AS(request.epoch, lease.epoch), AS(request.behind, behind));
+LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
+       AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
+       AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
+       AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits));
+LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count));
+LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.inos, inos),
+       AS(recall.ino_count, ino_count));
+LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),
+       AS(claim.lock_number, from.sub), AS(claim.locks, locks), AS(claim.lock_count, lock_count));
+LAYOUT(granted, CLIENT, AS(granted.wait, serial));
+LAYOUT(heartbeat, AS(heartbeat.view, view), AS(heartbeat.sent_ns, serial),
+       AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.life, life),
+       AS(heartbeat.margin_ns, session), AS(heartbeat.full_places, space.limits),
+       AS(heartbeat.reads_from_ns, lease.epoch), AS(heartbeat.reads_for_ns, lease.left_ns),
+       AS(heartbeat.answer_us, count), AS(heartbeat.quiet, end), AS(heartbeat.must_join, forgot));
+LAYOUT(position, AS(position.durable, stamp), AS(position.last, last), AS(position.life, life),
+       AS(position.whole, whole), AS(position.keeps_data, caches),
+       AS(position.space.total, space.total), AS(position.space.left, space.left),
+       AS(position.space.state, space.state), AS(position.space.counts_quotas, space.limits),
+       AS(position.sent_ns, serial), AS(position.clock_ns, lease.epoch));
+LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record.before, before),
+       AS(record.stamp, stamp), AS(record.committed, last), AS(record.head, head),
+       AS(record.durable, durable), AS(record.later, end));
+LAYOUT(flush, AS(flush.last, last), AS(flush.forgot, forgot), AS(flush.gapless, whole),
+       AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.life, life),
+       AS(flush.leases_ns, lease.left_ns));
+LAYOUT(resign, AS(resign.leases_ns, lease.left_ns), AS(resign.sent_ns, serial),
+       AS(resign.successor, count));
+LAYOUT(take_over, AS(take_over.view, view), AS(take_over.leases_ended, whole));
+LAYOUT(sync, CLIENT, AS(sync.stamp, stamp));
+LAYOUT(witness, SAME(body), AS(witness.last, stamp), AS(witness.committed, last));
+LAYOUT(snapshot, AS(snapshot.at, stamp), AS(snapshot.left_out, before));
+LAYOUT(range, SAME(serial), AS(range.at, stamp), AS(range.from, from), AS(range.to, to),
+       AS(range.most, count), AS(range.names, names), AS(range.name_count, name_count));
+LAYOUT(leaves, AS(leaves.at, stamp), AS(leaves.last, last), AS(leaves.from, to),
+       AS(leaves.next, from), AS(leaves.end, end), AS(leaves.items, leaves),
+       AS(leaves.count, leaf_count));
+LAYOUT(names, SAME(serial), AS(names.at, stamp), AS(names.last, last), AS(names.from, from),
+       AS(names.to, to), AS(names.items, names), AS(names.count, name_count));
+LAYOUT(fetch, SAME(serial), AS(fetch.at, stamp), AS(fetch.bare, end), AS(fetch.names, names),
+       AS(fetch.name_count, name_count));
+LAYOUT(objects, SAME(serial), SAME(payload), AS(objects.at, stamp), AS(objects.last, last),
+       AS(objects.left_out, before), AS(objects.taken, count), AS(objects.names, names),
+       AS(objects.name_count, name_count), AS(objects.head, head));
+LAYOUT(inquiry, AS(inquiry.txn, serial), AS(inquiry.sender, text), AS(inquiry.state, count));
+LAYOUT(probe, AS(probe.txn, serial), AS(probe.initiator, session), AS(probe.began, life));
+LAYOUT(numbered, AS(numbered.term, serial), AS(numbered.numbers, numbers));
+LAYOUT(pbft_ask, SAME(serial), SAME(payload), AS(pbft_ask.how, count), AS(pbft_ask.whole, whole));
+LAYOUT(pbft_answer, SAME(serial), SAME(body), SAME(payload),
+       AS(pbft_answer.space.total, space.total), AS(pbft_answer.space.left, space.left),
+       AS(pbft_answer.granted, session));
+LAYOUT(pbft_state, SAME(payload), AS(pbft_state.step, count), AS(pbft_state.height, serial),
+       AS(pbft_state.reached, session), AS(pbft_state.from, from), AS(pbft_state.end, end));
+LAYOUT(have, SAME(body), AS(have.incarnation, life), AS(have.your_incarnation, serial),
+       AS(have.floor, session), AS(have.rebuilding, forgot), AS(have.seen_time, visit.noted),
+       AS(have.space_state, space.state));
+LAYOUT(compares, SAME(body), AS(compares.run, session), AS(compares.stage, count),
+       AS(compares.exact, end), AS(compares.hash, serial), AS(compares.gentle, end));
+LAYOUT(call, SAME(serial), AS(call.text, text));
+LAYOUT(greeting, AS(greeting.common_version, count));
+LAYOUT(migration, SAME(payload), AS(migration.view, view));
+
+enum { QUEUED, CONTROL };
+#define KIND(kind, name, layout, feature, sender, priority)                 \
+    [MESSAGE_##kind] = {name,                                               \
+                        layout##_fields,                                    \
+                        sizeof layout##_fields / sizeof(struct wire_field), \
+                        WIRE_FEATURE_##feature,                             \
+                        SENDER_##sender,                                    \
+                        (priority) == CONTROL}
+
 static const struct wire_kind kinds[] = {
-    [MESSAGE_WHERE] = {"where", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_MOVED] = {"moved", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_OPEN] = {"open", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_OPENED] = {"opened", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_CLOSE] = {"close", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_RENEW] = {"renew", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_RENEWED] = {"renewed", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_REQUEST] = {"request", WIRE_OP | WIRE_PAYLOAD | WIRE_BODY, WIRE_FEATURE_BASE,
-                         SENDER_GUEST},
-    [MESSAGE_REPLY] = {"reply", WIRE_RESULT | WIRE_PAYLOAD | WIRE_INOS | WIRE_SUPPLY | WIRE_BODY,
-                       WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_HOLDS] = {"holds", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_HELD] = {"held", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_RECALL] = {"recall", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_RECALLED] = {"recalled", WIRE_INOS, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_CLAIM] = {"claim", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_CLAIMED] = {"claimed", WIRE_LOCKS, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_GRANTED] = {"granted", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_HEARTBEAT] = {"heartbeat", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_HEARD] = {"heard", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_RECORD] = {"record", WIRE_HEAD | WIRE_PAYLOAD, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_ACK] = {"ack", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_FLUSH] = {"flush", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_FLUSHED] = {"flushed", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_RESIGN] = {"resign", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_JOIN] = {"join", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_SNAPSHOT] = {"snapshot", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_DIGEST] = {"digest", 0, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_LEAVES] = {"leaves", WIRE_LEAVES, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_KEYS] = {"keys", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_NAMES] = {"names", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_FETCH] = {"fetch", WIRE_NAMES, WIRE_FEATURE_BASE, SENDER_MACHINE},
-    [MESSAGE_OBJECTS] = {"objects", WIRE_NAMES | WIRE_HEAD | WIRE_PAYLOAD, WIRE_FEATURE_BASE,
-                         SENDER_NODE},
-    [MESSAGE_TAKE_OVER] = {"take-over", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_SYNC] = {"sync", 0, WIRE_FEATURE_BASE, SENDER_GUEST},
-    [MESSAGE_INQUIRE] = {"inquire", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_INFORM] = {"inform", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_PROBE] = {"probe", 0, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_CALL] = {"call", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_ANYBODY},
-    [MESSAGE_ANSWER] = {"answer", WIRE_TEXT, WIRE_FEATURE_BASE, SENDER_NODE},
-    [MESSAGE_GREETING] = {"greeting", 0, WIRE_FEATURE_NEXT, SENDER_NODE},
-    [MESSAGE_MULTICAST] = {"multicast", WIRE_PAYLOAD, WIRE_FEATURE_GROUPS, SENDER_NODE},
-    [MESSAGE_MIGRATION] = {"migration", WIRE_PAYLOAD, WIRE_FEATURE_MIGRATION, SENDER_NODE},
-    [MESSAGE_CHUNK_REQUEST] = {"chunk-request", WIRE_BODY | WIRE_PAYLOAD, WIRE_FEATURE_CHUNKS,
-                               SENDER_MACHINE},
-    [MESSAGE_CHUNK_ANSWER] = {"chunk-answer", WIRE_BODY | WIRE_PAYLOAD, WIRE_FEATURE_CHUNKS,
-                              SENDER_NODE},
-    [MESSAGE_CHUNK_LOAN] = {"chunk-loan", WIRE_BODY, WIRE_FEATURE_CHUNKS, SENDER_MACHINE},
-    [MESSAGE_CHUNK_LENT] = {"chunk-lent", WIRE_BODY, WIRE_FEATURE_CHUNKS, SENDER_NODE},
+    KIND(WHERE, "where", client, BASE, GUEST, CONTROL),
+    KIND(MOVED, "moved", moved, BASE, NODE, CONTROL),
+    KIND(OPEN, "open", open, BASE, GUEST, QUEUED),
+    KIND(OPENED, "opened", opened, BASE, NODE, QUEUED),
+    KIND(CLOSE, "close", client, BASE, GUEST, QUEUED),
+    KIND(RENEW, "renew", renew, BASE, GUEST, CONTROL),
+    KIND(RENEWED, "renewed", renewed, BASE, NODE, CONTROL),
+    KIND(REQUEST, "request", request, BASE, GUEST, QUEUED),
+    KIND(REPLY, "reply", reply, BASE, NODE, QUEUED),
+    KIND(HOLDS, "holds", holds, BASE, NODE, QUEUED),
+    KIND(HELD, "held", holds, BASE, GUEST, QUEUED),
+    KIND(RECALL, "recall", recall, BASE, NODE, CONTROL),
+    KIND(RECALLED, "recalled", recall, BASE, GUEST, CONTROL),
+    KIND(CLAIM, "claim", claim, BASE, NODE, CONTROL),
+    KIND(CLAIMED, "claimed", claim, BASE, GUEST, CONTROL),
+    KIND(GRANTED, "granted", granted, BASE, NODE, QUEUED),
+    KIND(HEARTBEAT, "heartbeat", heartbeat, BASE, NODE, CONTROL),
+    KIND(HEARD, "heard", position, BASE, MACHINE, CONTROL),
+    KIND(RECORD, "record", record, BASE, NODE, QUEUED),
+    KIND(ACK, "ack", position, BASE, MACHINE, CONTROL),
+    KIND(FLUSH, "flush", flush, BASE, NODE, CONTROL),
+    KIND(FLUSHED, "flushed", flush, BASE, NODE, QUEUED),
+    KIND(RESIGN, "resign", resign, BASE, NODE, QUEUED),
+    KIND(JOIN, "join", position, BASE, MACHINE, CONTROL),
+    KIND(SNAPSHOT, "snapshot", snapshot, BASE, NODE, QUEUED),
+    KIND(DIGEST, "digest", range, BASE, MACHINE, QUEUED),
+    KIND(LEAVES, "leaves", leaves, BASE, NODE, QUEUED),
+    KIND(KEYS, "keys", range, BASE, MACHINE, QUEUED),
+    KIND(NAMES, "names", names, BASE, NODE, QUEUED),
+    KIND(FETCH, "fetch", fetch, BASE, MACHINE, QUEUED),
+    KIND(OBJECTS, "objects", objects, BASE, NODE, QUEUED),
+    KIND(TAKE_OVER, "take-over", take_over, BASE, NODE, QUEUED),
+    KIND(SYNC, "sync", sync, BASE, GUEST, QUEUED),
+    KIND(INQUIRE, "inquire", inquiry, BASE, NODE, QUEUED),
+    KIND(INFORM, "inform", inquiry, BASE, NODE, QUEUED),
+    KIND(PROBE, "probe", probe, BASE, NODE, QUEUED),
+    KIND(WITNESS, "witness", witness, SCHEMES, NODE, QUEUED),
+    KIND(NUMBERS, "numbers", packet, SCHEMES, NODE, QUEUED),
+    KIND(NUMBERED, "numbered", numbered, SCHEMES, NODE, QUEUED),
+    KIND(WORK, "work", work, SCHEMES, NODE, QUEUED),
+    KIND(WANTED, "wanted", work, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_ASK, "pbft-ask", pbft_ask, SCHEMES, MACHINE, QUEUED),
+    KIND(PBFT_ANSWER, "pbft-answer", pbft_answer, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_PROPOSE, "pbft-propose", packet, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_VOTE, "pbft-vote", packet, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_CHANGE, "pbft-change", packet, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_DECIDED, "pbft-decided", packet, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_WANT, "pbft-want", packet, SCHEMES, NODE, QUEUED),
+    KIND(PBFT_STATE, "pbft-state", pbft_state, SCHEMES, NODE, QUEUED),
+    KIND(HAVE, "have", have, SCHEMES, NODE, CONTROL),
+    KIND(UPDATES, "updates", raw, SCHEMES, NODE, QUEUED),
+    KIND(DECIDES, "decides", packet, SCHEMES, NODE, QUEUED),
+    KIND(COMPARES, "compares", compares, SCHEMES, NODE, QUEUED),
+    KIND(ORDERER_BEAT, "orderer-beat", packet, SCHEMES, NODE, CONTROL),
+    KIND(CALL, "call", call, BASE, ANYBODY, CONTROL),
+    KIND(ANSWER, "answer", call, BASE, NODE, CONTROL),
+    KIND(GREETING, "greeting", greeting, NEXT, NODE, QUEUED),
+    KIND(MULTICAST, "multicast", raw, GROUPS, NODE, QUEUED),
+    KIND(MIGRATION, "migration", migration, MIGRATION, NODE, QUEUED),
+    KIND(CHUNK_REQUEST, "chunk-request", chunk, CHUNKS, MACHINE, QUEUED),
+    KIND(CHUNK_ANSWER, "chunk-answer", chunk, CHUNKS, NODE, CONTROL),
+    KIND(CHUNK_LOAN, "chunk-loan", loan, CHUNKS, MACHINE, QUEUED),
+    KIND(CHUNK_LENT, "chunk-lent", loan, CHUNKS, NODE, QUEUED),
 };
 
-/* The kinds of a scheme: it numbers and names them; the wire knows only which are its. */
-#define SCHEME_PARTS (WIRE_BODY | WIRE_PAYLOAD)
-static const struct scheme {
-    uint32_t first, count;
-    struct wire_kind kind; /* its name is that of those without one of their own */
-    const char *names[16];
-    uint32_t open; /* the first so many may come from a client's machine, too */
-} schemes[] = {
-    {MESSAGE_VOTING,
-     8,
-     {"voting", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
-     {"witness"},
-     0},
-    {MESSAGE_VOTING + 8,
-     8,
-     {"hosted", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
-     {"numbers", "numbered", "work", "wanted"},
-     0},
-    {MESSAGE_ORDERED,
-     8,
-     {"ordered", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
-     {"ask", "answer", "propose", "vote", "change", "decided", "want", "state"},
-     1},
-    {MESSAGE_APART,
-     8,
-     {"apart", SCHEME_PARTS, WIRE_FEATURE_SCHEMES, SENDER_NODE},
-     {"have", "updates", "decides", "compares"},
-     0},
-};
-
-static const struct scheme *scheme_of(uint32_t kind)
-{
-    for (size_t i = 0; i < sizeof schemes / sizeof *schemes; i++)
-        if (kind >= schemes[i].first && kind - schemes[i].first < schemes[i].count)
-            return &schemes[i];
-    return NULL;
-}
-
-/* Whichever version has it; NULL: none. */
+/* Whichever version has it. */
 static const struct wire_kind *row_of(uint32_t kind)
 {
-    const struct scheme *scheme = scheme_of(kind);
-    if (scheme)
-        return &scheme->kind;
-    return kind < sizeof kinds / sizeof *kinds && kinds[kind].name ? &kinds[kind] : NULL;
+    static const struct wire_kind unknown = {.feature = WIRE_FEATURE_BASE, .sender = SENDER_NODE};
+    return kind < sizeof kinds / sizeof *kinds && kinds[kind].name ? &kinds[kind] : &unknown;
 }
 
 const struct wire_kind *wire_kind_of(uint32_t kind)
 {
     const struct wire_kind *row = row_of(kind);
-    return row && wire_has(WIRE_VERSION, row->feature) ? row : NULL;
+    return row->name && wire_has(WIRE_VERSION, row->feature) ? row : NULL;
 }
 
 uint32_t wire_version(void)
@@ -121,25 +205,85 @@ uint32_t wire_version(void)
 
 enum wire_feature message_kind_feature(uint32_t kind)
 {
-    const struct wire_kind *row = row_of(kind);
-    return row ? row->feature : WIRE_FEATURE_BASE;
+    return row_of(kind)->feature;
 }
 
 enum message_sender message_kind_sender(uint32_t kind)
 {
-    const struct wire_kind *row = row_of(kind);
-    const struct scheme *scheme = scheme_of(kind);
-    if (scheme && kind - scheme->first < scheme->open)
-        return SENDER_MACHINE;
-    return row ? row->sender : SENDER_NODE;
+    return row_of(kind)->sender;
+}
+
+bool message_kind_is_control(uint32_t kind)
+{
+    return row_of(kind)->control;
 }
 
 const char *message_kind_name(enum message_kind kind)
 {
-    const struct wire_kind *row = wire_kind_of((uint32_t)kind);
-    const struct scheme *scheme = scheme_of((uint32_t)kind);
-    const char *own = scheme ? scheme->names[(uint32_t)kind - scheme->first] : NULL;
-    if (!row)
-        return "unknown";
-    return own ? own : row->name;
+    const struct wire_kind *row = wire_kind_of(kind);
+    return row ? row->name : "unknown";
+}
+
+/* --- between a message and its head --- */
+
+STATIC_ASSERT(offsetof(struct message, reply) + sizeof(struct message_reply) ==
+                  sizeof(struct message),
+              "`zeroed` covers the union");
+
+static void move(void *to, const struct wire_place *into, const void *from,
+                 const struct wire_place *out_of)
+{
+    void *target = (uint8_t *)to + into->offset;
+    const void *source = (const uint8_t *)from + out_of->offset;
+    if (into->size == out_of->size) {
+        memcpy(target, source, into->size);
+        return;
+    }
+    INVARIANT(into->size + out_of->size == sizeof(bool) + sizeof(uint64_t)); /* WK2 */
+    if (into->size == sizeof(bool))
+        *(bool *)target = *(const uint64_t *)source != 0;
+    else
+        *(uint64_t *)target = *(const bool *)source;
+}
+
+void wire_head_of(const struct message *m, struct wire_head *head)
+{
+    const struct wire_kind *row = wire_kind_of(m->kind);
+    INVARIANT(row != NULL);
+    *head = (struct wire_head){.kind = m->kind, .number = m->number, .err = m->err};
+    memcpy(head->volume, m->volume, sizeof head->volume);
+    for (uint32_t i = 0; i < row->field_count; i++)
+        move(head, &row->fields[i].head, m, &row->fields[i].member);
+    if (row->fields == claim_fields && m->claim.delegated_ino)
+        head->from.kind = OBJECT_INODE;
+    if (m->kind == MESSAGE_COMPARES && m->compares.stage)
+        head->end = m->compares.exact;
+}
+
+void wire_message_of(const struct wire_head *head, struct message *m)
+{
+    const struct wire_kind *row = wire_kind_of(head->kind);
+    INVARIANT(row != NULL && m->kind == head->kind);
+    m->number = head->number;
+    m->err = head->err;
+    memcpy(m->volume, head->volume, sizeof m->volume);
+    for (uint32_t i = 0; i < row->field_count; i++)
+        move(m, &row->fields[i].member, head, &row->fields[i].head);
+    if (m->kind == MESSAGE_COMPARES) {
+        m->compares.gentle &= m->compares.stage == 0;
+        m->compares.exact &= m->compares.stage != 0;
+    }
+}
+
+void message_echo(struct message *answer, const struct message *question)
+{
+    const bool renews = question->kind == MESSAGE_RENEW;
+    INVARIANT(renews || answer->kind != MESSAGE_RENEWED);
+    answer->session = question->session;
+    answer->slot = question->slot;
+    answer->visit.asker = question->visit.asker;
+    if (answer->kind == MESSAGE_RENEWED)
+        answer->terms.sent_ns = question->renew.sent_ns;
+    else
+        answer->serial = renews ? question->renew.sent_ns : question->serial;
 }

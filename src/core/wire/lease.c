@@ -126,9 +126,11 @@ bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct are
 
 /* --- changes that are answered before they are made --- */
 
-Pactfs__Wire__Behind *wire_pack_behind(const struct message_behind *behind, struct arena *arena)
+Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct arena *arena)
 {
-    if (!behind->able && !behind->sequence && !behind->after && !behind->to)
+    const struct message_behind *behind = &head->behind;
+    if (!behind->able && !behind->sequence && !behind->after && !behind->first &&
+        !head->numbers.from && !head->numbers.to)
         return NULL;
     Pactfs__Wire__Behind *out = arena_alloc(arena, sizeof *out);
     pactfs__wire__behind__init(out);
@@ -136,18 +138,16 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct message_behind *behind, stru
     out->sequence = behind->sequence;
     out->after = behind->after;
     out->first = behind->first;
-    out->from = behind->from;
-    out->to = behind->to;
+    out->from = head->numbers.from;
+    out->to = head->numbers.to;
     return out;
 }
 
-void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct message_behind *out)
+void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *out)
 {
-    if (behind)
-        *out = (struct message_behind){.able = behind->able != 0,
-                                       .sequence = behind->sequence,
-                                       .after = behind->after,
-                                       .first = behind->first,
-                                       .from = behind->from,
-                                       .to = behind->to};
+    if (!behind)
+        return;
+    out->behind =
+        (struct message_behind){behind->able != 0, behind->sequence, behind->after, behind->first};
+    out->numbers = (struct message_numbers){behind->from, behind->to};
 }

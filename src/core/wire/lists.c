@@ -4,7 +4,7 @@
  */
 #include "core/wire/private.h"
 
-static void pack_leaves(const struct message *message, struct arena *arena,
+static void pack_leaves(const struct wire_head *message, struct arena *arena,
                         Pactfs__Wire__Message *out)
 {
     uint32_t count = message->leaf_count;
@@ -23,7 +23,7 @@ static void pack_leaves(const struct message *message, struct arena *arena,
     }
 }
 
-static void pack_names(const struct message *message, struct arena *arena,
+static void pack_names(const struct wire_head *message, struct arena *arena,
                        Pactfs__Wire__Message *out)
 {
     uint32_t count = message->name_count;
@@ -43,7 +43,7 @@ static void pack_names(const struct message *message, struct arena *arena,
     }
 }
 
-static void pack_locks(const struct message *message, struct arena *arena,
+static void pack_locks(const struct wire_head *message, struct arena *arena,
                        Pactfs__Wire__Message *out)
 {
     uint32_t count = message->lock_count;
@@ -56,25 +56,26 @@ static void pack_locks(const struct message *message, struct arena *arena,
     }
 }
 
-void wire_pack_lists(const struct message *message, struct arena *arena, Pactfs__Wire__Message *out)
+void wire_pack_lists(const struct wire_head *message, struct arena *arena,
+                     Pactfs__Wire__Message *out)
 {
-    uint32_t parts = wire_kind_of((uint32_t)message->kind)->parts;
-    if ((parts & WIRE_LEAVES) && message->leaf_count) {
+    if (message->leaf_count) {
         INVARIANT(message->leaf_count <= WIRE_ENTRIES_MAX);
         pack_leaves(message, arena, out);
     }
-    if ((parts & WIRE_NAMES) && message->name_count) {
+    if (message->name_count) {
         INVARIANT(message->name_count <= WIRE_ENTRIES_MAX);
         pack_names(message, arena, out);
     }
-    if ((parts & WIRE_LOCKS) && message->lock_count) {
+    if (message->lock_count) {
         INVARIANT(message->lock_count <= WIRE_LOCKS_MAX);
         pack_locks(message, arena, out);
     }
 }
 
 /* Locks that are held. */
-bool wire_unpack_locks(const Pactfs__Wire__Message *head, struct arena *arena, struct message *out)
+static bool unpack_locks(const Pactfs__Wire__Message *head, struct arena *arena,
+                         struct wire_head *out)
 {
     if (head->n_locks > WIRE_LOCKS_MAX)
         return false;
@@ -88,7 +89,8 @@ bool wire_unpack_locks(const Pactfs__Wire__Message *head, struct arena *arena, s
 }
 
 /* Leaves lie one behind the other. The last may end behind all objects. */
-bool wire_unpack_leaves(const Pactfs__Wire__Message *head, struct arena *arena, struct message *out)
+static bool unpack_leaves(const Pactfs__Wire__Message *head, struct arena *arena,
+                          struct wire_head *out)
 {
     if (head->n_leaves > WIRE_ENTRIES_MAX)
         return false;
@@ -108,7 +110,8 @@ bool wire_unpack_leaves(const Pactfs__Wire__Message *head, struct arena *arena, 
 }
 
 /* Names of a listing are in order; those that are asked for come as they please. */
-bool wire_unpack_names(const Pactfs__Wire__Message *head, struct arena *arena, struct message *out)
+static bool unpack_names(const Pactfs__Wire__Message *head, struct arena *arena,
+                         struct wire_head *out)
 {
     if (head->n_names > WIRE_ENTRIES_MAX)
         return false;
@@ -126,4 +129,12 @@ bool wire_unpack_names(const Pactfs__Wire__Message *head, struct arena *arena, s
     out->names = names;
     out->name_count = (uint32_t)head->n_names;
     return true;
+}
+
+bool wire_unpack_lists(const Pactfs__Wire__Message *head, struct arena *arena,
+                       struct wire_head *out)
+{
+    return (!head->n_leaves || unpack_leaves(head, arena, out)) &&
+           (!head->n_names || unpack_names(head, arena, out)) &&
+           (!head->n_locks || unpack_locks(head, arena, out));
 }

@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "core/fs/snapshots.h"
 #include "core/wire/private.h"
 
 void wire_pack_attr(const struct fs_attr *attr, Pactfs__Wire__Attr *out)
@@ -98,6 +99,97 @@ bool wire_unpack_lock(const Pactfs__Wire__Lock *lock, struct lock *out)
     return lock_sound(out);
 }
 
+/* --- parameters that the releases send in fields which their operation has no other use for --- */
+
+enum extra {
+    EXTRA_NONE,
+    EXTRA_VERSION,
+    EXTRA_SEEK_VERSION,
+    EXTRA_CHANGES,
+    EXTRA_LOCK,
+    EXTRA_LISTED
+};
+
+static enum extra extra_of(const struct fs_op *op)
+{
+    switch (op->code) {
+    case FS_READ:
+    case FS_WRITE:
+    case FS_FALLOCATE:
+    case FS_SETATTR:
+    case FS_GETATTR:
+        return EXTRA_VERSION;
+    case FS_SEEK:
+        if (op->flags == FS_SEEK_CHANGES)
+            return EXTRA_CHANGES;
+        return op->flags == FS_SEEK_VERSION ? EXTRA_SEEK_VERSION : EXTRA_VERSION;
+    case FS_LOCK:
+        return EXTRA_LOCK;
+    case FS_READDIR:
+        return op->ino == FS_VERSIONS_INO ? EXTRA_LISTED : EXTRA_NONE;
+    default:
+        return EXTRA_NONE;
+    }
+}
+
+static void pack_extra(const struct fs_op *op, Pactfs__Wire__Op *out)
+{
+    switch (extra_of(op)) {
+    case EXTRA_VERSION:
+        out->offset2 = op->version.time;
+        out->mask = op->version.node;
+        break;
+    case EXTRA_SEEK_VERSION:
+        out->offset2 = op->version.time;
+        out->offset = op->version.node;
+        break;
+    case EXTRA_CHANGES:
+        out->mask = op->changes.kind;
+        out->length = op->changes.nameless;
+        out->offset = op->changes.since;
+        out->offset2 = op->changes.block;
+        break;
+    case EXTRA_LOCK:
+        out->offset2 = op->lock_number;
+        break;
+    case EXTRA_LISTED:
+        out->offset2 = op->listed.limit;
+        out->rdev = op->listed.until_ns;
+        break;
+    case EXTRA_NONE:
+        out->offset2 = op->offset2;
+    }
+}
+
+static void unpack_extra(const Pactfs__Wire__Op *op, struct fs_op *out)
+{
+    switch (extra_of(out)) {
+    case EXTRA_VERSION:
+        out->version = (struct stamp){op->offset2, op->mask};
+        out->mask = 0;
+        break;
+    case EXTRA_SEEK_VERSION:
+        out->version = (struct stamp){op->offset2, (uint32_t)op->offset};
+        out->offset = 0;
+        break;
+    case EXTRA_CHANGES:
+        out->changes = (struct fs_changes){op->mask, op->length == 1, op->offset, op->offset2};
+        out->offset = out->length = out->mask = 0;
+        break;
+    case EXTRA_LOCK:
+        out->lock_number = op->offset2;
+        break;
+    case EXTRA_LISTED:
+        out->listed = (struct fs_listed){op->offset2, op->rdev};
+        out->rdev = 0;
+        break;
+    case EXTRA_NONE:
+        out->offset2 = op->offset2;
+    }
+}
+
+/* --- the whole --- */
+
 void wire_pack_op(const struct fs_op *op, struct arena *arena, Pactfs__Wire__Op *out)
 {
     pactfs__wire__op__init(out);
@@ -111,7 +203,6 @@ void wire_pack_op(const struct fs_op *op, struct arena *arena, Pactfs__Wire__Op 
     if (op->code != FS_WRITE)
         out->value = wire_binary(op->value);
     out->offset = op->offset;
-    out->offset2 = op->offset2;
     out->length = op->length;
     out->rdev = op->rdev;
     out->mode = op->mode;
@@ -128,6 +219,7 @@ void wire_pack_op(const struct fs_op *op, struct arena *arena, Pactfs__Wire__Op 
     out->txn = op->txn;
     out->new_ino = op->new_ino;
     out->life = op->life;
+    pack_extra(op, out);
     if (wire_attr_is_zero(&op->attr))
         return;
     out->attr = arena_alloc(arena, sizeof *out->attr);
@@ -150,7 +242,7 @@ bool wire_unpack_op(const Pactfs__Wire__Op *op, struct bytes payload, struct fs_
     if (op->code == 0 || op->code >= FS_CODE_COUNT || op->n_groups > WIRE_GROUPS_MAX ||
         op->name.len > WIRE_NAME_MAX || op->name2.len > WIRE_NAME_MAX)
         return false;
-    out->code = (enum fs_code)op->code;
+    *out = (struct fs_op){.code = (enum fs_code)op->code};
     out->cred = (struct fs_cred){
         .uid = op->uid,
         .gid = op->gid,
@@ -166,7 +258,6 @@ bool wire_unpack_op(const Pactfs__Wire__Op *op, struct bytes payload, struct fs_
     out->name = wire_bytes(op->name);
     out->name2 = wire_bytes(op->name2);
     out->offset = op->offset;
-    out->offset2 = op->offset2;
     out->length = op->length;
     out->rdev = op->rdev;
     out->mode = op->mode;
@@ -177,6 +268,7 @@ bool wire_unpack_op(const Pactfs__Wire__Op *op, struct bytes payload, struct fs_
     out->txn = op->txn;
     out->new_ino = op->new_ino;
     out->life = op->life;
+    unpack_extra(op, out);
     wire_unpack_attr(op->attr, &out->attr);
     if (op->code == FS_LOCK) {
         if (!wire_unpack_lock(op->lock, &out->lock))

@@ -3,6 +3,7 @@
  * print.c: messages as text, for logs and transcripts: the kind, then what is not zero.
  */
 #include <inttypes.h>
+#include <string.h>
 
 #include "core/base/line.h"
 #include "core/wire/private.h"
@@ -21,92 +22,59 @@ static void say_key(struct line *p, const char *name, const struct object_key *k
         line_add(p, " %s %s", name, object_key_print(key, text, sizeof text));
 }
 
-static void say_count(struct line *p, uint64_t count, const char *name)
+static void say_number(struct line *p, const char *name, uint64_t number)
 {
-    if (count)
-        line_add(p, " %" PRIu64 " %s", count, name);
+    if (number)
+        line_add(p, " %s %" PRIu64, name, number);
 }
 
-/* Who asks: session:slot:serial of what belongs to a session, else the serial. */
-static void say_identity(struct line *p, const struct message *message)
+static void say_field(struct line *p, const struct wire_field *field, const void *value)
 {
-    if (message->session)
-        line_add(p, " %" PRIx64 ":%" PRIu32 ":%" PRIu64, message->session, message->slot,
-                 message->serial);
-    else if (message->serial)
-        line_add(p, " serial %" PRIu64, message->serial);
-}
-
-static void say_parts(struct line *p, const struct message *message)
-{
-    const struct wire_kind *kind = wire_kind_of((uint32_t)message->kind);
-    uint32_t parts = kind ? kind->parts : 0;
-    char text[1400];
-    if (parts & WIRE_OP)
-        line_add(p, " {%s}", fs_op_print(&message->op, text, sizeof text));
-    if (parts & WIRE_RESULT) {
-        say_count(p, message->result.attr.ino, "is the inode");
-        say_count(p, message->result.length, "long");
-        say_count(p, message->result.entry_count, "entries");
+    const char *dot = strchr(field->member.name, '.'), *name = dot ? dot + 1 : field->member.name;
+    char text[256];
+    if (field->type == FIELD_FLAG && *(const bool *)value)
+        line_add(p, " %s", name);
+    else if (field->type == FIELD_U32)
+        say_number(p, name, *(const uint32_t *)value);
+    else if (field->type == FIELD_U64)
+        say_number(p, name, *(const uint64_t *)value);
+    else if (field->type == FIELD_BYTES)
+        say_number(p, name, ((const struct bytes *)value)->len);
+    else if (field->type == FIELD_STAMP)
+        say_stamp(p, name, *(const struct stamp *)value);
+    else if (field->type == FIELD_KEY)
+        say_key(p, name, value);
+    else if (field->type == FIELD_VIEW && ((const struct view *)value)->number)
+        line_add(p, " %s", view_print(value, text, sizeof text));
+    if (field->type == FIELD_LEASE) {
+        const struct message_lease *lease = value;
+        say_number(p, "epoch", lease->epoch);
+        say_number(p, "lease_ns", lease->left_ns);
+        say_number(p, "supplied", lease->object_count);
     }
-    if (parts & WIRE_INOS)
-        say_count(p, message->ino_count, "inodes");
-    if (parts & WIRE_LEAVES)
-        say_count(p, message->leaf_count, "leaves");
-    if (parts & WIRE_NAMES)
-        say_count(p, message->name_count, "names");
-    if (parts & WIRE_LOCKS)
-        say_count(p, message->lock_count, "locks");
-    if (parts & WIRE_HEAD)
-        say_count(p, message->head.len, "bytes of head");
-    if (parts & WIRE_TEXT)
-        say_count(p, message->text.len, "bytes of text");
-    if (parts & WIRE_BODY)
-        say_count(p, message->body.len, "bytes of body");
-    if (parts & WIRE_PAYLOAD)
-        say_count(p, message->payload.len, "bytes of payload");
 }
 
 const char *message_print(const struct message *message, char *buf, size_t size)
 {
+    const struct wire_kind *kind = wire_kind_of(message->kind);
     struct line p = {buf, size, 0};
-    char view[256];
+    char text[1400];
     if (size)
         buf[0] = 0;
-    const struct wire_kind *kind = wire_kind_of((uint32_t)message->kind);
-    const char *name = message_kind_name(message->kind);
-    line_add(&p, "%s", name);
-    if (!kind || (message_of_scheme((uint32_t)message->kind) && name == kind->name))
+    line_add(&p, "%s", message_kind_name(message->kind));
+    if (!kind)
         line_add(&p, " (%u)", (unsigned)message->kind);
-    if (message->number)
-        line_add(&p, " in %" PRIu64, message->number);
-    say_identity(&p, message);
+    say_number(&p, "in", message->number);
     if (message->err != OK)
         line_add(&p, " %s", err_name(message->err));
-    if (message->view.number)
-        line_add(&p, " %s", view_print(&message->view, view, sizeof view));
-    say_stamp(&p, "before", message->before);
-    say_stamp(&p, "stamp", message->stamp);
-    say_stamp(&p, "last", message->last);
-    say_key(&p, "from", &message->from);
-    say_key(&p, "to", &message->to);
-    say_count(&p, message->count, "counted");
-    if (message->whole)
-        line_add(&p, " whole");
-    if (message->end)
-        line_add(&p, " end");
-    if (message->durable)
-        line_add(&p, " durable");
-    if (message->parted)
-        line_add(&p, " parted");
-    if (message->forgot)
-        line_add(&p, " forgot");
-    if (message->life)
-        line_add(&p, " life %" PRIx64, message->life);
-    if (message->lease.epoch)
-        line_add(&p, " lease %" PRIx64 " %" PRIu64 " us", message->lease.epoch,
-                 message->lease.left_ns / 1000);
-    say_count(&p, message->lease.object_count, "supplied");
-    say_parts(&p, message);
+    for (uint32_t i = 0; kind && i < kind->field_count; i++)
+        say_field(&p, &kind->fields[i], (const uint8_t *)message + kind->fields[i].member.offset);
+    if (message->kind == MESSAGE_REQUEST)
+        line_add(&p, " {%s}", fs_op_print(&message->request.op, text, sizeof text));
+    if (message->kind == MESSAGE_REPLY) {
+        say_number(&p, "ino", message->reply.result.attr.ino);
+        say_number(&p, "length", message->reply.result.length);
+        say_number(&p, "entries", message->reply.result.entry_count);
+    }
     return buf;
 }

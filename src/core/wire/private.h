@@ -28,29 +28,77 @@
  * than the largest listing needs. */
 #define WIRE_MEMORY (4u << 20)
 
-/* What only some kinds have. */
-enum wire_part {
-    WIRE_OP = 1,
-    WIRE_RESULT = 2,
-    WIRE_INOS = 4,
-    WIRE_LEAVES = 8,
-    WIRE_NAMES = 16,
-    WIRE_HEAD = 32,
-    WIRE_TEXT = 64,
-    WIRE_PAYLOAD = 128,
-    WIRE_SUPPLY = 256, /* objects and ranges of a lease */
-    WIRE_LOCKS = 512,
-    WIRE_BODY = 1024,
+struct wire_space {
+    uint64_t total, left;
+    uint32_t state;
+    uint64_t limits;
+};
+
+/* The fields of pactfs.wire.Message. They mean nothing by themselves: see kind.c. */
+struct wire_head {
+    enum message_kind kind;
+    uint8_t volume[16];
+    enum err err;
+    uint64_t number, session, serial, life;
+    uint32_t slot, count;
+    bool whole, end, durable, parted, caches, forgot;
+    struct view view;
+    struct stamp stamp, before, last;
+    struct object_key from, to;
+    union {
+        struct fs_result result;
+        struct fs_op op;
+    };
+    struct message_lease lease;
+    struct message_behind behind;
+    struct message_numbers numbers; /* in Behind */
+    struct message_visit visit;
+    struct wire_space space;
+    const uint64_t *inos;
+    const struct lock *locks;
+    const struct message_leaf *leaves;
+    const struct message_name *names;
+    uint32_t ino_count, lock_count, leaf_count, name_count;
+    struct bytes head, text, body, payload;
+};
+
+struct wire_place {
+    const char *name;
+    size_t offset, size;
+};
+
+enum field_type {
+    FIELD_OTHER,
+    FIELD_FLAG,
+    FIELD_U32,
+    FIELD_U64,
+    FIELD_STAMP,
+    FIELD_KEY,
+    FIELD_VIEW,
+    FIELD_BYTES,
+    FIELD_LEASE
+};
+
+/* A member of struct message, and the field of struct wire_head that carries it. */
+struct wire_field {
+    enum field_type type;
+    struct wire_place member, head;
 };
 
 struct wire_kind {
     const char *name;
-    uint32_t parts; /* enum wire_part */
+    const struct wire_field *fields;
+    uint32_t field_count;
     enum wire_feature feature;
     enum message_sender sender;
+    bool control;
 };
 /* NULL: this build does not know it. */
 const struct wire_kind *wire_kind_of(uint32_t kind);
+
+void wire_head_of(const struct message *m, struct wire_head *head);
+/* Into a message that is zero but for its kind and version. */
+void wire_message_of(const struct wire_head *head, struct message *m);
 
 static inline ProtobufCBinaryData wire_binary(struct bytes bytes)
 {
@@ -84,12 +132,10 @@ void wire_pack_lock(const struct lock *lock, Pactfs__Wire__Lock *out);
 bool wire_unpack_lock(const Pactfs__Wire__Lock *lock, struct lock *out); /* NULL: zeros */
 
 /* leaves, names and locks */
-void wire_pack_lists(const struct message *message, struct arena *arena,
+void wire_pack_lists(const struct wire_head *message, struct arena *arena,
                      Pactfs__Wire__Message *out);
-bool wire_unpack_leaves(const Pactfs__Wire__Message *head, struct arena *arena,
-                        struct message *out);
-bool wire_unpack_names(const Pactfs__Wire__Message *head, struct arena *arena, struct message *out);
-bool wire_unpack_locks(const Pactfs__Wire__Message *head, struct arena *arena, struct message *out);
+bool wire_unpack_lists(const Pactfs__Wire__Message *head, struct arena *arena,
+                       struct wire_head *out);
 
 /* What all kinds may say of leases, and, with `supply`, objects and ranges. NULL: nothing is said.
  */
@@ -98,8 +144,8 @@ Pactfs__Wire__Lease *wire_pack_lease(const struct message_lease *lease, bool sup
 bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct arena *arena,
                        struct message_lease *out);
 
-Pactfs__Wire__Behind *wire_pack_behind(const struct message_behind *behind, struct arena *arena);
-void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct message_behind *out);
+Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct arena *arena);
+void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *out);
 
 /* visit.c. NULL: there is nothing to say, or was. */
 Pactfs__Wire__Visit *wire_pack_visit(const struct message_visit *visit, struct arena *arena);

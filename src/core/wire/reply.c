@@ -56,12 +56,21 @@ static void pack_entries(const struct fs_result *result, struct arena *arena,
     }
 }
 
+/* The releases send `listed` and `version` as attributes without a mode, which no file has. */
 void wire_pack_result(const struct fs_result *result, struct arena *arena,
                       Pactfs__Wire__Result *out)
 {
     pactfs__wire__result__init(out);
-    out->attr = pack_attr(&result->attr, arena);
-    out->attr2 = pack_attr(&result->attr2, arena);
+    const struct open_version *version = &result->version;
+    struct fs_attr attr = result->attr, attr2 = result->attr2;
+    if (result->listed.until_ns)
+        attr = (struct fs_attr){
+            .ino = attr.ino, .size = result->listed.limit, .rdev = result->listed.until_ns};
+    if (version->ino)
+        attr2 = (struct fs_attr){
+            .ino = version->ino, .size = version->token.time, .uid = version->token.node};
+    out->attr = pack_attr(&attr, arena);
+    out->attr2 = pack_attr(&attr2, arena);
     out->value = wire_binary(result->value);
     out->offset = result->offset;
     out->length = result->length;
@@ -114,6 +123,14 @@ bool wire_unpack_result(const Pactfs__Wire__Result *result, struct arena *arena,
         return true;
     wire_unpack_attr(result->attr, &out->attr);
     wire_unpack_attr(result->attr2, &out->attr2);
+    if (!out->attr.mode && out->attr.rdev) {
+        out->listed = (struct fs_listed){out->attr.size, out->attr.rdev};
+        out->attr = (struct fs_attr){.ino = out->attr.ino};
+    }
+    if (!out->attr2.mode && out->attr2.ino) {
+        out->version = (struct open_version){out->attr2.ino, {out->attr2.size, out->attr2.uid}};
+        out->attr2 = (struct fs_attr){0};
+    }
     out->value = wire_bytes(result->value);
     out->offset = result->offset;
     out->length = result->length;

@@ -131,7 +131,8 @@ static bool hash_entries(const struct fs_result *result, uint64_t segment, uint6
             keys[place] = checksum64(result->value.data + at, MAP_ENTRY, keys[place]) | 1;
     }
     return result->value.len % MAP_ENTRY == 0 &&
-           (result->offset == 0 || result->offset >= (first + SEGMENT_PIECES) * PIECE_BLOCKS);
+           (result->next_block == 0 ||
+            result->next_block >= (first + SEGMENT_PIECES) * PIECE_BLOCKS);
 }
 
 /* --- fetching the block map --- */
@@ -192,7 +193,7 @@ void file_version_fetch_map(struct reading *reading)
     reading->next = NULL;
     const struct fs_op op = {.code = FS_SEEK,
                              .ino = version->attr.ino,
-                             .offset = fetch->segment * SEGMENT_PIECES * PIECE_BLOCKS,
+                             .first_block = fetch->segment * SEGMENT_PIECES * PIECE_BLOCKS,
                              .flags = FS_SEEK_BLOCKS,
                              .txn = fetch->source.txn,
                              .cred = fetch->source.cred};

@@ -136,8 +136,7 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
         .until_ns =
             ahead->mount->env->ops->mono_ns(ahead->mount->env) + request->keep_ns - SLACK_NS,
         .next = known->ino == attr->ino ? known->next : 0,
-        .token =
-            open_version_routes(&request->op) ? open_version_told(&request->result).token : token,
+        .token = open_version_routes(&request->op) ? request->result.version.token : token,
     };
 }
 
@@ -189,7 +188,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     memcpy(data, call->request.into, result->length);
     keep(ahead, &(struct piece){.ino = op->ino,
                                 .version = result->attr.ctime,
-                                .token = open_version_told(result).token,
+                                .token = result->version.token,
                                 .data = data,
                                 .length = (uint32_t)result->length});
 }
@@ -217,8 +216,7 @@ static void finish(struct call *call, const uint8_t *data, uint64_t length, stru
 {
     if (token.time) {
         call->request.err = OK;
-        open_version_tell(&call->request.result,
-                          (struct open_version){call->request.op.ino, token});
+        call->request.result.version = (struct open_version){call->request.op.ino, token};
         own_version_answered(call);
     }
     call->mount->status.bytes_read += length;
@@ -265,7 +263,7 @@ static void fetched(struct fetch *fetch)
         keep(ahead, &(struct piece){.ino = ino,
                                     .index = fetch->index,
                                     .version = result->attr.ctime,
-                                    .token = open_version_told(result).token,
+                                    .token = result->version.token,
                                     .data = fetch->request.into,
                                     .length = (uint32_t)result->length});
     else

@@ -150,7 +150,7 @@ void own_version_follow(struct call *call, const struct fuse_file_info *fi)
 void own_version_answered(struct call *call)
 {
     struct mount *mount = call->mount;
-    const struct open_version told = open_version_told(&call->request.result);
+    const struct open_version told = call->request.result.version;
     if (!call->follows || call->request.err != OK || !told.ino || call->answered)
         return;
     bool uses = call->request.op.code != FS_GETATTR; /* and so holds the file open */
@@ -175,7 +175,7 @@ static void found(struct request *request)
     struct call *call = question->call;
     void (*next)(struct call * call) = question->next;
     struct opened *opened = opened_find(call->mount, question->file);
-    const struct open_version told = open_version_told(&request->result);
+    const struct open_version told = request->result.version;
     if (opened && request->err == OK && told.ino) /* else the operation meets the error itself */
         note_version(call->mount, opened, told);
     request_free(request);

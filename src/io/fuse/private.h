@@ -67,14 +67,18 @@ struct call {
     void (*reply)(struct call *call);
     uint32_t *groups; /* of the caller, when they were needed */
     void (*flushed)(struct call *call);
-    uint64_t node;         /* the inode that the kernel asks about; op.ino may become its version */
-    uint64_t file, source; /* open files: that it is about; that is copied from */
-    size_t room;           /* bytes the kernel has for the answer, where that counts */
-    struct call *next, *live_next, *live_prev; /* live: of all under way */
-    bool interrupted, answered;                /* answered before its end, see shared.c */
-    uint8_t writes;                            /* 1 + the turn of a write; 0: it is none */
-    bool looks, syncs; /* at the attributes of the root; it only asks that all is on the disks */
-    uint64_t parent2, victim; /* places.c: of a rename; the directory that loses its name */
+    uint64_t node;   /* the inode that the kernel asks about; op.ino may become its version */
+    uint64_t file;   /* the open file that it is about */
+    uint64_t source; /* the open file that is copied from */
+    size_t room;     /* bytes the kernel has for the answer, where that counts */
+    struct call *next;
+    struct call *live_next, *live_prev; /* of all under way */
+    bool interrupted, answered;         /* answered before its end, see shared.c */
+    uint8_t writes;                     /* 1 + the turn of a write; 0: it is none */
+    bool looks;                         /* at the attributes of the root */
+    bool syncs;                         /* it only asks that all is on the disks */
+    uint64_t parent2;                   /* of a rename: see places.c */
+    uint64_t victim;                    /* the directory that the kernel takes a name from */
     /* shared: see kept.c */
     uint64_t changes[CHANGES_MAX]; /* inodes; 0: none */
     bool undisturbed;              /* no recall, and no other change, has met changes[0] */
@@ -86,7 +90,8 @@ struct call {
     void (*published)(struct call *call);
     struct edition *leaves;
     bool opening, follows; /* follows: the version of `file`, see own_version.h */
-    int opens, tries;      /* O_*; how often it may be tried */
+    int opens;             /* O_* */
+    int tries;             /* how often it may be tried */
     enum err failed;
 };
 
@@ -115,8 +120,9 @@ struct mount {
     struct own_versions versions;
     unsigned long id; /* of the mount, in the kernel's table; 0: not known */
     struct awake awake;
-    uint32_t handles;            /* not yet closed */
-    uint64_t now_ns, spin_until; /* uv_hrtime; now: when the last request came or ended */
+    uint32_t handles; /* not yet closed */
+    uint64_t now_ns;  /* uv_hrtime when the last request came or ended */
+    uint64_t spin_until;
     bool polling, spinning, paused, started;
     bool direct;    /* shared: reads and writes of files go past the kernel's pages */
     bool kill_priv; /* the kernel leaves the clearing of set-id bits to us, and says when */

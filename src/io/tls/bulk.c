@@ -7,7 +7,7 @@
  * Congestion control remains TCP's business: this file only keeps the queues short.
  *
  * Definitions
- *   control  a small message of a kind that core/wire/priority.h names; all others are data
+ *   control  a small message of a kind that core/wire/message.h names; all others are data
  *   quantum  what TCP transmits in QUANTUM_MS at its present rate, within bounds
  *
  * Invariants
@@ -29,7 +29,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/wire/priority.h"
+#include "core/wire/message.h"
 #include "io/tls/transport_private.h"
 
 #define QUANTUM_MS    10u

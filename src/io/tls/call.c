@@ -180,10 +180,10 @@ static bool take_answer(struct attempt *attempt, struct bytes bytes)
     if (wire_decode(bytes, &asking->arena, &message) != OK || message.kind != MESSAGE_ANSWER ||
         message.serial != SERIAL)
         return true;
-    asking->answer = allocated(malloc(message.text.len + 1));
-    if (message.text.len > 0)
-        memcpy(asking->answer, message.text.data, message.text.len);
-    asking->answer[message.text.len] = 0;
+    asking->answer = allocated(malloc(message.call.text.len + 1));
+    if (message.call.text.len > 0)
+        memcpy(asking->answer, message.call.text.data, message.call.text.len);
+    asking->answer[message.call.text.len] = 0;
     return false;
 }
 
@@ -568,7 +568,7 @@ static enum err ask(struct asking *asking, const struct transport_call *call,
                     struct store_error *error)
 {
     struct message message = {
-        .kind = MESSAGE_CALL, .serial = SERIAL, .text = bytes_from(call->text)};
+        .kind = MESSAGE_CALL, .serial = SERIAL, .call.text = bytes_from(call->text)};
     struct arena arena; /* the answers have the other */
     arena_init(&arena);
     struct bytes question = wire_encode(&message, &arena);

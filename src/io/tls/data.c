@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
-#include "core/wire/chunk.h"
 #include "core/wire/message.h"
 #include "io/tls/transport_private.h"
 #include "io/uv/mailbox.h"

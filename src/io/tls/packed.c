@@ -14,7 +14,6 @@
 #include <sys/socket.h>
 
 #include "core/wire/message.h"
-#include "core/wire/multicast.h"
 #include "io/tls/transport_private.h"
 
 void packed_offer(struct conn *conn)

@@ -136,18 +136,20 @@ struct transport {
     uint64_t due_ms; /* when the timer rings */
 
     struct conn_list conns;
-    struct conn_queue flush, again; /* have something to send; to be read without being told */
-    struct conn_queue anybody;      /* the latter, of anybody */
-    uint64_t anybody_until;         /* so long they are read in this turn, by uv_hrtime */
-    struct conn_queue shaking;      /* the next step of their handshake is this side's */
+    struct conn_queue flush;   /* have something to send */
+    struct conn_queue again;   /* to be read without being told */
+    struct conn_queue anybody; /* the latter, of anybody */
+    uint64_t anybody_until;    /* so long they are read in this turn, by uv_hrtime */
+    struct conn_queue shaking; /* the next step of their handshake is this side's */
     struct own_queue own;
     uint64_t own_bytes;
     uint32_t count, guests, strangers, public_guests;
     struct net_flow bulk;   /* the sums of all bulk streams so far */
     uint64_t guests_queued; /* of GUESTS_QUEUED */
     size_t parts;
-    bool parts_short, parts_freed; /* a guest waits for memory; some has become free */
-    struct conn *favoured;         /* takes more when there is none */
+    bool parts_short;      /* a guest waits for memory */
+    bool parts_freed;      /* some has become free */
+    struct conn *favoured; /* takes more when there is none */
     uint64_t favoured_ms;
     bool tell;                 /* of a node that it was lost */
     bool revoked;              /* this side's certificate, as a node has said */
@@ -155,7 +157,9 @@ struct transport {
     uint32_t node_room;
     uint64_t vain_ms; /* the first attempt that failed since a node was connected; 0: none has */
     struct conn *slots[TRANSPORT_PEERS]; /* guests: number = first + generation * PEERS + slot */
-    uint32_t first_guest, generations, generation, next_slot, resolving;
+    uint32_t first_guest, generations;
+    uint32_t generation, next_slot;
+    uint32_t resolving;
     struct data_side data;
 
     struct outbox_spare spare;

@@ -31,11 +31,11 @@ static void send_text(struct ask *ask, const char *text, bool last)
         control_send(ask->control, text);
     } else if (last && ask->peer) {
         struct message answer = {.kind = MESSAGE_ANSWER, .serial = ask->serial};
-        answer.text = bytes_from(text);
-        if (answer.text.len > WIRE_TEXT_MAX) {
+        answer.call.text = bytes_from(text);
+        if (answer.call.text.len > WIRE_TEXT_MAX) {
             static const char too_long[] =
                 "{\"ok\":false,\"code\":\"LIMIT\",\"error\":\"The answer is too long.\"}";
-            answer.text = (struct bytes){(const uint8_t *)too_long, sizeof too_long - 1};
+            answer.call.text = (struct bytes){(const uint8_t *)too_long, sizeof too_long - 1};
         }
         cell_send(ask->cell, ask->peer, &answer);
     }
@@ -267,7 +267,7 @@ void ask_control(void *ctx, struct control_peer *peer, char *line, size_t len)
 void ask_peer(struct cell *cell, uint32_t peer, enum gate_role role, const struct message *message)
 {
     struct ask who = {.cell = cell, .role = role, .peer = peer, .serial = message->serial};
-    run(begin(&who), (const char *)message->text.data, message->text.len);
+    run(begin(&who), (const char *)message->call.text.data, message->call.text.len);
 }
 
 void asks_lost(struct cell *cell, uint32_t peer)

@@ -46,9 +46,9 @@ static enum err send_call(struct call *call)
     if (!text)
         return ERR_DECODE;
     enum err err = ERR_LIMIT;
-    message.text = bytes_from(text);
+    message.call.text = bytes_from(text);
     arena_reset(&cell->out);
-    if (message.text.len <= WIRE_TEXT_MAX && cell->call_count <= CELL_CALLS_MAX)
+    if (message.call.text.len <= WIRE_TEXT_MAX && cell->call_count <= CELL_CALLS_MAX)
         err = wire_send(&cell->versions.net, call->to, &message, NULL, 0, &cell->out);
     free(text);
     return err;
@@ -89,7 +89,8 @@ void calls_answered(struct cell *cell, uint32_t from, const struct message *mess
         call = call->next;
     if (!call)
         return; /* too late, or never asked */
-    json_t *answer = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    json_t *answer =
+        json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
     finish(call, json_is_object(answer) ? OK : ERR_DECODE, answer);
     json_decref(answer);
 }

@@ -112,7 +112,8 @@ struct cell {
     bool file_dirty;
     char tls[HOME_PATH_MAX + 8];
     struct env *env;
-    struct arena in, out; /* of the message that is delivered; of one that is sent */
+    struct arena in;  /* of the message that is delivered */
+    struct arena out; /* of one that is sent */
     struct transport *transport;
     struct partition partition; /* around the transport */
     struct versions versions;   /* around that: what everybody here sends and hears by */

@@ -114,18 +114,22 @@ static bool guest_reads(const struct fs_op *op)
 static enum gate_verdict gate_guest(struct message *message)
 {
     static const struct gate_peer nobody = {.role = GATE_GUEST, .uid = GATE_NOBODY};
-    struct fs_op *op = &message->op;
+    struct fs_op *op = &message->request.op;
     message->guest = true;
-    message->caches = message->durable = false;
-    message->behind = (struct message_behind){0};
     switch (message->kind) {
-    case MESSAGE_WHERE:
     case MESSAGE_OPEN:
-    case MESSAGE_CLOSE:
+        message->open.writes_back = false;
+        return GATE_PASS;
     case MESSAGE_RENEW:
+        message->renew = (struct message_renew){.sent_ns = message->renew.sent_ns};
+        return GATE_PASS;
+    case MESSAGE_WHERE:
+    case MESSAGE_CLOSE:
     case MESSAGE_CALL:
         return GATE_PASS;
     case MESSAGE_REQUEST:
+        message->request.caches = message->request.durable = false;
+        message->request.behind = (struct message_behind){0};
         break;
     default:
         return GATE_KIND;
@@ -141,14 +145,15 @@ static enum gate_verdict gate_guest(struct message *message)
 
 enum gate_verdict gate_message(const struct gate_peer *peer, struct message *message)
 {
-    if (sender_of(peer) < message_kind_sender((uint32_t)message->kind))
+    if (sender_of(peer) < message_kind_sender(message->kind))
         return GATE_KIND;
     if (peer->role == GATE_NODE)
         return GATE_PASS;
     message->visit.asker = 0; /* A6 */
     if (peer->role == GATE_GUEST)
         return gate_guest(message);
-    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->op) : GATE_PASS;
+    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
+                                            : GATE_PASS;
 }
 
 bool gate_call(enum gate_role caller, enum gate_role least)

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "core/multicast/groups/groups.h"
-#include "core/wire/multicast.h"
+#include "core/wire/message.h"
 #include "io/json.h"
 #include "node/cell/cell_private.h"
 
@@ -133,7 +133,7 @@ static void on_turn(uv_prepare_t *turn)
 static void send_packet(void *ctx, uint32_t node, const struct env_iov pieces[2])
 {
     struct cell *cell = ctx;
-    const struct message message = {.kind = (enum message_kind)MESSAGE_MULTICAST};
+    const struct message message = {.kind = MESSAGE_MULTICAST};
     arena_reset(&cell->out);
     wire_send(&cell->versions.net, node, &message, pieces, pieces[1].len ? 2 : 1, &cell->out);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/chunk/server.h"
-#include "core/wire/multicast.h"
+#include "core/wire/message.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -31,9 +31,9 @@ void cell_greet(struct cell *cell)
         if (node->greeted || !versions_may(&cell->versions, node->record.number, since))
             continue;
         node->greeted = true;
-        cell_send(
-            cell, node->record.number,
-            &(struct message){.kind = MESSAGE_GREETING, .count = versions_common(&cell->versions)});
+        cell_send(cell, node->record.number,
+                  &(struct message){.kind = MESSAGE_GREETING,
+                                    .greeting.common_version = versions_common(&cell->versions)});
     }
 }
 
@@ -88,7 +88,7 @@ static void dispatch(struct cell *cell, const struct inbound *inbound,
         calls_answered(cell, from, message);
     else if (message->kind == MESSAGE_GREETING)
         cell->greetings++;
-    else if ((uint32_t)message->kind == MESSAGE_MULTICAST)
+    else if (message->kind == MESSAGE_MULTICAST)
         cell_groups_deliver(cell, from, message->payload);
     else if (chunk_server_takes(message))
         cell_chunks_deliver(cell, from, message);

@@ -48,7 +48,8 @@ static void hear(void *ctx, uint32_t from, const struct message *message)
 
 static void called(struct connection *connection, uint32_t from, const struct message *message)
 {
-    json_t *call = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    json_t *call =
+        json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
     if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
     else

@@ -189,7 +189,8 @@ void forward_asked(struct connection *connection, uint32_t from, const struct me
 {
     struct store_error why = {""};
     struct ring_location pointer;
-    json_t *question = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    json_t *question =
+        json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
     bool valid = pointer_read(json_object_get(question, "can_follow"), &pointer);
     json_decref(question);
     if (!valid)
@@ -199,7 +200,7 @@ void forward_asked(struct connection *connection, uint32_t from, const struct me
                                (json_int_t)message->serial, "can", other != NULL, "why",
                                json_name(other ? "" : why.text));
     char *text = allocated(json_dumps(answer, JSON_COMPACT));
-    const struct message call = {.kind = MESSAGE_CALL, .text = bytes_from(text)};
+    const struct message call = {.kind = MESSAGE_CALL, .call.text = bytes_from(text)};
     /* If it is lost, the move is refused, and can be tried again. */
     (void)wire_send(connection->net, from, &call, NULL, 0, &connection->arena);
     free(text);

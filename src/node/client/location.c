@@ -53,7 +53,7 @@ static void ask_wave(struct connection *connection, uint64_t now)
 {
     struct question *question = &connection->question;
     struct message call = {
-        .kind = MESSAGE_CALL, .serial = question->serial, .text = bytes_from(question->text)};
+        .kind = MESSAGE_CALL, .serial = question->serial, .call.text = bytes_from(question->text)};
     for (uint32_t i = 0; i < WAVE && question->asked < connection->file->node_count; i++) {
         uint32_t at = (question->first + question->asked++) % connection->file->node_count;
         enum err err = wire_send(connection->net, connection->file->nodes[at].number, &call, NULL,
@@ -94,7 +94,8 @@ void location_answered(struct connection *connection, const struct message *mess
     struct question *question = &connection->question;
     if (!question->text || question->held || message->serial != question->serial)
         return;
-    json_t *answer = json_loadb((const char *)message->text.data, message->text.len, 0, NULL);
+    json_t *answer =
+        json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
     connection->seeking.wait_ns = 0; /* somebody is there */
     if (json_get_true(answer, "ok") || location_refused(answer) ||
         json_object_get(answer, "migration")) {

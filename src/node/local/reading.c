@@ -84,7 +84,7 @@ static enum err begin(struct node *node, struct request *request)
         return ERR_LIMIT;
     if (!reading) {
         struct stamp last = store_last_stamp(node->store);
-        if (request->op.offset && request->op.offset < last.time)
+        if (request->op.state_time && request->op.state_time < last.time)
             return ERR_SNAPSHOT_GONE;
         reading = zalloc(sizeof *reading);
         *reading = (struct reading){.txn = request->op.txn, .next = node->readings.first};
@@ -94,7 +94,7 @@ static enum err begin(struct node *node, struct request *request)
         node->readings.count++;
     }
     reading->used_ns = now_of(node);
-    request->result.offset = reading->at.time;
+    request->result.state_time = reading->at.time;
     return OK;
 }
 
@@ -126,9 +126,9 @@ static void answer(struct request *request)
         .kind = MESSAGE_REPLY, .serial = asked->message.serial, .err = request->err};
     struct bytes data = {NULL, 0};
     if (request->err == OK) {
-        reply.result = request->result;
-        reply.result.pieces = NULL;
-        reply.result.piece_count = 0;
+        reply.reply.result = request->result;
+        reply.reply.result.pieces = NULL;
+        reply.reply.result.piece_count = 0;
     }
     if (request->err == OK && request->into)
         data = (struct bytes){request->into, request->result.length};
@@ -202,7 +202,7 @@ void reading_request(struct node *node, struct control_peer *peer, const struct 
     struct request *request = &asked->request;
     request_begin(request);
     request->done = answer;
-    request->op = asked->message.op;
+    request->op = asked->message.request.op;
     fs_forget_atime(&request->op);
     if (request->op.length > FS_IO_MAX)
         request->op.length = FS_IO_MAX;

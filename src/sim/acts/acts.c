@@ -40,7 +40,7 @@ bool deed_locks(const struct deed *deed)
 bool deed_refused(const struct deed *deed)
 {
     const struct request *request = &deed->request;
-    if (request->op.code != FS_SETXATTR || !request->result.offset)
+    if (request->op.code != FS_SETXATTR || !request->result.rule_failed)
         return false;
     run_broken(deed->acts->run, "error", "line %u of the rule: %.*s",
                (unsigned)request->result.length, (int)request->result.value.len,

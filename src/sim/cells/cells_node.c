@@ -225,7 +225,7 @@ static void from_target(struct cell_host *host, uint32_t from, const struct mess
     struct departure_progress progress;
     if (!host->departure)
         return;
-    if ((uint32_t)message->kind == MESSAGE_MIGRATION)
+    if (message->kind == MESSAGE_MIGRATION)
         departure_deliver(host->departure, from + FOREIGN, message);
     else if (host->inner && departure_record(host->departure)->state == MIGRATION_COPYING)
         rm_deliver(host->inner, from + FOREIGN, message);
@@ -244,7 +244,7 @@ static void from_source(struct cell_host *host, uint32_t from, const struct mess
         cell_of_node(host->cells, from) != arrival_record(host->arrival)->other.cell[0])
         return;
     arrival_deliver(host->arrival, from, message);
-    if (!host->lent || (uint32_t)message->kind != MESSAGE_MIGRATION ||
+    if (!host->lent || message->kind != MESSAGE_MIGRATION ||
         migration_packet_decode(message->payload, &order) != OK)
         return;
     if (order.word == MIGRATION_ORDER_FREEZE || order.word == MIGRATION_ORDER_SERVE)

@@ -65,11 +65,11 @@ const char *append_watch_see(struct append_watch *watch, uint32_t to, const stru
 {
     struct chunk_packet packet;
     struct chunk_references all;
-    if ((uint32_t)message->kind == MESSAGE_CHUNK_REQUEST &&
+    if (message->kind == MESSAGE_CHUNK_REQUEST &&
         chunk_packet_decode(message->body, message->payload, arena, &packet) == OK &&
         packet.op == CHUNK_APPEND && packet.wait_ms)
         return see_append(chunk_of(watch, packet.name.chunk), to, &packet);
-    if (message->kind == MESSAGE_REQUEST && message->op.code == FS_WRITE &&
+    if (message->kind == MESSAGE_REQUEST && message->request.op.code == FS_WRITE &&
         chunk_references_decode(message->body, arena, &all) == OK && all.count)
         return see_reference(watch, all.items);
     return NULL;

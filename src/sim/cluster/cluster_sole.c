@@ -60,7 +60,7 @@ static struct sole *sole_of(struct replica_manager *rm)
 
 static struct message message_new(const struct sole *sole, enum message_kind kind)
 {
-    struct message m = {.kind = kind, .number = sole->view.number, .view = sole->view};
+    struct message m = {.kind = kind, .number = sole->view.number};
     memcpy(m.volume, sole->options.identity->uuid, sizeof m.volume);
     return m;
 }
@@ -80,7 +80,7 @@ static void answer(struct slot *slot)
     m.slot = slot->number;
     m.serial = slot->serial;
     m.err = request->err;
-    m.result = request->result;
+    m.reply.result = request->result;
     if (m.err == OK && request->into)
         payload = (struct env_iov){request->into, request->result.length};
     say(slot->sole, slot->from, &m, payload);
@@ -138,18 +138,18 @@ static void take(struct slot *slot, const struct message *m)
     request_end(request);
     request_begin(request);
     arena_reset(&slot->arena);
-    *op = m->op;
-    op->name = keep(&slot->arena, m->op.name);
-    op->name2 = keep(&slot->arena, m->op.name2);
-    op->value = keep(&slot->arena, m->op.value);
-    struct bytes groups = {(const uint8_t *)m->op.cred.groups,
+    *op = m->request.op;
+    op->name = keep(&slot->arena, m->request.op.name);
+    op->name2 = keep(&slot->arena, m->request.op.name2);
+    op->value = keep(&slot->arena, m->request.op.value);
+    struct bytes groups = {(const uint8_t *)m->request.op.cred.groups,
                            sizeof *op->cred.groups * op->cred.group_count};
     op->cred.groups = (const uint32_t *)(const void *)keep(&slot->arena, groups).data;
     if (op->code == FS_READ)
         request->into = arena_alloc(&slot->arena, op->length);
     if (fs_takes_number(op))
         op->new_ino = replica_new_ino(slot->sole->replica);
-    request->durable = m->durable;
+    request->durable = m->request.durable;
     request->done = executed;
     slot->serial = m->serial;
     slot->busy = true;
@@ -180,20 +180,21 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
 {
     struct sole *sole = sole_of(rm);
     struct message reply = message_new(sole, MESSAGE_MOVED);
-    reply.serial = m->serial;
-    reply.session = m->session;
     if (m->kind == MESSAGE_REQUEST && sole->view.number) {
         asked(sole, from, m);
         return;
     }
     if (m->kind == MESSAGE_OPEN && sole->view.number) {
         reply.kind = MESSAGE_OPENED;
-        reply.session = m->serial > 1 ? m->serial >> 1 : 1;
     } else if (m->kind == MESSAGE_RENEW && sole->view.number) {
         reply.kind = MESSAGE_RENEWED;
     } else if (m->kind != MESSAGE_WHERE) {
         return;
     }
+    message_echo(&reply, m);
+    if (reply.kind == MESSAGE_OPENED)
+        reply.session = m->serial > 1 ? m->serial >> 1 : 1;
+    *(reply.kind == MESSAGE_MOVED ? &reply.moved.view : &reply.terms.view) = sole->view;
     say(sole, from, &reply, (struct env_iov){0});
 }
 

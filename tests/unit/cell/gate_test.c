@@ -47,7 +47,7 @@ static bool a_copy_sends(enum message_kind kind)
 
 static void kinds(void **state)
 {
-    struct message pbft_request = {.kind = MESSAGE_ORDERED}; /* it may name any user */
+    struct message pbft_request = {.kind = MESSAGE_PBFT_ASK}; /* it may name any user */
     (void)state;
     assert_int_equal(gate_message(&machine, &pbft_request), GATE_PASS);
     assert_int_equal(gate_message(&bound, &pbft_request), GATE_KIND);
@@ -67,9 +67,9 @@ static void kinds(void **state)
 static struct message request(enum fs_code code)
 {
     struct message message = {.kind = MESSAGE_REQUEST};
-    message.op.code = code;
-    message.op.cred = (struct fs_cred){.uid = 1000, .gid = 100};
-    message.op.now = 5;
+    message.request.op.code = code;
+    message.request.op.cred = (struct fs_cred){.uid = 1000, .gid = 100};
+    message.request.op.now = 5;
     return message;
 }
 
@@ -78,10 +78,10 @@ static void done_as(const struct gate_peer *peer, struct message message, uint32
                     uint32_t gid)
 {
     assert_int_equal(gate_message(peer, &message), GATE_PASS);
-    assert_int_equal(message.op.cred.uid, uid);
-    assert_int_equal(message.op.cred.gid, gid);
-    assert_false(message.op.cred.checked || message.op.cred.cap_fsetid);
-    assert_int_equal(message.op.now, 0);
+    assert_int_equal(message.request.op.cred.uid, uid);
+    assert_int_equal(message.request.op.cred.gid, gid);
+    assert_false(message.request.op.cred.checked || message.request.op.cred.cap_fsetid);
+    assert_int_equal(message.request.op.now, 0);
 }
 
 static void own_user(void **state)
@@ -90,37 +90,37 @@ static void own_user(void **state)
     static const uint32_t known[] = {20, 100, 44}, foreign[] = {20, 0};
     struct message message = request(FS_MKDIR);
     done_as(&bound, message, 1000, 100);
-    message.op.cred.gid = 44;
+    message.request.op.cred.gid = 44;
     done_as(&bound, message, 1000, 44);
-    message.op.cred.groups = known;
-    message.op.cred.group_count = 3;
+    message.request.op.cred.groups = known;
+    message.request.op.cred.group_count = 3;
     done_as(&bound, message, 1000, 44);
-    message.op.cred.groups = foreign;
-    message.op.cred.group_count = 2;
+    message.request.op.cred.groups = foreign;
+    message.request.op.cred.group_count = 2;
     assert_int_equal(gate_message(&bound, &message), GATE_PASS);
-    assert_ptr_equal(message.op.cred.groups, alice.groups);
-    assert_int_equal(message.op.cred.group_count, 2);
+    assert_ptr_equal(message.request.op.cred.groups, alice.groups);
+    assert_int_equal(message.request.op.cred.group_count, 2);
 }
 
 static void not_beyond(void **state)
 {
     (void)state;
     struct message message = request(FS_MKDIR);
-    message.op.cred = (struct fs_cred){.checked = true, .cap_fsetid = true};
+    message.request.op.cred = (struct fs_cred){.checked = true, .cap_fsetid = true};
     done_as(&bound, message, 1000, 100);
     assert_int_equal(gate_message(&machine, &message), GATE_PASS);
-    assert_true(message.op.cred.checked && message.op.cred.uid == 0);
-    assert_int_equal(message.op.now, 5);
+    assert_true(message.request.op.cred.checked && message.request.op.cred.uid == 0);
+    assert_int_equal(message.request.op.now, 5);
     message = request(FS_MKDIR);
-    message.op.cred.gid = 0;
+    message.request.op.cred.gid = 0;
     done_as(&bound, message, 1000, 100);
     message = request(FS_SETATTR);
-    message.op.set = FS_SET_CTIME;
+    message.request.op.set = FS_SET_CTIME;
     assert_int_equal(gate_message(&bound, &message), GATE_USER);
-    message.op.set = FS_SET_MTIME;
+    message.request.op.set = FS_SET_MTIME;
     assert_int_equal(gate_message(&bound, &message), GATE_PASS);
     message = request(FS_WRITE);
-    message.op.flags = FS_WRITE_CACHED;
+    message.request.op.flags = FS_WRITE_CACHED;
     assert_int_equal(gate_message(&bound, &message), GATE_USER);
     message.visit.asker = 3;
     gate_message(&machine, &message);
@@ -132,10 +132,10 @@ static void unknown_user(void **state)
     (void)state;
     static const struct gate_peer peer = {.role = GATE_CLIENT, .uid = 7};
     struct message message = request(FS_LOOKUP);
-    message.op.cred = (struct fs_cred){.uid = 7, .gid = 8};
+    message.request.op.cred = (struct fs_cred){.uid = 7, .gid = 8};
     done_as(&peer, message, 7, 7);
     static const struct gate_peer root = {.role = GATE_CLIENT, .uid = 0};
-    message.op.cred = (struct fs_cred){.checked = true};
+    message.request.op.cred = (struct fs_cred){.checked = true};
     done_as(&root, message, 0, 0);
 }
 
@@ -143,12 +143,12 @@ static void transactions(void **state)
 {
     (void)state;
     struct message message = request(FS_COMMIT);
-    message.op.txn = 5;
-    message.op.cred = (struct fs_cred){0};
+    message.request.op.txn = 5;
+    message.request.op.cred = (struct fs_cred){0};
     assert_int_equal(gate_message(&bound, &message), GATE_PASS);
-    message.op.code = FS_RECLAIM; /* of what the transaction made */
+    message.request.op.code = FS_RECLAIM; /* of what the transaction made */
     assert_int_equal(gate_message(&machine, &message), GATE_PASS);
-    message.op.code = FS_MKDIR;
+    message.request.op.code = FS_MKDIR;
     done_as(&bound, message, 1000, 100);
 }
 
@@ -162,7 +162,7 @@ static void never_by_guests(void **state)
         message = request(FS_RECLAIM);
         assert_int_equal(gate_message(guests[i], &message), GATE_KIND);
         message = request(FS_MKNOD);
-        message.op.new_ino = 9; /* of a machine: the primary knows whether it may */
+        message.request.op.new_ino = 9; /* of a machine: the primary knows whether it may */
         assert_int_equal(gate_message(guests[i], &message), i == 2 ? GATE_KIND : GATE_PASS);
     }
 }
@@ -177,33 +177,33 @@ static void guests_only_read(void **state)
     for (uint32_t code = 0; code <= FS_CODE_COUNT; code++) {
         struct message message = request((enum fs_code)code);
         bool read = false;
-        message.op.flags = code == FS_SEEK ? 3 : 0;
+        message.request.op.flags = code == FS_SEEK ? 3 : 0;
         for (size_t i = 0; i < sizeof reads / sizeof *reads; i++)
             read = read || reads[i] == code;
         assert_int_equal(gate_message(&guest, &message), read ? GATE_PASS : GATE_USER);
         if (read)
             done_as(&guest, message, GATE_NOBODY, GATE_NOBODY);
-        message.op.txn = 5;
+        message.request.op.txn = 5;
         assert_int_equal(gate_message(&guest, &message), GATE_USER);
     }
     struct message message = request(FS_SEEK);
-    message.op.flags = FS_SEEK_CHANGES;
+    message.request.op.flags = FS_SEEK_CHANGES;
     assert_int_equal(gate_message(&guest, &message), GATE_USER);
     message = request(FS_OPEN);
-    message.op.mask = 6;
+    message.request.op.mask = 6;
     assert_int_equal(gate_message(&guest, &message), GATE_USER);
-    message.op.mask = 4;
-    message.op.flags = FS_OPEN_TRUNCATE;
+    message.request.op.mask = 4;
+    message.request.op.flags = FS_OPEN_TRUNCATE;
     assert_int_equal(gate_message(&guest, &message), GATE_USER);
     message = request(FS_GETATTR);
-    message.op.cred = (struct fs_cred){.checked = true, .cap_fsetid = true};
-    message.caches = message.durable = message.behind.able = true;
-    message.behind.sequence = 4;
+    message.request.op.cred = (struct fs_cred){.checked = true, .cap_fsetid = true};
+    message.request.caches = message.request.durable = message.request.behind.able = true;
+    message.request.behind.sequence = 4;
     done_as(&guest, message, GATE_NOBODY, GATE_NOBODY);
     assert_int_equal(gate_message(&guest, &message), GATE_PASS);
-    assert_true(message.guest && message.op.cred.walks);
-    assert_false(message.caches || message.durable || message.behind.able ||
-                 message.behind.sequence);
+    assert_true(message.guest && message.request.op.cred.walks);
+    assert_false(message.request.caches || message.request.durable || message.request.behind.able ||
+                 message.request.behind.sequence);
 }
 
 /* A7: what was removed, snapshots, and files that were open to everybody once. */
@@ -213,14 +213,14 @@ static void guests_see_nothing_old(void **state)
     static const uint64_t lists[] = {FS_TRASH_INO, FS_SNAPSHOTS_INO};
     for (size_t i = 0; i < 2; i++) {
         struct message message = request(FS_READDIR);
-        message.op.ino = lists[i];
+        message.request.op.ino = lists[i];
         assert_int_equal(gate_message(&guest, &message), GATE_USER);
         assert_int_equal(gate_message(&bound, &message), GATE_PASS);
     }
     struct message message = request(FS_READ);
-    message.op.handle.rights = 4;
+    message.request.op.handle.rights = 4;
     assert_int_equal(gate_message(&guest, &message), GATE_PASS);
-    assert_int_equal(message.op.handle.rights, 0);
+    assert_int_equal(message.request.op.handle.rights, 0);
 }
 
 static void guests_hold_nothing(void **state)

@@ -337,7 +337,7 @@ static void a_client_can_delete_nothing(void **state)
     struct chunk_packet request = {.op = CHUNK_DELETE,
                                    .names = &(struct chunk_name){client.chunk, client.chunk},
                                    .name_count = 1};
-    struct message message = {.kind = (enum message_kind)MESSAGE_CHUNK_REQUEST};
+    struct message message = {.kind = MESSAGE_CHUNK_REQUEST};
     memcpy(message.volume, client.calls.volume, sizeof message.volume);
     for (uint32_t from = RECORD_NODE_LAST + 1; from >= RECORD_NODE_LAST; from--) {
         message.body = chunk_packet_encode(&request, &w->arena);

@@ -100,7 +100,7 @@ static void to_keeper(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct message message = decode(ctx, bytes);
     struct chunk_keeper *keeper = ((struct world *)ctx)->keeper;
-    if ((uint32_t)message.kind == MESSAGE_CHUNK_LOAN)
+    if (message.kind == MESSAGE_CHUNK_LOAN)
         chunk_keeper_asked(keeper, from, &message);
     else
         chunk_keeper_answered(keeper, from, &message);

@@ -60,7 +60,7 @@ static void lend(const struct held *to)
 /* Only numbers are kept: the message's memory is not the test's. */
 static bool takes(struct manager *node, const struct message *message)
 {
-    uint32_t kind = (uint32_t)message->kind;
+    uint32_t kind = message->kind;
     struct held held = {.node = node->number, .message = *message};
     assert_true(s->call_count < HELD_MOST && s->request_count < HELD_MOST);
     s->searches += kind == MESSAGE_WHERE;
@@ -169,8 +169,8 @@ static void reply(uint32_t number, struct bytes body)
                              .slot = to->slot,
                              .serial = to->serial,
                              .body = body,
-                             .result.length = body.len ? 0 : BYTES};
-    int pieces = to->op.code == FS_READ && !body.len;
+                             .reply.result.length = body.len ? 0 : BYTES};
+    int pieces = to->request.op.code == FS_READ && !body.len;
     assert_int_equal(
         wire_send(s->all->nodes[PRIMARY].net, AGENT, &answer, &payload, pieces, &s->out), OK);
     settle();
@@ -234,7 +234,7 @@ static void a_reference_waits_for_the_pages_before_it(void **state)
         const struct held *request = &s->requests[i];
         assert_int_equal(request->references.count, 1);
         assert_int_equal(request->references.items[0].offset,
-                         request->message.op.offset - FS_IO_MAX);
+                         request->message.request.op.offset - FS_IO_MAX);
     }
 }
 

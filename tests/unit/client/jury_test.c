@@ -106,12 +106,12 @@ static enum err hear_ask(struct net *net, uint32_t to, const struct env_iov *pie
     assert_true(here->count < ASKS);
     here->asked[here->count++] =
         (struct asked){.to = to,
-                       .how = ask.count,
+                       .how = ask.pbft_ask.how,
                        .serial = ask.serial,
                        .letter = request.serial,
                        .name = {request.session, request.serial, request.slot},
-                       .code = request.op.code,
-                       .whole = ask.whole,
+                       .code = request.request.op.code,
+                       .whole = ask.pbft_ask.whole,
                        .holds = request.visit.noted != 0};
     arena_free(&arena);
     return OK;
@@ -191,8 +191,11 @@ static void say(struct table *t, const struct message *message)
 
 static void ask(struct table *t, uint32_t slot, uint64_t serial, const struct fs_op *op)
 {
-    struct message request = {
-        .kind = MESSAGE_REQUEST, .session = SESSION, .slot = slot, .serial = serial, .op = *op};
+    struct message request = {.kind = MESSAGE_REQUEST,
+                              .session = SESSION,
+                              .slot = slot,
+                              .serial = serial,
+                              .request.op = *op};
     memcpy(request.volume, t->volume, sizeof t->volume);
     say(t, &request);
 }
@@ -217,16 +220,16 @@ static void answer(struct table *t, uint32_t by, const struct saying *saying)
     struct testimony testimony = {
         .node = by + 1, .letter = t->asked[saying->old ? 0 : t->count - 1].name, .place = 7};
     arena_init(&arena);
-    reply.result.attr.mode = saying->mode;
-    reply.result.length = data.len;
-    reply.result.offset = saying->at;
+    reply.reply.result.attr.mode = saying->mode;
+    reply.reply.result.length = data.len;
+    reply.reply.result.offset = saying->at;
     bytes_copy(&at, wire_encode(&reply, &arena));
     bytes_copy(&at, data);
     struct bytes all = {contents, (size_t)(at - contents)};
     contents_digest(t->replicas[by], all, (struct bytes){NULL, 0}, testimony.digest);
     if (saying->forged)
         contents[all.len - 1] ^= 1;
-    struct message answer = {.kind = (enum message_kind)BYZANTINE_ANSWER,
+    struct message answer = {.kind = MESSAGE_PBFT_ANSWER,
                              .serial = t->asked[t->count - 1].serial,
                              .body =
                                  testimony_give(t->replicas[by], t->volume,
@@ -264,7 +267,7 @@ static void three_of_four_are_believed(void **state)
     assert_int_equal(t->last.session, SESSION);
     assert_int_equal(t->last.slot, 3);
     assert_int_equal(t->last.serial, 17);
-    assert_int_equal(t->last.result.attr.mode, 0644);
+    assert_int_equal(t->last.reply.result.attr.mode, 0644);
     answer(t, 0, &wrong); /* too late */
     assert_int_equal(t->told, 1);
     jury_status(t->jury, &status);
@@ -289,7 +292,7 @@ static void answers_are_of_their_question(void **state)
     for (uint32_t i = 0; i < MEMBERS - 1; i++)
         answer(t, i, &right);
     assert_int_equal(t->told, 2);
-    assert_int_equal(t->last.result.attr.mode, 0644);
+    assert_int_equal(t->last.reply.result.attr.mode, 0644);
     table_free(t);
 }
 
@@ -333,7 +336,7 @@ static void reads_that_differ_are_ordered(void **state)
     for (uint32_t i = 1; i < MEMBERS; i++)
         answer(t, i, &right);
     assert_int_equal(t->told, 1);
-    assert_int_equal(t->last.result.attr.mode, 0644);
+    assert_int_equal(t->last.reply.result.attr.mode, 0644);
     table_free(t);
 }
 
@@ -374,8 +377,8 @@ static void views_and_sessions(void **state)
     assert_int_equal(t->told, 0); /* not from inside the call */
     pass_time(0);
     assert_int_equal(t->last.kind, MESSAGE_MOVED);
-    assert_true(view_sound(&t->last.view));
-    assert_int_equal(t->last.view.count, MEMBERS);
+    assert_true(view_sound(&t->last.moved.view));
+    assert_int_equal(t->last.moved.view.count, MEMBERS);
     say(t, &open);
     pass_time(0);
     assert_int_equal(t->told, 1); /* only when they have answered something */
@@ -394,7 +397,7 @@ static void lock_of(struct table *t, uint32_t slot, uint64_t owner, const struct
     struct message request = {
         .kind = MESSAGE_REQUEST, .session = SESSION, .slot = slot, .serial = owner};
     op.lock = (struct lock){.ino = 5, .owner = owner, .last = LOCK_END, .type = LOCK_EXCLUSIVE};
-    request.op = op;
+    request.request.op = op;
     request.visit.fence = 1;
     memcpy(request.volume, t->volume, sizeof t->volume);
     say(t, &request);
@@ -410,7 +413,7 @@ static void waits_end_when_two_say_so(void **state)
     (void)state;
     struct table *t = table_new();
     const struct saying queued = {.err = ERR_QUEUED, .whole = true};
-    struct message granted = {.kind = (enum message_kind)BYZANTINE_ANSWER, .session = 2};
+    struct message granted = {.kind = MESSAGE_PBFT_ANSWER, .pbft_answer.granted = 2};
     lock_of(t, 1, 2, &queued);
     assert_int_equal(t->last.err, ERR_QUEUED);
     uint32_t before = t->told;
@@ -419,20 +422,20 @@ static void waits_end_when_two_say_so(void **state)
     assert_int_equal(t->told, before);
     jury_deliver(t->jury, 2, &granted);
     assert_int_equal(t->last.kind, MESSAGE_GRANTED);
-    assert_int_equal(t->last.serial, 2);
+    assert_int_equal(t->last.granted.wait, 2);
     table_free(t);
 }
 
 /* The agent asks whether its locks are renewed, and a replica answers the question in between. */
 static void renew(struct table *t)
 {
-    const struct message renew = {.kind = MESSAGE_RENEW, .serial = 7, .visit.fence = 1};
+    const struct message renew = {.kind = MESSAGE_RENEW, .renew.sent_ns = 7, .visit.fence = 1};
     say(t, &renew);
     pass_time(0);
     for (uint32_t i = 0; i < MEMBERS - 1; i++)
         answer(t, i, &right);
     assert_int_equal(t->last.kind, MESSAGE_RENEWED);
-    assert_int_equal(t->last.serial, 7);
+    assert_int_equal(t->last.terms.sent_ns, 7);
     t->count = 0;
 }
 
@@ -460,7 +463,7 @@ static void who_holds_locks_says_so(void **state)
 {
     (void)state;
     struct table *t = table_new();
-    const struct message none = {.kind = MESSAGE_RENEW, .serial = 8};
+    const struct message none = {.kind = MESSAGE_RENEW, .renew.sent_ns = 8};
     lock_of(t, 0, 1, &right);
     assert_false(t->asked[t->count - 1].holds);
     lock_of(t, 1, 2, &right);

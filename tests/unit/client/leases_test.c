@@ -101,13 +101,13 @@ static void answer(struct world *w, uint32_t slot, uint64_t serial, uint64_t epo
                               .session = w->all->sessions + 100,
                               .slot = slot,
                               .serial = serial,
-                              .stamp = {w->now, 1}};
-    message.lease = (struct message_lease){
+                              .reply.stamp = {w->now, 1}};
+    message.reply.lease = (struct message_lease){
         .left_ns = LEFT, .epoch = epoch, .salt = w->volume.salt, .known = true};
     if (supplies) {
-        message.lease.objects = w->objects;
-        message.lease.object_count = w->count;
-        message.lease.exclusive = w->alone;
+        message.reply.lease.objects = w->objects;
+        message.reply.lease.object_count = w->count;
+        message.reply.lease.exclusive = w->alone;
     }
     remote_deliver(w->all->remote, 1, &message);
     remote_check(w->all->remote);
@@ -119,9 +119,9 @@ static void recall(struct world *w, uint64_t ino, uint64_t serial)
                               .number = 1,
                               .session = w->all->sessions + 100,
                               .serial = serial,
-                              .lease.epoch = EPOCH,
-                              .inos = &ino,
-                              .ino_count = 1};
+                              .recall.epoch = EPOCH,
+                              .recall.inos = &ino,
+                              .recall.ino_count = 1};
     remote_deliver(w->all->remote, 1, &message);
     remote_check(w->all->remote);
 }
@@ -468,10 +468,10 @@ static void say_state(struct world *w, uint32_t slot, uint64_t serial, struct st
                               .session = w->all->sessions + 100,
                               .slot = slot,
                               .serial = serial,
-                              .stamp = state,
-                              .result.attr.ino = 2};
+                              .reply.stamp = state,
+                              .reply.result.attr.ino = 2};
     if (nearby)
-        message.before = state;
+        message.reply.before = state;
     remote_deliver(w->all->remote, 1, &message);
     remote_check(w->all->remote);
 }
@@ -678,9 +678,9 @@ static void change_behind(struct world *w, uint64_t ino, uint64_t before)
                               .number = 1,
                               .session = w->all->sessions + 100,
                               .serial = ++serial,
-                              .before = {before, 1},
-                              .stamp = {before + 1, 1},
-                              .result.attr = {.ino = ino, .mode = (uint32_t)before}};
+                              .reply.before = {before, 1},
+                              .reply.stamp = {before + 1, 1},
+                              .reply.result.attr = {.ino = ino, .mode = (uint32_t)before}};
     const struct fs_op op = {.code = FS_SETATTR, .ino = ino, .cred.checked = true};
     ask_op(w->all, &change, &op);
     sim_advance(w->all->sim, MS);
@@ -714,9 +714,9 @@ static void own_changes_leave_the_rest(void **state)
                               .number = 1,
                               .session = w->all->sessions + 100,
                               .serial = 1,
-                              .before = {5, 1},
-                              .stamp = {5, 1},
-                              .result.attr = {.ino = 2, .mode = 1}};
+                              .reply.before = {5, 1},
+                              .reply.stamp = {5, 1},
+                              .reply.result.attr = {.ino = 2, .mode = 1}};
     ask_op(w->all, &first, &named);
     sim_advance(w->all->sim, MS);
     remote_deliver(w->all->remote, 1, &message);

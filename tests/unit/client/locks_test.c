@@ -205,8 +205,8 @@ static struct managers *delegated(void)
                                 .number = 1,
                                 .session = 101,
                                 .serial = number,
-                                .result.offset = number == 4 ? number : 0,
-                                .lease = {.left_ns = LEASE, .epoch = 1}};
+                                .reply.result.delegation = number == 4 ? number : 0,
+                                .reply.lease = {.left_ns = LEASE, .epoch = 1}};
         ask_op(all, &one, &op);
         sim_advance(all->sim, MS);
         remote_deliver(all->remote, 1, &reply);

@@ -11,11 +11,8 @@
 static struct message answer_to(const struct manager *node, const struct message *to,
                                 enum message_kind kind)
 {
-    struct message message = {.kind = kind,
-                              .number = node->view.number,
-                              .session = to->session,
-                              .slot = to->slot,
-                              .serial = to->serial};
+    struct message message = {.kind = kind, .number = node->view.number};
+    message_echo(&message, to);
     return message;
 }
 
@@ -31,7 +28,7 @@ static void say(struct manager *node, const struct message *message, const struc
 static void moved(struct manager *node, const struct message *to)
 {
     struct message message = answer_to(node, to, MESSAGE_MOVED);
-    message.view = node->view;
+    message.moved.view = node->view;
     message.err = node->merges ? ERR_BUSY : OK;
     say(node, &message, NULL);
 }
@@ -51,11 +48,11 @@ static void opened(struct manager *node, const struct message *message)
         return;
     }
     answer.err = node->opens;
-    answer.count = node->all->direct_bytes;
+    answer.terms.direct_least = node->all->direct_bytes;
     if (answer.err == OK)
         answer.session = 100 + (node->all->any ? 1 : ++node->all->sessions);
-    if (message->behind.able)
-        answer.behind = (struct message_behind){.from = 1000, .to = 2000};
+    if (message->open.writes_back)
+        answer.terms.numbers = (struct message_numbers){.from = 1000, .to = 2000};
     say(node, &answer, NULL);
 }
 
@@ -105,18 +102,18 @@ static void fill_answer(struct managers *all, const struct message *message, str
     static const struct fs_entry entries[2] = {
         {.name = {(const uint8_t *)"one", 3}, .cookie = 1, .attr = {.ino = 11}},
         {.name = {(const uint8_t *)"two", 3}, .cookie = 2, .attr = {.ino = 12}}};
-    answer->result.attr.ino = message->op.ino;
-    answer->last = (struct stamp){all->clock, 1};
-    if (all->tells && message->op.code == FS_GETATTR)
-        answer->before = answer->last;
-    if (message->op.code == FS_READDIR) {
-        answer->result.entries = entries;
-        answer->result.entry_count = 2;
+    answer->reply.result.attr.ino = message->request.op.ino;
+    answer->reply.seen = (struct stamp){all->clock, 1};
+    if (all->tells && message->request.op.code == FS_GETATTR)
+        answer->reply.before = answer->reply.seen;
+    if (message->request.op.code == FS_READDIR) {
+        answer->reply.result.entries = entries;
+        answer->reply.result.entry_count = 2;
     }
-    if (message->op.code == FS_READLINK)
-        answer->result.value = (struct bytes){(const uint8_t *)"target", 6};
-    if (message->op.code == FS_READ)
-        answer->result.length = message->op.length;
+    if (message->request.op.code == FS_READLINK)
+        answer->reply.result.value = (struct bytes){(const uint8_t *)"target", 6};
+    if (message->request.op.code == FS_READ)
+        answer->reply.result.length = message->request.op.length;
 }
 
 /* Changes are known by their place; each replica but those apart has all. */
@@ -133,16 +130,16 @@ static void carry_out(struct manager *node, const struct message *message, struc
     static const uint8_t data[64] = "what was read";
     struct managers *all = node->all;
     struct message answer = answer_to(node, message, MESSAGE_REPLY);
-    struct env_iov payload = {(void *)(uintptr_t)data, message->op.length};
-    bool read = message->op.code != FS_SETATTR && message->op.code != FS_WRITE;
+    struct env_iov payload = {(void *)(uintptr_t)data, message->request.op.length};
+    bool read = message->request.op.code != FS_SETATTR && message->request.op.code != FS_WRITE;
     if (!read && (!kept || !kept->done)) {
-        all->effects[message->op.ino]++;
+        all->effects[message->request.op.ino]++;
         all->clock++;
     }
     if (kept)
         kept->done = true;
     fill_answer(all, message, &answer);
-    if (message->op.ino == 404 && message->op.code == FS_GETATTR)
+    if (message->request.op.ino == 404 && message->request.op.code == FS_GETATTR)
         answer.err = ERR_NOENT;
     if (all->lazy && !read)
         tell_others(all, node);
@@ -152,8 +149,9 @@ static void carry_out(struct manager *node, const struct message *message, struc
     put_past(&cursor, &(struct past){.count = 1, .last = &last});
     if (all->lazy && node->knows)
         answer.body = (struct bytes){body, sizeof body};
-    if (!node->swallows && (message->op.ino == 0 || node->swallows_ino != message->op.ino))
-        say(node, &answer, message->op.code == FS_READ ? &payload : NULL);
+    if (!node->swallows &&
+        (message->request.op.ino == 0 || node->swallows_ino != message->request.op.ino))
+        say(node, &answer, message->request.op.code == FS_READ ? &payload : NULL);
 }
 
 /* Of everything but the view, and what differs from replica to replica where each answers alone. */
@@ -187,17 +185,17 @@ static void requested(struct manager *node, const struct message *message, uint6
 {
     struct kept *kept = NULL;
     struct managers *all = node->all;
-    bool reads = message->op.code == FS_GETATTR && !is_primary(node);
+    bool reads = message->request.op.code == FS_GETATTR && !is_primary(node);
     if (reads && all->gaps) {
         struct message again = answer_to(node, message, MESSAGE_REPLY);
         again.err = ERR_AGAIN;
-        if (node->behind && message->last.time > 0)
+        if (node->behind && message->request.seen.time > 0)
             say(node, &again, NULL);
         else
             carry_out(node, message, NULL);
         return;
     }
-    bool change = message->op.code == FS_SETATTR || message->op.code == FS_WRITE;
+    bool change = message->request.op.code == FS_SETATTR || message->request.op.code == FS_WRITE;
     if (!is_primary(node) || node->refuses || (node->few && change) ||
         message->number < node->reign || message->number > node->view.number ||
         (all->lazy && lacks(node, message))) {
@@ -226,20 +224,21 @@ static void took(struct manager *node, const struct message *message, struct byt
         break;
     case MESSAGE_REQUEST:
         node->bytes += bytes.len;
-        node->all->durable += message->durable;
-        node->all->after = message->behind.after;
+        node->all->durable += message->request.durable;
+        node->all->after = message->request.behind.after;
         requested(node, message, sum_of(message, node->all->lazy));
         break;
     case MESSAGE_HELD:
         node->all->held++;
-        node->all->last_count = message->ino_count;
-        memcpy(node->all->last_held, message->inos, sizeof(uint64_t) * message->ino_count);
+        node->all->last_count = message->holds.ino_count;
+        memcpy(node->all->last_held, message->holds.inos,
+               sizeof(uint64_t) * message->holds.ino_count);
         break;
     case MESSAGE_CLAIMED:
-        assert_in_range(message->lock_count, 0, 16);
-        node->all->claimed_count = message->lock_count;
-        for (uint32_t i = 0; i < message->lock_count; i++)
-            node->all->claimed[i] = message->locks[i];
+        assert_in_range(message->claim.lock_count, 0, 16);
+        node->all->claimed_count = message->claim.lock_count;
+        for (uint32_t i = 0; i < message->claim.lock_count; i++)
+            node->all->claimed[i] = message->claim.locks[i];
         break;
     default:
         break;

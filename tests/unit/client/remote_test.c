@@ -298,7 +298,7 @@ static void a_new_view_of_the_same_primary_is_asked_soon(void **state)
     sim_advance(all->sim, 2 * MS);
     managers_view(all, 3, 1); /* 2 may have been another's, and it has forgotten */
     all->nodes[1].swallows = false;
-    struct message moved = {.kind = MESSAGE_MOVED, .view = all->nodes[1].view};
+    struct message moved = {.kind = MESSAGE_MOVED, .moved.view = all->nodes[1].view};
     remote_deliver(all->remote, 1, &moved);
     sim_advance(all->sim, 150 * MS);
     assert_int_equal(one.done, 1);
@@ -575,8 +575,11 @@ static void says_what_the_kernel_knows(void **state)
     assert_int_equal(begin(all, SECOND), OK);
     all->nodes[1].swallows = true;
     ask(all, &slow, FS_LOOKUP, 1);
-    struct message question = {
-        .kind = MESSAGE_HOLDS, .session = 101, .serial = 77, .inos = inos, .ino_count = 3};
+    struct message question = {.kind = MESSAGE_HOLDS,
+                               .session = 101,
+                               .serial = 77,
+                               .holds.inos = inos,
+                               .holds.ino_count = 3};
     remote_deliver(all->remote, 1, &question);
     sim_advance(all->sim, 10 * MS);
     assert_int_equal(all->held, 0); /* the answer to `slow` may name one of them */

@@ -89,8 +89,8 @@ static void removing_beside_what_is_prepared(void **state)
                                                           .length = FILES + 2,
                                                           .flags = FS_READDIR_PLUS}});
     uint32_t count = 0;
-    for (uint32_t i = 0; i < list.result.entry_count; i++) {
-        const struct fs_entry *entry = &list.result.entries[i];
+    for (uint32_t i = 0; i < list.reply.result.entry_count; i++) {
+        const struct fs_entry *entry = &list.reply.result.entries[i];
         if (entry->name.data[0] == '.')
             continue;
         listed[count] = (struct bytes){(const uint8_t *)names[entry->name.data[0] - '0'], 1};
@@ -101,9 +101,9 @@ static void removing_beside_what_is_prepared(void **state)
     remove_name(listed[0]);
     struct message reply = remove_name(listed[1]);
     uint32_t leased = 0;
-    for (uint32_t i = 0; i < reply.lease.object_count; i++) {
-        assert_int_not_equal(reply.lease.objects[i].key.ino, inos[4]);
-        leased += reply.lease.objects[i].key.ino == inos[5];
+    for (uint32_t i = 0; i < reply.reply.lease.object_count; i++) {
+        assert_int_not_equal(reply.reply.lease.objects[i].key.ino, inos[4]);
+        leased += reply.reply.lease.objects[i].key.ino == inos[5];
     }
     assert_int_equal(leased, 1);
 }
@@ -127,8 +127,8 @@ static void earlier_state_ends_with_the_reign(void **state)
     struct message begin = {.kind = MESSAGE_REQUEST,
                             .session = opened->session,
                             .serial = 1,
-                            .op = {.code = FS_BEGIN, .txn = TXN, .flags = FS_BEGIN_AT}};
-    begin.op.offset = store_last_stamp(m.store).time;
+                            .request.op = {.code = FS_BEGIN, .txn = TXN, .flags = FS_BEGIN_AT}};
+    begin.request.op.offset = store_last_stamp(m.store).time;
     begin.visit = opened->visit;
     manager_give(&m, AGENT, &begin);
     manager_pass(&m, 50 * MS);
@@ -177,7 +177,7 @@ static void answered_changes_bring_no_leases_without_end(void **state)
     manager_pass(&m, FAILOVER / 4);
     const struct message *recall = manager_got(&m, AGENT, MESSAGE_RECALL);
     assert_non_null(recall);
-    assert_true(recall->ino_count > 0);
+    assert_true(recall->recall.ino_count > 0);
 }
 
 /* --- stateful.c: an answer that was lost, and is given again, says the same --- */
@@ -192,10 +192,10 @@ static int set_up_syncing(void **state)
 static void answers_again_what_it_came_to(void **state)
 {
     (void)state;
-    uint64_t made = make_answered(1).result.attr.ino;
+    uint64_t made = make_answered(1).reply.result.attr.ino;
     assert_true(made > FS_ROOT_INO);
     manager_forget(&m);
-    assert_int_equal(make_answered(1).result.attr.ino, made);
+    assert_int_equal(make_answered(1).reply.result.attr.ino, made);
 }
 
 int main(void)

@@ -42,8 +42,8 @@ static enum err as_user(struct tree *t, struct fs_op op)
                               .session = t->m.session,
                               .slot = asked.slot,
                               .serial = asked.serial,
-                              .op = op};
-    request.op.cred = (struct fs_cred){.uid = USER, .gid = USER, .bound = true};
+                              .request.op = op};
+    request.request.op.cred = (struct fs_cred){.uid = USER, .gid = USER, .bound = true};
     manager_forget(&t->m);
     manager_give(&t->m, AGENT, &request);
     for (int i = 0; i < 100 && !manager_reply(&t->m, &asked, &t->reply); i++)
@@ -64,7 +64,7 @@ static uint64_t make(struct tree *t, uint64_t dir, const char *name, uint32_t mo
                              .name = bytes_from(name),
                              .mode = mode};
     assert_int_equal(ask(t, op), OK);
-    return t->reply.result.attr.ino;
+    return t->reply.reply.result.attr.ino;
 }
 
 static void set_mode(struct tree *t, uint64_t ino, uint32_t mode)
@@ -134,7 +134,7 @@ static void earlier_states_and_transactions(void **state)
 {
     struct tree *t = *state;
     const struct fs_op changes = {
-        .code = FS_SEEK, .flags = FS_SEEK_CHANGES, .mask = OBJECT_INODE, .txn = THEN};
+        .code = FS_SEEK, .flags = FS_SEEK_CHANGES, .changes.kind = OBJECT_INODE, .txn = THEN};
     const struct fs_op begin = {
         .code = FS_BEGIN, .flags = FS_BEGIN_AT, .offset = UINT64_MAX, .txn = THEN};
     assert_int_equal(ask(t, begin), OK);
@@ -176,8 +176,8 @@ static void listings_show_nothing_closed(void **state)
         .code = FS_READDIR, .ino = t->closed, .offset = 2, .length = 9, .flags = FS_READDIR_PLUS};
     set_mode(t, t->closed, 0744);
     assert_int_equal(as_user(t, list), OK);
-    assert_int_equal(t->reply.result.entry_count, 2);
-    assert_int_equal(t->reply.result.entries[0].attr.nlink, 0);
+    assert_int_equal(t->reply.reply.result.entry_count, 2);
+    assert_int_equal(t->reply.reply.result.entries[0].attr.nlink, 0);
     for (int i = 0; i < 2; i++) {
         const struct fs_op give = {.code = FS_SETATTR,
                                    .ino = i ? t->secret : t->public,
@@ -188,8 +188,8 @@ static void listings_show_nothing_closed(void **state)
     unlink_name(t, t->closed, "secret");
     unlink_name(t, t->open, "public");
     assert_int_equal(as_user(t, (struct fs_op){.code = FS_READDIR, .ino = FS_TRASH_INO}), OK);
-    assert_int_equal(t->reply.result.entry_count, 1);
-    assert_int_equal(t->reply.result.entries[0].attr.ino, t->public);
+    assert_int_equal(t->reply.reply.result.entry_count, 1);
+    assert_int_equal(t->reply.reply.result.entries[0].attr.ino, t->public);
 }
 
 /* PA6: as after a failover, the replica has not seen the client look the file up. */

@@ -39,7 +39,7 @@ static void on_call(void *ctx, uint32_t from, struct bytes bytes)
     arena_init(&arena);
     assert_int_equal(wire_decode(bytes, &arena, &message), OK);
     struct message answer = {
-        .kind = MESSAGE_ANSWER, .serial = message.serial, .text = bytes_from(t.answer)};
+        .kind = MESSAGE_ANSWER, .serial = message.serial, .call.text = bytes_from(t.answer)};
     t.asked++;
     assert_int_equal(wire_send(end->net, from, &answer, NULL, 0, &arena), OK);
     arena_free(&arena);

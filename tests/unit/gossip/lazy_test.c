@@ -639,7 +639,7 @@ static void who_leaves_is_answered(void **state)
     static struct net net = {&ops, 1};
     static struct lazy l;
     struct have have = {.asks = true, .whole = true};
-    struct message m = {.kind = (enum message_kind)LAZY_HAVE};
+    struct message m = {.kind = MESSAGE_HAVE};
     struct arena arena;
     (void)state;
     arena_init(&arena);

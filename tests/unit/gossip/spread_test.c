@@ -29,7 +29,7 @@ static uint32_t asks;
 static void watch_asks(struct message *message)
 {
     struct have have;
-    if ((uint32_t)message->kind != LAZY_HAVE)
+    if (message->kind != MESSAGE_HAVE)
         return;
     assert_int_equal(have_decode(message->body, &cell.arena, &have), OK);
     asks += have.asks;

@@ -215,7 +215,7 @@ static void write_open(uint32_t node, struct open_version *file, uint64_t at, co
     struct fs_op op = {.code = FS_WRITE, .offset = at, .value = text(what)};
     open_version_show(&op, *file);
     assert_int_equal(machine_do(&w, node, &op), OK);
-    *file = open_version_told(&w.replicas[node - 1].result);
+    *file = w.replicas[node - 1].result.version;
 }
 
 static void an_open_file_keeps_its_version(void **state)
@@ -248,7 +248,7 @@ static void an_appender_follows_its_own_overwrite(void **state)
         scripted_idle(&w, 1 + variant / 2 % 2, 3);
         play(&w, 2, "a f B");
         assert_int_equal(machine_do(&w, 1, &op), OK);
-        struct open_version a = open_version_told(&w.replicas[0].result);
+        struct open_version a = w.replicas[0].result.version;
         play(&w, 1, "p f new");
         scripted_meet(&w);
         write_open(1, &a, 4, "2");

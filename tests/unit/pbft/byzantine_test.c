@@ -94,10 +94,11 @@ static void test_charter(void **state)
 
 static struct bytes letter_of(struct cell *cell, struct signer *signer, struct pass *pass)
 {
-    struct message m = {.kind = MESSAGE_REQUEST,
-                        .session = letter_session(signer->key),
-                        .serial = 5,
-                        .op = {.code = FS_WRITE, .ino = 7, .value = {(const uint8_t *)"text", 4}}};
+    struct message m = {
+        .kind = MESSAGE_REQUEST,
+        .session = letter_session(signer->key),
+        .serial = 5,
+        .request.op = {.code = FS_WRITE, .ino = 7, .value = {(const uint8_t *)"text", 4}}};
     memcpy(m.volume, cell->volume, sizeof m.volume);
     return letter_write(signer, pass, &m, &cell->arena);
 }
@@ -114,7 +115,7 @@ static void test_letters(void **state)
     assert_true(pass_holds(cell->client, &cell->charter, cell->volume, &letter.pass));
     assert_true(letter_holds(cell->client, cell->volume, &letter));
     assert_int_equal(wire_decode(letter.request, &cell->arena, &m), OK);
-    assert_int_equal(m.op.value.len, 4);
+    assert_int_equal(m.request.op.value.len, 4);
     uint8_t *changed = arena_copy(&cell->arena, bytes.data, bytes.len);
     changed[bytes.len - 1] ^= 1; /* another text in the client's name */
     assert_int_equal(letter_read((struct bytes){changed, bytes.len}, &letter), OK);
@@ -211,7 +212,7 @@ static enum belief_state hear(struct cell *cell, struct belief *belief, uint32_t
 {
     static const struct letter_name asked = {7, 100, 2};
     struct testimony t = {.node = member + pretends + 1, .letter = answered, .place = place};
-    struct message m = {.kind = (enum message_kind)BYZANTINE_ANSWER};
+    struct message m = {.kind = MESSAGE_PBFT_ANSWER};
     uint8_t body[TESTIMONY_BYTES];
     struct bytes bytes = bytes_from(contents);
     memcpy(m.volume, cell->volume, sizeof m.volume);

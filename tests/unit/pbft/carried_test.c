@@ -38,7 +38,7 @@ static void test_requests_are_passed_on(void **state)
     ask(s, MEMBERS, ASK_ORDERED, letter(s, &s->pass, mkdir_x(1, 0)));
     sim_advance(s->sim, 400 * MS);
     for (uint32_t i = 0; i < s->count && i < SAID; i++)
-        count += s->said[i].kind == BYZANTINE_ASK && s->said[i].to == 1 &&
+        count += s->said[i].kind == MESSAGE_PBFT_ASK && s->said[i].to == 1 &&
                  s->said[i].count == ASK_ORDERED;
     assert_int_not_equal(count, 0);
     scene_free(s);
@@ -73,7 +73,7 @@ static void test_clients_are_answered(void **state)
 static void test_carried_out_once(void **state)
 {
     struct scene *s = scene_new(1, 1);
-    struct message rmdir = {.serial = 5, .op = {.code = FS_RMDIR, .name = bytes_from("x")}};
+    struct message rmdir = {.serial = 5, .request.op = {.code = FS_RMDIR, .name = bytes_from("x")}};
     struct bytes letters[3] = {letter(s, &s->pass, rmdir), letter(s, &s->pass, mkdir_x(1, 1)),
                                letter(s, &s->pass, rmdir)};
     (void)state;
@@ -93,7 +93,7 @@ static void test_carried_out_once(void **state)
 static void test_full_disks_are_agreed_on(void **state)
 {
     static const uint8_t full[9] = {[8] = 2};
-    struct message m = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {full, 9}};
+    struct message m = {.kind = MESSAGE_PBFT_WANT, .body = {full, 9}};
     struct scene *s = scene_new(1, 1);
     struct bytes wanted = letter(s, &s->pass, mkdir_x(1, 0));
     struct sheet *roomy = batch_at(s, 0, 0, &wanted, 1);
@@ -124,8 +124,9 @@ static void test_own_full_disk_is_no_answer(void **state)
 {
     static const uint8_t value[60000];
     struct scene *s = scene_new(1, 1);
-    struct message mark = {
-        .op = {.code = FS_SETXATTR, .name = bytes_from("user.a"), .value = {value, sizeof value}}};
+    struct message mark = {.request.op = {.code = FS_SETXATTR,
+                                          .name = bytes_from("user.a"),
+                                          .value = {value, sizeof value}}};
     const struct said *said;
     (void)state;
     sim_disk_full(s->disk, true);
@@ -160,12 +161,12 @@ static void test_old_letters_are_void(void **state)
 
 static struct message lock_x(uint64_t serial, enum lock_type type)
 {
-    struct message m = {.serial = serial, .op = {.code = FS_LOCK}};
+    struct message m = {.serial = serial, .request.op = {.code = FS_LOCK}};
     m.visit.fence = 1;
-    m.op.lock = (struct lock){.owner = 1, .last = LOCK_END, .type = type};
+    m.request.op.lock = (struct lock){.owner = 1, .last = LOCK_END, .type = type};
     if (type != LOCK_NONE) {
-        m.op.flags = FS_LOCK_WAIT;
-        m.op.offset = 9;
+        m.request.op.flags = FS_LOCK_WAIT;
+        m.request.op.offset = 9;
     }
     return m;
 }
@@ -173,7 +174,7 @@ static struct message lock_x(uint64_t serial, enum lock_type type)
 static bool was_told(const struct scene *s)
 {
     for (uint32_t i = 0; i < s->count && i < SAID; i++)
-        if (s->said[i].kind == BYZANTINE_ANSWER && !s->said[i].serial)
+        if (s->said[i].kind == MESSAGE_PBFT_ANSWER && !s->said[i].serial)
             return true;
     return false;
 }
@@ -190,7 +191,7 @@ static void test_silent_holder_is_not_reported(void **state)
     assert_int_equal(order_one(s, letter(s, &s->pass, lock_x(1, LOCK_SHARED)), 0)->err, OK);
     for (uint64_t us = 100000000; us <= 200000000; us *= 2) {
         struct message test = lock_x(us, LOCK_EXCLUSIVE);
-        test.op.flags = FS_LOCK_TEST;
+        test.request.op.flags = FS_LOCK_TEST;
         const struct said *said =
             order_one(s, letter_by(s, other, &pass, test), (int64_t)us * 1000);
         assert_int_equal(said->err, OK);
@@ -229,7 +230,7 @@ static void test_locks_are_agreed_on(void **state)
                      OK);
     /* It is back, and believes that it still has what it had: BL3. */
     struct message next = lock_x(long_ago + 1, LOCK_EXCLUSIVE);
-    next.visit.noted = 1;
+    next.request.holds_locks = true;
     assert_int_equal(order_one(s, letter_by(s, other, &pass, next), (int64_t)long_ago * 1000)->err,
                      ERR_LOCK_LOST);
     next = lock_x(long_ago + 2, LOCK_EXCLUSIVE);
@@ -310,9 +311,10 @@ static void test_answers_go(void **state)
 
 static void tell_state(struct scene *s, uint32_t member, enum state_kind kind, struct bytes payload)
 {
-    struct message m = {.kind = (enum message_kind)BYZANTINE_STATE, .count = kind, .serial = 5};
-    m.session = 5; /* so far the others are */
-    m.end = kind == STATE_ENTRIES;
+    struct message m = {
+        .kind = MESSAGE_PBFT_STATE, .pbft_state.step = kind, .pbft_state.height = 5};
+    m.pbft_state.reached = 5; /* so far the others are */
+    m.pbft_state.end = kind == STATE_ENTRIES;
     speak(s, member, &m, payload);
 }
 
@@ -326,7 +328,7 @@ static uint32_t count_asked(const struct scene *s, enum state_kind kind)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < s->count && i < SAID; i++)
-        count += s->said[i].kind == BYZANTINE_STATE && s->said[i].count == kind;
+        count += s->said[i].kind == MESSAGE_PBFT_STATE && s->said[i].count == kind;
     return count;
 }
 
@@ -363,9 +365,10 @@ static void test_wrong_copies_are_not_taken(void **state)
 
 static void tell_of(struct scene *s, uint32_t member, enum state_kind kind, struct bytes payload)
 {
-    struct message m = {.kind = (enum message_kind)BYZANTINE_STATE, .count = kind, .serial = 1};
-    m.session = 1;
-    m.end = kind == STATE_ENTRIES;
+    struct message m = {
+        .kind = MESSAGE_PBFT_STATE, .pbft_state.step = kind, .pbft_state.height = 1};
+    m.pbft_state.reached = 1;
+    m.pbft_state.end = kind == STATE_ENTRIES;
     speak(s, member, &m, payload);
     sim_advance(s->sim, 20 * MS);
 }

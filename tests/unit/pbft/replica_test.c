@@ -20,7 +20,7 @@ static void test_one_vote_in_a_round(void **state)
     propose(s, 0, 0, b, NULL);
     assert_null(find(s, VOTE_PREPARE, 0, b->digest));
     for (uint32_t i = 0; i < s->count && i < SAID; i++)
-        told |= s->said[i].kind == BYZANTINE_ASK && s->said[i].count == ASK_PROOF;
+        told |= s->said[i].kind == MESSAGE_PBFT_ASK && s->said[i].count == ASK_PROOF;
     assert_true(told); /* who proposes two things is told on */
     sheet_unref(a);
     sheet_unref(b);
@@ -40,7 +40,7 @@ static void test_who_has_forgotten_is_silent(void **state)
     begin_life(s);
     propose(s, 0, 0, a, NULL);
     assert_null(find(s, VOTE_PREPARE, 0, NULL));
-    struct message m = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {far, 9}};
+    struct message m = {.kind = MESSAGE_PBFT_WANT, .body = {far, 9}};
     speak(s, 0, &m, (struct bytes){NULL, 0});
     speak(s, 2, &m, (struct bytes){NULL, 0});
     sim_advance(s->sim, 200 * MS);
@@ -53,8 +53,8 @@ static void test_who_has_forgotten_is_silent(void **state)
 static void test_a_liar_silences_nobody(void **state)
 {
     static const uint8_t far[9] = {1, 2, 3, 4, 5, 6, 7, 8}, nowhere[9] = {0};
-    struct message lie = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {far, 9}};
-    struct message truth = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {nowhere, 9}};
+    struct message lie = {.kind = MESSAGE_PBFT_WANT, .body = {far, 9}};
+    struct message truth = {.kind = MESSAGE_PBFT_WANT, .body = {nowhere, 9}};
     struct scene *s = scene_new(1, 1);
     (void)state;
     end_life(s, false);
@@ -74,7 +74,7 @@ static void test_a_liar_silences_nobody(void **state)
 static void test_all_begin_together(void **state)
 {
     static const uint8_t nowhere[9] = {0};
-    struct message here = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {nowhere, 9}};
+    struct message here = {.kind = MESSAGE_PBFT_WANT, .body = {nowhere, 9}};
     struct scene *s = scene_new(1, 1);
     struct sheet *a = batch_at(s, 0, 0, NULL, 0);
     (void)state;
@@ -117,7 +117,7 @@ static void test_votes_are_passed_on(void **state)
     uint8_t body[9 + VOTE_BYTES] = {0};
     struct cursor c = cursor_over(body + 9, VOTE_BYTES);
     struct vote vote = vote_of(s, 3, VOTE_PREPARE, 0, a);
-    struct message m = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {body, sizeof body}};
+    struct message m = {.kind = MESSAGE_PBFT_WANT, .body = {body, sizeof body}};
     (void)state;
     vote_put(&c, &vote);
     propose(s, 0, 0, a, NULL);

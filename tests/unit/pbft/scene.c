@@ -22,19 +22,21 @@ static void hear(void *ctx, uint32_t from, struct bytes bytes)
     (void)from;
     arena_init(&arena);
     assert_int_equal(wire_decode(bytes, &arena, &m), OK);
-    *said = (struct said){
-        .to = ear->number, .kind = (uint32_t)m.kind, .count = m.count, .serial = m.serial};
+    *said = (struct said){.to = ear->number,
+                          .kind = m.kind,
+                          .count = m.kind == MESSAGE_PBFT_ASK ? m.pbft_ask.how : m.pbft_state.step,
+                          .serial = m.serial};
     struct cursor c = cursor_over(m.body.data, m.body.len);
-    if (said->kind == BYZANTINE_ANSWER) {
+    if (said->kind == MESSAGE_PBFT_ANSWER) {
         if (m.payload.len && wire_decode(m.payload, &arena, &reply) == OK) {
             said->err = reply.err;
-            said->attr = reply.result.attr;
-            said->in_the_way = reply.result.lock.type;
+            said->attr = reply.reply.result.attr;
+            said->in_the_way = reply.reply.result.lock.type;
         }
     } else {
         vote_get(&c, &said->vote);
     }
-    if (said->kind == BYZANTINE_STATE && m.count >= STATE_ENTRIES && m.payload.len) {
+    if (said->kind == MESSAGE_PBFT_STATE && m.pbft_state.step >= STATE_ENTRIES && m.payload.len) {
         s->state.data = arena_copy(&s->kept, m.payload.data, m.payload.len);
         s->state.len = m.payload.len;
     }
@@ -94,7 +96,7 @@ void end_life(struct scene *s, bool power)
 static void say_new(struct scene *s)
 {
     static const uint8_t nowhere[9] = {0};
-    struct message m = {.kind = (enum message_kind)BYZANTINE_WANT, .body = {nowhere, 9}};
+    struct message m = {.kind = MESSAGE_PBFT_WANT, .body = {nowhere, 9}};
     speak(s, (s->self + 1) % MEMBERS, &m, (struct bytes){NULL, 0});
     speak(s, (s->self + 2) % MEMBERS, &m, (struct bytes){NULL, 0});
     speak(s, (s->self + 3) % MEMBERS, &m, (struct bytes){NULL, 0});
@@ -163,7 +165,7 @@ const struct said *find(const struct scene *s, enum vote_kind kind, uint32_t rou
 {
     for (uint32_t i = 0; i < s->count && i < SAID; i++) {
         const struct vote *vote = &s->said[i].vote;
-        if (s->said[i].kind != BYZANTINE_WANT && vote->kind == kind && vote->round == round &&
+        if (s->said[i].kind != MESSAGE_PBFT_WANT && vote->kind == kind && vote->round == round &&
             (!digest || memcmp(vote->digest, digest, SIGN_DIGEST) == 0))
             return &s->said[i];
     }
@@ -208,7 +210,7 @@ void say_vote(struct scene *s, uint32_t member, enum vote_kind kind, uint32_t ro
     struct cursor c = cursor_over(body, sizeof body);
     struct vote vote = vote_of(s, member, kind, round, sheet);
     vote_put(&c, &vote);
-    struct message m = {.kind = (enum message_kind)BYZANTINE_VOTE, .body = {body, sizeof body}};
+    struct message m = {.kind = MESSAGE_PBFT_VOTE, .body = {body, sizeof body}};
     speak(s, member, &m, (struct bytes){NULL, 0});
 }
 
@@ -233,7 +235,7 @@ void pass_on(struct scene *s, uint32_t member, uint32_t round, const struct shee
     vote_put(&c, &vote);
     certificate_put(&c, changes ? changes : &none);
     certificate_put(&c, &none);
-    struct message m = {.kind = (enum message_kind)BYZANTINE_PROPOSE,
+    struct message m = {.kind = MESSAGE_PBFT_PROPOSE,
                         .body = {body, sizeof body - cursor_left(&c)}};
     speak(s, member, &m, (struct bytes){sheet->bytes, sheet->len});
 }
@@ -260,8 +262,7 @@ void say_change(struct scene *s, uint32_t member, uint32_t round, const struct s
     vote = sign(s, vote);
     vote_put(&c, &vote);
     certificate_put(&c, &proof);
-    struct message m = {.kind = (enum message_kind)BYZANTINE_CHANGE,
-                        .body = {body, sizeof body - cursor_left(&c)}};
+    struct message m = {.kind = MESSAGE_PBFT_CHANGE, .body = {body, sizeof body - cursor_left(&c)}};
     speak(s, member, &m,
           sheet ? (struct bytes){sheet->bytes, sheet->len} : (struct bytes){NULL, 0});
 }
@@ -274,8 +275,8 @@ struct bytes letter_by(struct scene *s, struct signer *client, const struct pass
     m.kind = MESSAGE_REQUEST;
     m.session = letter_session(client->key);
     m.serial += s->began_us;
-    m.op.cred.checked = true;
-    m.op.ino = FS_ROOT_INO;
+    m.request.op.cred.checked = true;
+    m.request.op.ino = FS_ROOT_INO;
     memcpy(m.volume, s->identity.uuid, sizeof m.volume);
     return letter_write(client, pass, &m, &s->kept); /* `arena` lasts until a message comes */
 }
@@ -287,9 +288,10 @@ struct bytes letter(struct scene *s, const struct pass *pass, struct message m)
 
 struct message mkdir_x(uint64_t serial, uint32_t slot)
 {
-    return (struct message){.serial = serial,
-                            .slot = slot,
-                            .op = {.code = FS_MKDIR, .name = bytes_from("x"), .mode = 0755}};
+    return (struct message){
+        .serial = serial,
+        .slot = slot,
+        .request.op = {.code = FS_MKDIR, .name = bytes_from("x"), .mode = 0755}};
 }
 
 struct sheet *batch_at(struct scene *s, uint32_t proposer, int64_t later_ns,
@@ -318,7 +320,7 @@ void decide(struct scene *s, const struct sheet *sheet)
     uint8_t body[CERTIFICATE_BYTES] = {0};
     struct cursor c = cursor_over(body, sizeof body);
     certificate_put(&c, &commits);
-    struct message m = {.kind = (enum message_kind)BYZANTINE_DECIDED,
+    struct message m = {.kind = MESSAGE_PBFT_DECIDED,
                         .body = {body, sizeof body - cursor_left(&c)}};
     speak(s, 0, &m, (struct bytes){sheet->bytes, sheet->len});
     sim_advance(s->sim, 100 * MS);
@@ -327,7 +329,7 @@ void decide(struct scene *s, const struct sheet *sheet)
 const struct said *find_answer(const struct scene *s)
 {
     for (uint32_t i = 0; i < s->count && i < SAID; i++)
-        if (s->said[i].kind == BYZANTINE_ANSWER && s->said[i].to == CLIENT && s->said[i].serial)
+        if (s->said[i].kind == MESSAGE_PBFT_ANSWER && s->said[i].to == CLIENT && s->said[i].serial)
             return &s->said[i];
     return NULL;
 }
@@ -335,13 +337,13 @@ const struct said *find_answer(const struct scene *s)
 void ask(struct scene *s, uint32_t who, enum ask_how how, struct bytes question)
 {
     struct message m = {
-        .kind = (enum message_kind)BYZANTINE_ASK, .serial = 1, .count = how, .whole = true};
+        .kind = MESSAGE_PBFT_ASK, .serial = 1, .pbft_ask.how = how, .pbft_ask.whole = true};
     speak(s, who, &m, question);
 }
 
 const struct said *look_up_by(struct scene *s, const struct pass *pass)
 {
-    struct message m = {.serial = 900, .op = {.code = FS_LOOKUP, .name = bytes_from("x")}};
+    struct message m = {.serial = 900, .request.op = {.code = FS_LOOKUP, .name = bytes_from("x")}};
     s->count = 0;
     ask(s, MEMBERS, ASK_NOW, letter(s, pass, m));
     sim_advance(s->sim, 50 * MS);

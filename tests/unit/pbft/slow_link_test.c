@@ -29,8 +29,8 @@ static struct scene *asked_to_write(uint32_t self, uint32_t bytes)
     ops = *s->net->ops;
     ops.flow = flow;
     s->net->ops = &ops;
-    struct message write = {.serial = 1,
-                            .op = {.code = FS_WRITE, .length = bytes, .value = {data, bytes}}};
+    struct message write = {
+        .serial = 1, .request.op = {.code = FS_WRITE, .length = bytes, .value = {data, bytes}}};
     ask(s, MEMBERS, ASK_ORDERED, letter(s, &s->pass, write));
     return s;
 }
@@ -43,7 +43,7 @@ static void trickle(struct scene *s, uint64_t *counter, uint64_t ns)
     }
 }
 
-static uint32_t count_sent(const struct scene *s, uint32_t member, enum byzantine_kind kind)
+static uint32_t count_sent(const struct scene *s, uint32_t member, enum message_kind kind)
 {
     uint32_t count = 0;
     assert_true(s->count <= SAID);
@@ -86,11 +86,11 @@ static void large_proposal_in_transit_is_not_repeated(void **state)
     struct scene *s = asked_to_write(LEADER, 100000);
     (void)state;
     trickle(s, &flows[2].arrived, 10 * SUSPECT);
-    assert_int_equal(count_sent(s, 1, BYZANTINE_PROPOSE), 1);
+    assert_int_equal(count_sent(s, 1, MESSAGE_PBFT_PROPOSE), 1);
     assert_null(find(s, VOTE_CHANGE, 1, NULL));
     flows[3] = (struct net_flow){0}; /* that connection broke */
     trickle(s, &flows[2].arrived, SUSPECT);
-    assert_true(count_sent(s, 2, BYZANTINE_PROPOSE) > 1);
+    assert_true(count_sent(s, 2, MESSAGE_PBFT_PROPOSE) > 1);
     scene_free(s);
 }
 

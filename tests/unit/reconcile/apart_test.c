@@ -476,7 +476,7 @@ static void a_removed_file_that_stays_is_stale(void **state)
         struct fs_op op = {.code = FS_SEEK,
                            .flags = FS_SEEK_VERSION,
                            .ino = world.volume.result.attr.ino,
-                           .offset = 1};
+                           .version.node = 1};
         machine_take(&world, 1);
         play(&world, 0, cases[i][0]);
         play(&world, 1, cases[i][1]);

@@ -108,11 +108,12 @@ static void node_deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct message message;
     arena_reset(&node->arena);
     assert_int_equal(wire_decode(bytes, &node->arena, &message), OK);
-    message.op.cred.checked = true;
+    if (message.kind == MESSAGE_REQUEST)
+        message.request.op.cred.checked = true;
     if (node->j->earlier && message.kind == MESSAGE_FETCH)
-        message.end = false; /* they give the bytes all the same */
-    if (node->j->earlier && says_more(node, &message.op))
-        message.op.value = bytes_from("?"); /* to which it says the same */
+        message.fetch.bare = false; /* they give the bytes all the same */
+    if (node->j->earlier && message.kind == MESSAGE_REQUEST && says_more(node, &message.request.op))
+        message.request.op.value = bytes_from("?"); /* to which it says the same */
     rm_deliver(node->manager, from, &message);
 }
 

@@ -46,9 +46,7 @@ static void list(struct fixture *f, uint32_t kind, uint64_t since, struct found 
     *found = (struct found){0};
     do {
         request_for(&request, FS_SEEK, from);
-        request.op.mask = kind;
-        request.op.offset = since;
-        request.op.offset2 = block;
+        request.op.changes = (struct fs_changes){.kind = kind, .since = since, .block = block};
         assert_int_equal(changes_list(f->store, at, &request), OK);
         for (uint32_t i = 0; i < request.result.entry_count; i++) {
             assert_true(found->count < MOST);

@@ -56,7 +56,7 @@ static uint64_t make(struct manager *m, const char *name)
     struct fs_op op = {
         .code = FS_MKNOD, .ino = FS_ROOT_INO, .name = bytes_from(name), .mode = S_IFREG | 0644};
     assert_int_equal(ask(m, 0, op, &reply), OK);
-    return reply.result.attr.ino;
+    return reply.reply.result.attr.ino;
 }
 
 /* In the place of what was there. */
@@ -83,7 +83,7 @@ static uint64_t closed(struct manager *m, uint64_t ino, const char *text, const 
     fill(m, ino, text);
     assert_int_equal(ask(m, 0, closing(ino, machine), &reply), OK);
     manager_pass(m, 2 * MS);
-    return reply.result.offset;
+    return reply.reply.result.offset;
 }
 
 static void move(struct manager *m, const char *from, const char *to)
@@ -104,9 +104,9 @@ static uint32_t list(struct manager *m, uint64_t ino, uint32_t page, struct list
     uint32_t count = 0;
     do {
         assert_int_equal(ask(m, 0, op, &reply), OK);
-        assert_true(reply.result.entry_count <= page + 1);
-        for (uint32_t i = 0; i < reply.result.entry_count; i++) {
-            const struct fs_entry *entry = &reply.result.entries[i];
+        assert_true(reply.reply.result.entry_count <= page + 1);
+        for (uint32_t i = 0; i < reply.reply.result.entry_count; i++) {
+            const struct fs_entry *entry = &reply.reply.result.entries[i];
             assert_true(count < MOST && entry->name.len < sizeof out->machine);
             out[count] = (struct listed){.number = entry->attr.flags,
                                          .began = entry->attr.rdev,
@@ -115,11 +115,10 @@ static uint32_t list(struct manager *m, uint64_t ino, uint32_t page, struct list
                                          .size = entry->attr.size};
             memcpy(out[count++].machine, entry->name.data, entry->name.len);
         }
-        op.offset = reply.result.offset;
-        op.ino2 = reply.result.attr.ino;
-        op.offset2 = reply.result.attr.size;
-        op.rdev = reply.result.attr.rdev;
-    } while (!reply.result.end);
+        op.offset = reply.reply.result.offset;
+        op.ino2 = reply.reply.result.attr.ino;
+        op.listed = reply.reply.result.listed;
+    } while (!reply.reply.result.end);
     return count;
 }
 
@@ -154,7 +153,7 @@ static void each_close_makes_a_version(void **state)
     struct fs_op late = closing(ino, "gamma"); /* it had opened version 1 */
     late.length = 1 + 1;
     assert_int_equal(ask(m, 0, late, &reply), OK);
-    assert_int_equal(reply.result.offset, 3);
+    assert_int_equal(reply.reply.result.offset, 3);
     fill(m, ino, "open");
     for (uint32_t page = 1; page < 6; page++) {
         memset(got, 0, sizeof got);
@@ -284,7 +283,7 @@ static void what_was_removed_comes_back_with_all_its_versions(void **state)
     op.ino2 = old;
     op.offset = 3;
     assert_int_equal(ask(m, 0, op, &reply), OK);
-    assert_int_equal(reply.result.offset, 4);
+    assert_int_equal(reply.reply.result.offset, 4);
     memset(got, 0, sizeof got);
     assert_int_equal(list(m, new, 2, got), 4);
     for (uint32_t i = 0; i < 4; i++)
@@ -393,12 +392,12 @@ static void a_file_may_be_closed_often(void **state)
         assert_int_equal(ask(m, 0, closing(op.ino2, "alpha"), NULL), OK);
     do {
         assert_int_equal(ask(m, 0, op, &reply), OK);
-        for (uint32_t i = 0; i < reply.result.entry_count; i++)
-            assert_int_equal(reply.result.entries[i].attr.flags, --last);
-        op.offset = reply.result.offset;
-        op.offset2 = reply.result.attr.size;
+        for (uint32_t i = 0; i < reply.reply.result.entry_count; i++)
+            assert_int_equal(reply.reply.result.entries[i].attr.flags, --last);
+        op.offset = reply.reply.result.offset;
+        op.listed = reply.reply.result.listed;
         requests++;
-    } while (!reply.result.end);
+    } while (!reply.reply.result.end);
     assert_int_equal(last, 1);
     assert_true(requests >= 3);
 }

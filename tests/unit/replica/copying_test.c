@@ -45,24 +45,24 @@ static const struct message *asks_for(struct manager *m, struct object_key key)
 {
     struct message_leaf leaf = {.last = end_key, .count = 1, .hash = 1};
     struct message_name name = {.key = key, .stamp = at};
-    struct message snapshot = {.kind = MESSAGE_SNAPSHOT, .stamp = at};
+    struct message snapshot = {.kind = MESSAGE_SNAPSHOT, .snapshot.at = at};
     manager_give(m, DONOR, &snapshot);
     assert_non_null(manager_got(m, DONOR, MESSAGE_DIGEST));
     struct message leaves = {.kind = MESSAGE_LEAVES,
-                             .stamp = at,
-                             .from = end_key,
-                             .end = true,
-                             .leaves = &leaf,
-                             .leaf_count = 1};
+                             .leaves.at = at,
+                             .leaves.next = end_key,
+                             .leaves.end = true,
+                             .leaves.items = &leaf,
+                             .leaves.count = 1};
     manager_give(m, DONOR, &leaves);
     const struct message *keys = manager_got(m, DONOR, MESSAGE_KEYS);
     assert_non_null(keys);
     struct message names = {.kind = MESSAGE_NAMES,
-                            .stamp = at,
-                            .from = keys->from,
-                            .to = keys->to,
-                            .names = &name,
-                            .name_count = 1};
+                            .names.at = at,
+                            .names.from = keys->range.from,
+                            .names.to = keys->range.to,
+                            .names.items = &name,
+                            .names.count = 1};
     manager_give(m, DONOR, &names);
     const struct message *fetch = manager_got(m, DONOR, MESSAGE_FETCH);
     assert_non_null(fetch);
@@ -79,12 +79,12 @@ static void answer_to_an_earlier_life(void **state)
     const struct message *fetch = asks_for(m, (struct object_key){OBJECT_INODE, 77, 0});
     struct message_name other = {.key = {OBJECT_INODE, 78, 0}, .stamp = at};
     struct message objects = {.kind = MESSAGE_OBJECTS,
-                              .stamp = at,
+                              .objects.at = at,
                               .serial = fetch->serial,
-                              .count = 1,
-                              .names = &other,
-                              .name_count = 1,
-                              .head = {(const uint8_t *)"?", 1}};
+                              .objects.taken = 1,
+                              .objects.names = &other,
+                              .objects.name_count = 1,
+                              .objects.head = {(const uint8_t *)"?", 1}};
     uint64_t before = ignored(m);
     manager_give(m, DONOR, &objects);
     assert_int_equal(ignored(m), before);
@@ -103,9 +103,9 @@ static void committed_in_a_past_that_was_given_up(void **state)
     make.op.mode = 0755;
     manager_view(m, m->view.number + 1, DONOR, 1u << SELF | 1u << DONOR);
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
-                                .serial = 1,
-                                .view = m->view,
-                                .stamp = {.time = UINT64_MAX / 2, .node = DONOR}};
+                                .heartbeat.sent_ns = 1,
+                                .heartbeat.view = m->view,
+                                .heartbeat.committed = {.time = UINT64_MAX / 2, .node = DONOR}};
     manager_give(m, DONOR, &heartbeat);
     m->alive[DONOR] = m->takes[DONOR] = true;
     struct rm_status status;
@@ -150,7 +150,8 @@ static void come_back(struct manager *m)
 /* Is it asked to compare all that is here with a snapshot of the volume that lacks this? */
 static bool compares(struct manager *m, struct stamp lacked)
 {
-    struct message snapshot = {.kind = MESSAGE_SNAPSHOT, .stamp = at, .before = lacked};
+    struct message snapshot = {
+        .kind = MESSAGE_SNAPSHOT, .snapshot.at = at, .snapshot.left_out = lacked};
     manager_forget(m);
     manager_give(m, DONOR, &snapshot);
     return manager_got(m, DONOR, MESSAGE_DIGEST) != NULL;
@@ -161,7 +162,7 @@ static bool joins_whole(struct manager *m)
     manager_forget(m);
     manager_pass(m, FAILOVER);
     assert_non_null(manager_got(m, DONOR, MESSAGE_JOIN));
-    return manager_got(m, DONOR, MESSAGE_JOIN)->whole;
+    return manager_got(m, DONOR, MESSAGE_JOIN)->position.whole;
 }
 
 static void one_that_lacks_as_much_gives_no_copy(void **state)

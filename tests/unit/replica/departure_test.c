@@ -70,8 +70,7 @@ static void report(struct manager *manager, struct departure *departure,
                                             .stamp = order->stamp};
     departure_deliver(departure, TARGET,
                       &(struct message){.payload = migration_packet_encode(&packet, buffer)});
-    const struct message *answer =
-        manager_got(manager, TARGET, (enum message_kind)MESSAGE_MIGRATION);
+    const struct message *answer = manager_got(manager, TARGET, MESSAGE_MIGRATION);
     assert_non_null(answer);
     assert_int_equal(migration_packet_decode(answer->payload, order), OK);
 }

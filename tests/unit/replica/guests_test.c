@@ -49,8 +49,8 @@ static void ask(struct manager *m, uint32_t from, enum fs_code code, uint64_t se
 {
     struct message request = {.kind = MESSAGE_REQUEST,
                               .serial = serial,
-                              .op = {.code = code, .ino = FS_ROOT_INO, .mode = 0755}};
-    request.op.name = (struct bytes){(const uint8_t *)"name", 4};
+                              .request.op = {.code = code, .ino = FS_ROOT_INO, .mode = 0755}};
+    request.request.op.name = (struct bytes){(const uint8_t *)"name", 4};
     say(m, from, request);
 }
 
@@ -78,7 +78,7 @@ static void leaves_nothing_behind(void **state)
     assert_int_equal(manager_got(m, GUEST, MESSAGE_OPENED)->err, OK);
     say(m, GUEST, (struct message){.kind = MESSAGE_RENEW, .session = 10});
     assert_int_equal(manager_got(m, GUEST, MESSAGE_RENEWED)->err, OK);
-    assert_int_equal(manager_got(m, GUEST, MESSAGE_RENEWED)->lease.left_ns, 0);
+    assert_int_equal(manager_got(m, GUEST, MESSAGE_RENEWED)->terms.lease.left_ns, 0);
     assert_int_equal(answer(m, FS_GETATTR), OK);
     rm_status(m->manager, &after);
     assert_int_equal(before.sessions, after.sessions);
@@ -123,8 +123,8 @@ static void any_copy_answers(void **state)
     assert_int_equal(answer(m, FS_GETATTR), OK);
     struct message request = {.kind = MESSAGE_REQUEST,
                               .serial = 1000,
-                              .last = {.time = UINT64_MAX - 1, .node = 2},
-                              .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
+                              .request.seen = {.time = UINT64_MAX - 1, .node = 2},
+                              .request.op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
     manager_forget(m);
     say(m, GUEST, request);
     assert_non_null(manager_got(m, GUEST, MESSAGE_MOVED));

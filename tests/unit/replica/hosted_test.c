@@ -61,8 +61,8 @@ static uint64_t numbers(void)
     manager_give(&m, HOST, &please);
     const struct message *numbered = manager_got(&m, HOST, MESSAGE_NUMBERED);
     assert_non_null(numbered);
-    assert_true(numbered->behind.from < numbered->behind.to);
-    return numbered->serial;
+    assert_true(numbered->numbered.numbers.from < numbered->numbered.numbers.to);
+    return numbered->numbered.term;
 }
 
 /* A transaction that has read the version `read` of the object, and writes `text`. */
@@ -97,8 +97,8 @@ static void ask_for_commit(uint64_t serial)
                              .session = session,
                              .slot = SLOT,
                              .serial = serial,
-                             .life = serial,
-                             .op = {.code = FS_COMMIT, .txn = 70}};
+                             .visit.txn_life = serial,
+                             .request.op = {.code = FS_COMMIT, .txn = 70}};
     memcpy(commit.visit.seal, seal, sizeof seal);
     manager_give(&m, AGENT, &commit);
 }
@@ -122,7 +122,7 @@ static enum err tell(const struct work_of *work, size_t piece)
                                   .slot = SLOT,
                                   .serial = work->serial,
                                   .number = work->number,
-                                  .life = work->serial,
+                                  .visit.txn_life = work->serial,
                                   .visit.asker = AGENT};
         put_body(body, all.len, at);
         message.body = (struct bytes){body, sizeof body};

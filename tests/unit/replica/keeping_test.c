@@ -58,9 +58,9 @@ static uint32_t count(struct manager *m, uint32_t *scheduled)
     struct message reply;
     assert_int_equal(ask(m, FS_READDIR, "", &reply), OK);
     *scheduled = 0;
-    for (uint32_t i = 0; i < reply.result.entry_count; i++)
-        *scheduled += (reply.result.entries[i].attr.flags & FS_ATTR_SCHEDULED) != 0;
-    return reply.result.entry_count;
+    for (uint32_t i = 0; i < reply.reply.result.entry_count; i++)
+        *scheduled += (reply.reply.result.entries[i].attr.flags & FS_ATTR_SCHEDULED) != 0;
+    return reply.reply.result.entry_count;
 }
 
 static void take(struct manager *m, uint32_t n)

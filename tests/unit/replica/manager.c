@@ -52,9 +52,9 @@ void manager_give_back(struct manager *m)
     struct message back = {.kind = MESSAGE_RECALLED,
                            .session = m->session,
                            .serial = recall->serial,
-                           .lease.epoch = recall->lease.epoch,
-                           .inos = recall->inos,
-                           .ino_count = recall->ino_count};
+                           .recall.epoch = recall->recall.epoch,
+                           .recall.inos = recall->recall.inos,
+                           .recall.ino_count = recall->recall.ino_count};
     manager_give(m, AGENT, &back);
 }
 
@@ -193,23 +193,23 @@ static void answer(struct manager *m, uint32_t index)
     if (node >= NODES || !m->alive[node])
         return;
     if (got.kind == MESSAGE_RECORD && m->takes[node] &&
-        stamp_compare(got.before, m->has[node]) == 0) {
-        m->has[node] = got.stamp;
-    } else if (got.kind == MESSAGE_VOTING && m->takes[node]) {
-        m->has[node] = got.stamp; /* a witness */
+        stamp_compare(got.record.before, m->has[node]) == 0) {
+        m->has[node] = got.record.stamp;
+    } else if (got.kind == MESSAGE_WITNESS && m->takes[node]) {
+        m->has[node] = got.witness.last; /* a witness */
     } else if (got.kind == MESSAGE_HEARTBEAT) {
         back.kind = MESSAGE_HEARD;
-        back.serial = got.serial;
-        back.lease.epoch = m->env->ops->mono_ns(m->env);
+        back.position.sent_ns = got.heartbeat.sent_ns;
+        back.position.clock_ns = m->env->ops->mono_ns(m->env);
     } else {
         return;
     }
-    back.life = m->life[node];
-    back.space.state = m->space[node];
-    back.space.total = m->disks[node].total;
-    back.space.left = m->disks[node].available;
-    back.last = m->has[node];
-    back.stamp = m->stuck[node] ? m->durable[node] : back.last;
+    back.position.life = m->life[node];
+    back.position.space.state = m->space[node];
+    back.position.space.total = m->disks[node].total;
+    back.position.space.left = m->disks[node].available;
+    back.position.last = m->has[node];
+    back.position.durable = m->stuck[node] ? m->durable[node] : back.position.last;
     manager_give(m, node, &back);
 }
 
@@ -230,14 +230,14 @@ void manager_ask(struct manager *m, const struct asked *asked)
 {
     struct message message = {.kind = MESSAGE_REQUEST,
                               .session = asked->other ? m->other : m->session,
-                              .caches = asked->caches,
-                              .durable = asked->durable,
-                              .behind = asked->behind,
+                              .request.caches = asked->caches,
+                              .request.durable = asked->durable,
+                              .request.behind = asked->behind,
                               .slot = asked->slot,
                               .serial = asked->serial,
                               .number = asked->number,
-                              .op = asked->op};
-    message.op.cred.checked = true;
+                              .request.op = asked->op};
+    message.request.op.cred.checked = true;
     manager_give(m, asked->other ? OTHER : AGENT, &message);
 }
 
@@ -313,7 +313,7 @@ static void on_found(void *ctx, enum err err)
 uint64_t manager_open(struct manager *m, uint32_t agent, bool behind)
 {
     static uint64_t serial;
-    struct message open = {.kind = MESSAGE_OPEN, .serial = serial += 4, .behind.able = behind};
+    struct message open = {.kind = MESSAGE_OPEN, .serial = serial += 4, .open.writes_back = behind};
     manager_give(m, agent, &open);
     manager_pass(m, 100 * MS);
     const struct message *opened = manager_got(m, agent, MESSAGE_OPENED);

@@ -73,8 +73,8 @@ void locks_outlive_a_reign(void **state)
     assert_non_null(claim);
     assert_int_equal(claim->session, m->session);
     struct lock held = asked_lock(0, LOCK_EXCLUSIVE, 0).op.lock;
-    struct message claimed = {.kind = MESSAGE_CLAIMED, .session = m->session, .locks = &held};
-    claimed.lock_count = 1;
+    struct message claimed = {.kind = MESSAGE_CLAIMED, .session = m->session, .claim.locks = &held};
+    claimed.claim.lock_count = 1;
     claimed.serial = claim->serial;
     manager_give(m, AGENT, &claimed);
     assert_int_equal(locks(m, other, 2, LOCK_SHARED), ERR_HELD);
@@ -148,8 +148,9 @@ void locks_last_as_long_as_a_long_lease(void **state)
     look.op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred.checked = true};
     assert_int_equal(locks(m, m->session, 0, LOCK_EXCLUSIVE), OK);
     assert_int_equal(manager_do(m, &look, &reply), OK);
-    assert_true(reply.lease.left_ns > 3 * FAILOVER && reply.lease.left_ns <= 4 * FAILOVER);
-    for (uint64_t passed = 0; passed < reply.lease.left_ns; passed += HEARTBEAT) {
+    assert_true(reply.reply.lease.left_ns > 3 * FAILOVER &&
+                reply.reply.lease.left_ns <= 4 * FAILOVER);
+    for (uint64_t passed = 0; passed < reply.reply.lease.left_ns; passed += HEARTBEAT) {
         renews(m, other);
         manager_pass(m, HEARTBEAT);
         assert_int_not_equal(locks(m, other, 1, LOCK_EXCLUSIVE), OK);
@@ -172,8 +173,8 @@ void locks_asked_for_long_ago(void **state)
     assert_int_equal(manager_do(m, &again, &first), OK);
     assert_int_equal(locks(m, m->session, 1, LOCK_NONE), OK);
     assert_int_equal(manager_do(m, &again, &repeated), OK);
-    assert_true(stamp_compare(first.stamp, STAMP_ZERO) > 0);
-    assert_true(stamp_compare(repeated.stamp, first.stamp) >= 0);
+    assert_true(stamp_compare(first.reply.stamp, STAMP_ZERO) > 0);
+    assert_true(stamp_compare(repeated.reply.stamp, first.reply.stamp) >= 0);
     assert_int_equal(locks(m, other, 2, LOCK_EXCLUSIVE), OK);
 }
 
@@ -189,7 +190,7 @@ void locks_that_are_waited_for(void **state)
     assert_int_equal(locks(m, own, 0, LOCK_NONE), OK);
     const struct message *granted = manager_got(m, AGENT, MESSAGE_GRANTED);
     assert_non_null(granted);
-    assert_true(granted->session == other && granted->serial == 5);
+    assert_true(granted->session == other && granted->granted.wait == 5);
     assert_int_equal(locks(m, own, 0, LOCK_EXCLUSIVE), ERR_HELD);
     asked = asked_lock(1, LOCK_SHARED, FS_LOCK_WAIT);
     m->session = other;

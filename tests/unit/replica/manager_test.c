@@ -61,7 +61,7 @@ static uint64_t make_file(struct manager *m, const char *name)
     struct asked asked = ask_for(7, ++serial_of_others, FS_MKNOD, FS_ROOT_INO, name);
     struct message reply;
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    return reply.result.attr.ino;
+    return reply.reply.result.attr.ino;
 }
 
 static struct stamp last_of(const struct manager *m)
@@ -143,7 +143,7 @@ static uint64_t size_of(struct manager *m, uint64_t ino)
     struct asked asked = ask_for(7, ++serial_of_others, FS_GETATTR, ino, NULL);
     struct message reply;
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    return reply.result.attr.size;
+    return reply.reply.result.attr.size;
 }
 
 static struct asked append(uint64_t serial, uint64_t ino)
@@ -167,7 +167,8 @@ static void request_under_way_between_reigns(void **state)
     manager_forget(m);
     manager_ask(m, &second);
     reign_anew(m);
-    struct message handed = {.kind = MESSAGE_TAKE_OVER, .view = m->view, .whole = true};
+    struct message handed = {
+        .kind = MESSAGE_TAKE_OVER, .take_over.view = m->view, .take_over.leases_ended = true};
     manager_give(m, 2, &handed); /* in order: nothing is owed, and changes are made at once */
     sim_advance(m->sim, 0);
     for (int i = 0; i < 20; i++) {
@@ -185,9 +186,12 @@ static void request_under_way_between_reigns(void **state)
 
 static void join(struct manager *m, uint32_t node, struct stamp last)
 {
-    struct message join = {.kind = MESSAGE_JOIN, .last = last, .stamp = last, .whole = true};
+    struct message join = {.kind = MESSAGE_JOIN,
+                           .position.last = last,
+                           .position.durable = last,
+                           .position.whole = true};
     if (m->stuck[node])
-        join.stamp = m->durable[node];
+        join.position.durable = m->durable[node];
     m->alive[node] = true;
     m->has[node] = last;
     manager_give(m, node, &join);
@@ -275,7 +279,7 @@ static void suspect(struct manager *m)
 
 static void flushed(struct manager *m, uint32_t node, struct stamp last)
 {
-    struct message message = {.kind = MESSAGE_FLUSHED, .whole = true, .last = last};
+    struct message message = {.kind = MESSAGE_FLUSHED, .flush.gapless = true, .flush.last = last};
     manager_give(m, node, &message);
 }
 
@@ -362,14 +366,14 @@ static void candidate_is_given_records(void **state)
     follow(m);
     manager_pass(m, FAILOVER * 3 / 8); /* the primary is silent, but not suspected yet */
     manager_forget(m);
-    struct message flush = {.kind = MESSAGE_FLUSH, .last = before};
+    struct message flush = {.kind = MESSAGE_FLUSH, .flush.last = before};
     manager_give(m, 3, &flush);
     const struct message *record = manager_got(m, 3, MESSAGE_RECORD);
     const struct message *answer = manager_got(m, 3, MESSAGE_FLUSHED);
     assert_non_null(answer);
-    assert_int_equal(stamp_compare(answer->last, last_of(m)), 0);
+    assert_int_equal(stamp_compare(answer->flush.last, last_of(m)), 0);
     assert_non_null(record);
-    assert_int_equal(stamp_compare(record->before, before), 0);
+    assert_int_equal(stamp_compare(record->record.before, before), 0);
 }
 
 /* The others are frozen by its flushes, and may have a registry. */
@@ -385,7 +389,7 @@ static void candidate_without_registry(void **state)
     manager_forget(m);
     manager_pass(m, FAILOVER);
     assert_null(manager_got(m, 3, MESSAGE_FLUSH));
-    struct message flush = {.kind = MESSAGE_FLUSH, .last = last_of(m)};
+    struct message flush = {.kind = MESSAGE_FLUSH, .flush.last = last_of(m)};
     manager_give(m, 3, &flush);
     assert_non_null(manager_got(m, 3, MESSAGE_FLUSHED));
     suspect(m); /* nobody did it: its turn again */
@@ -399,15 +403,17 @@ static void copy_from_2(struct manager *m, struct stamp at, const struct message
     const struct object_key end = {UINT8_MAX, UINT64_MAX, UINT64_MAX};
     const struct message_leaf leaf = {.last = end, .count = 1, .hash = 1};
     manager_view(m, m->view.number + 1, 2, BIT(2));
-    struct message snapshot = {.kind = MESSAGE_SNAPSHOT, .stamp = at};
+    struct message snapshot = {.kind = MESSAGE_SNAPSHOT, .snapshot.at = at};
     manager_give(m, 2, &snapshot);
     manager_pass(m, HEARTBEAT);
-    struct message leaves = {.kind = MESSAGE_LEAVES, .stamp = at, .end = true, .from = end};
-    leaves.leaves = &leaf;
-    leaves.leaf_count = 1;
+    struct message leaves = {
+        .kind = MESSAGE_LEAVES, .leaves.at = at, .leaves.end = true, .leaves.next = end};
+    leaves.leaves.items = &leaf;
+    leaves.leaves.count = 1;
     manager_give(m, 2, &leaves);
-    struct message names = {.kind = MESSAGE_NAMES, .stamp = at, .to = end, .names = name};
-    names.name_count = name ? 1 : 0;
+    struct message names = {
+        .kind = MESSAGE_NAMES, .names.at = at, .names.to = end, .names.items = name};
+    names.names.count = name ? 1 : 0;
     manager_give(m, 2, &names);
 }
 
@@ -424,7 +430,7 @@ static void copy_that_is_cut_short(void **state)
     manager_pass(m, FAILOVER);
     const struct message *join = manager_got(m, 2, MESSAGE_JOIN);
     assert_non_null(join);
-    assert_false(join->whole);
+    assert_false(join->position.whole);
 }
 
 /* The snapshot's last record may be one that its members never all had. */
@@ -479,10 +485,10 @@ static void mended_by_another_version(void **state)
     assert_non_null(fetch);
     struct message objects = {.kind = MESSAGE_OBJECTS,
                               .serial = fetch->serial,
-                              .count = 1,
-                              .names = &name,
-                              .name_count = 1,
-                              .head = export.head,
+                              .objects.taken = 1,
+                              .objects.names = &name,
+                              .objects.name_count = 1,
+                              .objects.head = export.head,
                               .payload = export.payload};
     manager_give(m, 2, &objects);
     assert_int_equal(store_get(m->store, root, STAMP_MAX, &version), OK);
@@ -511,9 +517,10 @@ static void asked_for_before_all_can_know(void **state)
         manager_pass(m, FAILOVER / 7);
         for (uint32_t s = 0; s < m->sent_count; s++) {
             const struct message *holds = &m->sent[s].message;
-            for (uint32_t k = 0; holds->kind == MESSAGE_HOLDS && k < holds->ino_count; k++)
+            for (uint32_t k = 0; holds->kind == MESSAGE_HOLDS && k < holds->holds.ino_count; k++)
                 for (int f = 0; f <= i; f++)
-                    assert_true(holds->inos[k] != inos[f] || m->sent[s].at >= gone[f] + FAILOVER);
+                    assert_true(holds->holds.inos[k] != inos[f] ||
+                                m->sent[s].at >= gone[f] + FAILOVER);
         }
     }
 }
@@ -555,11 +562,12 @@ static uint64_t lease_to_agent(struct manager *m, uint64_t ino)
     struct message reply;
     m->other = manager_open(m, OTHER, false);
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    assert_true(reply.lease.known && reply.lease.epoch && reply.ino_count == 0);
-    assert_int_equal(reply.lease.object_count, 1);
-    assert_int_equal(reply.lease.objects[0].key.ino, ino);
-    assert_true(reply.lease.left_ns > FAILOVER / 4 && reply.lease.left_ns <= FAILOVER * 2 / 5);
-    return reply.lease.left_ns;
+    assert_true(reply.reply.lease.known && reply.reply.lease.epoch && reply.reply.ino_count == 0);
+    assert_int_equal(reply.reply.lease.object_count, 1);
+    assert_int_equal(reply.reply.lease.objects[0].key.ino, ino);
+    assert_true(reply.reply.lease.left_ns > FAILOVER / 4 &&
+                reply.reply.lease.left_ns <= FAILOVER * 2 / 5);
+    return reply.reply.lease.left_ns;
 }
 
 static struct asked change_of_other(uint64_t serial, uint64_t ino)
@@ -582,12 +590,12 @@ static void change_waits_for_a_lease(void **state)
     manager_ask(m, &change);
     manager_pass(m, 20 * MS);
     assert_false(manager_reply(m, &change, &reply));
-    assert_int_equal(manager_got(m, AGENT, MESSAGE_RECALL)->inos[0], ino);
+    assert_int_equal(manager_got(m, AGENT, MESSAGE_RECALL)->recall.inos[0], ino);
     manager_ask(m, &read); /* is answered all the same, and gives no lease */
     manager_pass(m, 5 * MS);
     assert_true(manager_reply(m, &read, &reply));
-    assert_int_equal(reply.lease.object_count, 0);
-    assert_int_equal(reply.ino_count, 1);
+    assert_int_equal(reply.reply.lease.object_count, 0);
+    assert_int_equal(reply.reply.ino_count, 1);
     manager_give_back(m);
     manager_pass(m, 10 * MS);
     assert_true(manager_reply(m, &change, &reply));
@@ -633,12 +641,12 @@ static void holder_that_is_silent(void **state)
     manager_pass(m, FAILOVER / 2 - left + 100 * MS);
     assert_true(manager_reply(m, &change, &reply));
     assert_int_equal(manager_do(m, &read, &reply), OK);
-    assert_int_equal(reply.lease.left_ns, 0);
+    assert_int_equal(reply.reply.lease.left_ns, 0);
     manager_pass(m, FAILOVER); /* it is reminded */
     manager_give_back(m);
     read.serial++;
     assert_int_equal(manager_do(m, &read, &reply), OK);
-    assert_true(reply.lease.left_ns > 0);
+    assert_true(reply.reply.lease.left_ns > 0);
 }
 
 /* Node 2 was the primary and has resigned; what it promised lasts. */
@@ -648,7 +656,7 @@ static void successor_owes_what_was_promised(void **state)
     struct message reply;
     uint64_t ino = make_file(m, "f");
     struct asked change = ask_for(0, 1, FS_UNLINK, FS_ROOT_INO, "f");
-    struct message resign = {.kind = MESSAGE_RESIGN, .lease.left_ns = 300 * MS};
+    struct message resign = {.kind = MESSAGE_RESIGN, .resign.leases_ns = 300 * MS};
     follow(m);
     manager_pass(m, HEARTBEAT);
     manager_give(m, 2, &resign);

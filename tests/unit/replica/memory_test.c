@@ -48,10 +48,10 @@ static void start_anew(struct manager *m)
 static void hear_primary(struct manager *m, uint64_t life)
 {
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
-                                .serial = 1,
-                                .view = m->view,
-                                .life = life,
-                                .last = store_last_stamp(m->store)};
+                                .heartbeat.sent_ns = 1,
+                                .heartbeat.view = m->view,
+                                .heartbeat.life = life,
+                                .heartbeat.last = store_last_stamp(m->store)};
     manager_give(m, 2, &heartbeat);
 }
 
@@ -60,8 +60,8 @@ static uint64_t own_life(struct manager *m)
     hear_primary(m, 0);
     const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
     assert_non_null(heard);
-    assert_int_not_equal(heard->life, 0);
-    return heard->life;
+    assert_int_not_equal(heard->position.life, 0);
+    return heard->position.life;
 }
 
 /* M4: others may have what it has forgotten; it goes on without them only after a long time. */
@@ -109,10 +109,11 @@ static void word_of_an_earlier_life(void **state)
     manager_forget(m);
     manager_ask(m, &asked);
     manager_pass(m, HEARTBEAT);
-    struct message ack = {.kind = MESSAGE_ACK, .life = 5, .last = store_last_stamp(m->store)};
+    struct message ack = {
+        .kind = MESSAGE_ACK, .position.life = 5, .position.last = store_last_stamp(m->store)};
     manager_give(m, 2, &ack);
     assert_false(manager_reply(m, &asked, &reply));
-    ack.life = 6;
+    ack.position.life = 6;
     manager_give(m, 2, &ack);
     assert_true(manager_reply(m, &asked, &reply));
 }
@@ -176,11 +177,12 @@ static void who_has_more_goes_first(void **state)
     start_anew(m);
     manager_pass(m, 2 * FAILOVER);
     assert_int_equal(part_of(m), PART_CANDIDATE);
-    struct message flush = {.kind = MESSAGE_FLUSH, .forgot = true, .last = {.time = 1, .node = 1}};
+    struct message flush = {
+        .kind = MESSAGE_FLUSH, .flush.forgot = true, .flush.last = {.time = 1, .node = 1}};
     manager_give(m, 3, &flush);
     assert_int_equal(part_of(m), PART_CANDIDATE);
-    flush.last = store_last_stamp(m->store);
-    flush.last.time++;
+    flush.flush.last = store_last_stamp(m->store);
+    flush.flush.last.time++;
     manager_give(m, 3, &flush);
     assert_int_equal(part_of(m), PART_BACKUP);
 }
@@ -240,10 +242,10 @@ static void nobody_waits_for_what_was_answered(void **state)
 {
     struct manager *m = *state;
     struct message sync = {.kind = MESSAGE_SYNC};
-    assert_true(make_behind(m, 1, false)->end);
-    assert_false(make_behind(m, 2, true)->end);
+    assert_true(make_behind(m, 1, false)->record.later);
+    assert_false(make_behind(m, 2, true)->record.later);
     manager_pass(m, HEARTBEAT);
-    assert_true(make_behind(m, 3, false)->end);
+    assert_true(make_behind(m, 3, false)->record.later);
     assert_null(manager_got(m, 2, MESSAGE_SYNC));
     manager_give(m, AGENT, &sync);
     assert_non_null(manager_got(m, 2, MESSAGE_SYNC));

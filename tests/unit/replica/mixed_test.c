@@ -34,9 +34,9 @@ static void join(struct manager *m, uint32_t version)
     struct rm_status status;
     rm_status(m->manager, &status);
     struct message join = {.kind = MESSAGE_JOIN,
-                           .last = status.last,
-                           .stamp = status.last,
-                           .whole = true,
+                           .position.last = status.last,
+                           .position.durable = status.last,
+                           .position.whole = true,
                            .version = version};
     m->alive[JOINS] = true;
     m->has[JOINS] = status.last;

@@ -51,7 +51,7 @@ static uint64_t make(struct manager *m, const char *name)
                        .name = {(const uint8_t *)name, strlen(name)},
                        .mode = S_IFREG | 0644};
     assert_int_equal(ask(m, 0, op, &reply), OK);
-    return reply.result.attr.ino;
+    return reply.reply.result.attr.ino;
 }
 
 static struct fs_op written(uint64_t ino, const char *text)
@@ -77,7 +77,7 @@ static enum err begin(struct manager *m, uint64_t time, uint64_t *is)
     struct fs_op op = {.code = FS_BEGIN, .flags = FS_BEGIN_AT, .offset = time};
     enum err err = ask(m, THEN, op, &reply);
     if (is && err == OK)
-        *is = reply.result.offset;
+        *is = reply.reply.result.offset;
     return err;
 }
 
@@ -203,13 +203,13 @@ static uint32_t removed(struct manager *m, const char *name)
     uint32_t count = 0;
     do {
         assert_int_equal(ask(m, 0, op, &reply), OK);
-        for (uint32_t i = 0; i < reply.result.entry_count; i++) {
-            struct bytes one = reply.result.entries[i].name;
+        for (uint32_t i = 0; i < reply.reply.result.entry_count; i++) {
+            struct bytes one = reply.reply.result.entries[i].name;
             count += one.len == strlen(name) && memcmp(one.data, name, one.len) == 0;
         }
-        op.offset = reply.result.offset;
-        op.offset2 = reply.result.length;
-    } while (!reply.result.end);
+        op.offset = reply.reply.result.offset;
+        op.offset2 = reply.reply.result.length;
+    } while (!reply.reply.result.end);
     return count;
 }
 

@@ -65,11 +65,12 @@ static void promise(struct manager *m, uint64_t left_ns)
 {
     uint64_t now = m->env->ops->mono_ns(m->env);
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
-                                .serial = now,
-                                .view = m->view,
-                                .last = store_last_stamp(m->store),
-                                .stamp = store_last_stamp(m->store),
-                                .lease = {.epoch = now, .left_ns = left_ns}};
+                                .heartbeat.sent_ns = now,
+                                .heartbeat.view = m->view,
+                                .heartbeat.last = store_last_stamp(m->store),
+                                .heartbeat.committed = store_last_stamp(m->store),
+                                .heartbeat.reads_from_ns = now,
+                                .heartbeat.reads_for_ns = left_ns};
     manager_give(m, 2, &heartbeat);
 }
 
@@ -115,7 +116,10 @@ static void a_backup_sees_a_prepared_transaction_behind_many_ended_ones(void **s
 static void take_in(struct manager *m, uint32_t node)
 {
     struct stamp last = store_last_stamp(m->store);
-    struct message join = {.kind = MESSAGE_JOIN, .last = last, .stamp = last, .whole = true};
+    struct message join = {.kind = MESSAGE_JOIN,
+                           .position.last = last,
+                           .position.durable = last,
+                           .position.whole = true};
     m->alive[node] = m->takes[node] = true;
     m->has[node] = last;
     manager_give(m, node, &join);
@@ -129,12 +133,12 @@ static void a_member_that_may_answer_is_not_left_out(void **state)
     take_in(m, 2);
     const struct message *heartbeat = manager_got(m, 2, MESSAGE_HEARTBEAT);
     assert_non_null(heartbeat);
-    assert_true(heartbeat->lease.left_ns > HEARTBEAT);
+    assert_true(heartbeat->heartbeat.reads_for_ns > HEARTBEAT);
     struct message resign = {.kind = MESSAGE_RESIGN};
     manager_give(m, 2, &resign);
     manager_pass(m, HEARTBEAT);
     assert_true(view_has(&m->view, 2));
-    assert_int_equal(manager_got(m, 2, MESSAGE_HEARTBEAT)->lease.left_ns, 0);
+    assert_int_equal(manager_got(m, 2, MESSAGE_HEARTBEAT)->heartbeat.reads_for_ns, 0);
     manager_pass(m, FAILOVER / 2);
     assert_false(view_has(&m->view, 2));
 }
@@ -146,7 +150,7 @@ static void readers_of_a_primary_that_resigned_are_waited_for(void **state)
     struct manager *m = *state;
     follow(m);
     promise(m, 3 * HEARTBEAT);
-    struct message resign = {.kind = MESSAGE_RESIGN, .count = SELF};
+    struct message resign = {.kind = MESSAGE_RESIGN, .resign.successor = SELF};
     manager_give(m, 2, &resign);
     manager_pass(m, 4 * HEARTBEAT); /* node 3 says nothing, and may have as long a lease */
     assert_int_equal(m->proposed.number, 0);
@@ -192,13 +196,14 @@ static struct stamp write_text(struct manager *m, uint64_t ino, const char *text
 static const struct message *read_at(struct manager *m, uint64_t ino, struct stamp last,
                                      uint64_t epoch)
 {
-    struct message read = {.kind = MESSAGE_REQUEST,
-                           .session = m->session,
-                           .serial = 1,
-                           .caches = true,
-                           .last = last,
-                           .lease.epoch = epoch,
-                           .op = {.code = FS_READ, .ino = ino, .length = 9, .cred.checked = true}};
+    struct message read = {
+        .kind = MESSAGE_REQUEST,
+        .session = m->session,
+        .serial = 1,
+        .request.caches = true,
+        .request.seen = last,
+        .request.epoch = epoch,
+        .request.op = {.code = FS_READ, .ino = ino, .length = 9, .cred.checked = true}};
     manager_forget(m);
     manager_give(m, AGENT, &read);
     manager_pass(m, 10 * MS);
@@ -215,7 +220,7 @@ static void a_backup_answers_with_the_leased_version_only(void **state)
     create.op.name = bytes_from("file");
     create.op.mode = S_IFREG | 0644;
     assert_int_equal(manager_do(m, &create, &created), OK);
-    uint64_t ino = created.result.attr.ino;
+    uint64_t ino = created.reply.result.attr.ino;
     struct stamp old = write_text(m, ino, "old"), current = write_text(m, ino, "new");
     struct stamp missing = {current.time + 1, current.node};
     follow(m);
@@ -227,7 +232,7 @@ static void a_backup_answers_with_the_leased_version_only(void **state)
     assert_non_null(reply);
     assert_int_equal(reply->payload.len, 3);
     assert_memory_equal(reply->payload.data, "new", 3);
-    assert_int_equal(reply->lease.left_ns, 0);
+    assert_int_equal(reply->reply.lease.left_ns, 0);
 }
 
 int reader_run(void)

@@ -50,8 +50,8 @@ static void list(struct removing *r)
                                                               .length = FILES + 2,
                                                               .flags = FS_READDIR_PLUS}});
     uint32_t count = 0;
-    for (uint32_t i = 0; i < reply.result.entry_count; i++) {
-        const struct fs_entry *entry = &reply.result.entries[i];
+    for (uint32_t i = 0; i < reply.reply.result.entry_count; i++) {
+        const struct fs_entry *entry = &reply.reply.result.entries[i];
         if (entry->name.data[0] == '.')
             continue;
         memcpy(r->names[count], entry->name.data, entry->name.len);
@@ -117,9 +117,9 @@ static void give_back_of_others(struct removing *r)
         struct message back = {.kind = MESSAGE_RECALLED,
                                .session = r->m.other,
                                .serial = recall->serial,
-                               .lease.epoch = recall->lease.epoch,
-                               .inos = recall->inos,
-                               .ino_count = recall->ino_count};
+                               .recall.epoch = recall->recall.epoch,
+                               .recall.inos = recall->recall.inos,
+                               .recall.ino_count = recall->recall.ino_count};
         r->recalls++;
         manager_give(&r->m, OTHER, &back);
     }
@@ -127,9 +127,9 @@ static void give_back_of_others(struct removing *r)
 
 static void take_leases(struct removing *r, const struct message *reply)
 {
-    for (uint32_t i = 0; i < reply->lease.object_count && reply->lease.exclusive; i++)
+    for (uint32_t i = 0; i < reply->reply.lease.object_count && reply->reply.lease.exclusive; i++)
         for (uint32_t k = 0; k < FILES; k++)
-            r->ours[k] |= r->inos[k] == reply->lease.objects[i].key.ino;
+            r->ours[k] |= r->inos[k] == reply->reply.lease.objects[i].key.ino;
 }
 
 static void remove_all(struct removing *r)
@@ -223,9 +223,9 @@ static void told_again_what_is_its_own(void **state)
 {
     struct removing *r = *state;
     struct asked look = {.op = {.code = FS_GETATTR, .ino = r->inos[0]}};
-    assert_true(ask_agent(r, look).lease.exclusive);
+    assert_true(ask_agent(r, look).reply.lease.exclusive);
     others_look(r);
-    assert_false(ask_agent(r, look).lease.exclusive);
+    assert_false(ask_agent(r, look).reply.lease.exclusive);
 }
 
 /* Of too many leases those are asked back that were not used for longest: not the one on the

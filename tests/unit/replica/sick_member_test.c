@@ -69,13 +69,15 @@ static int tear_down(void **state)
 
 static void ask_to_join(struct manager *m, uint32_t node)
 {
-    struct message join = {
-        .kind = MESSAGE_JOIN, .whole = true, .last = m->has[node], .stamp = m->has[node]};
+    struct message join = {.kind = MESSAGE_JOIN,
+                           .position.whole = true,
+                           .position.last = m->has[node],
+                           .position.durable = m->has[node]};
     for (uint32_t i = 0; i < 8; i++) {
         struct message again = join;
         manager_give(m, node, &again);
         manager_pass(m, FAILOVER / 8);
-        join.last = join.stamp = m->has[node];
+        join.position.last = join.position.durable = m->has[node];
     }
 }
 
@@ -199,7 +201,7 @@ static void full_primary_hands_over(void **state)
     struct asked write = {
         .slot = 1,
         .serial = 1,
-        .op = {.code = FS_WRITE, .ino = made.result.attr.ino, .value = {data, sizeof data}}};
+        .op = {.code = FS_WRITE, .ino = made.reply.result.attr.ino, .value = {data, sizeof data}}};
     sim_disk_full(m->disk, true);
     for (; m->view.primary == SELF && write.serial < 200; write.op.offset += sizeof data) {
         write.serial++;

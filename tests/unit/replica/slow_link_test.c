@@ -159,7 +159,7 @@ static uint32_t window_at(struct manager *m, uint64_t bytes_per_s)
     struct message reply;
     memset(data, 1, sizeof data);
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    uint64_t ino = reply.result.attr.ino;
+    uint64_t ino = reply.reply.result.attr.ino;
     add_backup(m);
     flows[BACKUP] = (struct net_flow){.sent = FAR, .bytes_per_s = bytes_per_s};
     for (uint32_t i = 0; i < 12; i++) {
@@ -207,8 +207,11 @@ static void elected_primary_stays_while_its_link_is_loaded(void **state)
     flows[SELF].arrived = 1;
     for (uint32_t node = 2; node <= 3; node++) {
         struct stamp last = store_last_stamp(m->store);
-        struct message join = {
-            .kind = MESSAGE_JOIN, .last = last, .stamp = last, .whole = true, .life = node};
+        struct message join = {.kind = MESSAGE_JOIN,
+                               .position.last = last,
+                               .position.durable = last,
+                               .position.whole = true,
+                               .position.life = node};
         m->alive[node] = m->takes[node] = true;
         m->life[node] = node;
         m->has[node] = last;
@@ -235,8 +238,9 @@ static void vote_on_an_object_waits_for_an_answer_in_transit(void **state)
     struct manager *m = *state;
     struct message_name root = {.key = {OBJECT_INODE, FS_ROOT_INO, 0}};
     add_backup(m);
-    manager_give(m, BACKUP,
-                 &(struct message){.kind = MESSAGE_KEYS, .names = &root, .name_count = 1});
+    manager_give(
+        m, BACKUP,
+        &(struct message){.kind = MESSAGE_KEYS, .range.names = &root, .range.name_count = 1});
     manager_pass(m, 2 * HEARTBEAT);
     uint64_t first = newest_vote(m);
     trickle(m, &flows[BACKUP].received, 4096, 3 * FAILOVER);
@@ -259,7 +263,7 @@ static struct asked recall(struct manager *m)
     m->other = manager_open(m, OTHER, false);
     m->session = manager_open(m, AGENT, true);
     assert_int_equal(manager_do(m, &first, &reply), OK);
-    assert_true(reply.lease.exclusive);
+    assert_true(reply.reply.lease.exclusive);
     manager_forget(m);
     manager_ask(m, &look);
     return look;
@@ -271,8 +275,8 @@ static void renew_for(struct manager *m, uint64_t owed, uint64_t step, uint64_t 
     for (uint64_t passed = 0; passed < ns; passed += HEARTBEAT) {
         struct message renew = {.kind = MESSAGE_RENEW,
                                 .session = m->session,
-                                .caches = true,
-                                .behind = {.able = true, .first = 1, .sequence = owed}};
+                                .renew.caches = true,
+                                .renew.behind = {.able = true, .first = 1, .sequence = owed}};
         manager_give(m, AGENT, &renew);
         trickle(m, &flows[AGENT].received, step, HEARTBEAT);
     }

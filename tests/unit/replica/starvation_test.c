@@ -130,11 +130,11 @@ static void own_stall_ends_no_session(void **state)
     m->session = manager_open(m, AGENT, true);
     m->other = manager_open(m, OTHER, false);
     assert_int_equal(manager_do(m, &make, &reply), OK);
-    assert_true(reply.lease.exclusive);
+    assert_true(reply.reply.lease.exclusive);
     struct asked look = {.slot = 1,
                          .serial = 1,
                          .other = true,
-                         .op = {.code = FS_GETATTR, .ino = reply.result.attr.ino}};
+                         .op = {.code = FS_GETATTR, .ino = reply.reply.result.attr.ino}};
     manager_ask(m, &look);
     stall_here(m, 3 * FAILOVER);
     manager_pass(m, HEARTBEAT * 3 / 2);
@@ -145,7 +145,8 @@ static void own_stall_ends_no_session(void **state)
 
 static void beat(struct manager *m, const struct view *view)
 {
-    struct message heartbeat = {.kind = MESSAGE_HEARTBEAT, .view = *view, .serial = 1};
+    struct message heartbeat = {
+        .kind = MESSAGE_HEARTBEAT, .heartbeat.view = *view, .heartbeat.sent_ns = 1};
     manager_give(m, view->primary, &heartbeat);
 }
 
@@ -180,11 +181,12 @@ static void backup_is_as_patient_as_its_primary(void **state)
     struct manager *m = *state;
     starve_backup(m);
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
-                                .session = manager_got(m, 2, MESSAGE_HEARTBEAT)->session};
+                                .heartbeat.margin_ns =
+                                    manager_got(m, 2, MESSAGE_HEARTBEAT)->heartbeat.margin_ns};
     memset(m->alive, 0, sizeof m->alive);
     manager_restart(m); /* it has seen no delay itself */
     manager_view(m, m->view.number + 1, 2, ALL);
-    heartbeat.view = m->view;
+    heartbeat.heartbeat.view = m->view;
     heartbeat.number = m->view.number;
     manager_give(m, 2, &heartbeat);
     manager_pass(m, 2 * SUSPECT);
@@ -205,8 +207,11 @@ static int set_up_voting(void **state)
     manager_new_voting(&m);
     for (uint32_t node = 2; node <= 3; node++) {
         struct stamp last = store_last_stamp(m.store);
-        struct message join = {
-            .kind = MESSAGE_JOIN, .last = last, .stamp = last, .whole = true, .life = node};
+        struct message join = {.kind = MESSAGE_JOIN,
+                               .position.last = last,
+                               .position.durable = last,
+                               .position.whole = true,
+                               .position.life = node};
         m.life[node] = node;
         m.alive[node] = m.takes[node] = true;
         m.has[node] = last;
@@ -248,8 +253,11 @@ static uint32_t records_to(const struct manager *m, uint32_t node)
 
 static void ask_for_vote(struct manager *m, uint64_t number, struct stamp last, bool only_asks)
 {
-    struct message request = {
-        .kind = MESSAGE_FLUSH, .number = number, .serial = 1, .last = last, .end = only_asks};
+    struct message request = {.kind = MESSAGE_FLUSH,
+                              .number = number,
+                              .flush.newest_view = 1,
+                              .flush.last = last,
+                              .flush.pre_vote = only_asks};
     manager_give(m, 3, &request);
 }
 
@@ -268,10 +276,10 @@ static void vote_requests_cost_bounded_work(void **state)
     for (int i = 0; i < 10; i++)
         ask_for_vote(m, 6, last, true);
     assert_int_equal(records_to(m, 3), batch);
-    last = manager_got(m, 3, MESSAGE_RECORD)->stamp;
+    last = manager_got(m, 3, MESSAGE_RECORD)->record.stamp;
     manager_forget(m);
     ask_for_vote(m, 6, last, true);
-    assert_int_equal(stamp_compare(m->sent[0].message.before, last), 0);
+    assert_int_equal(stamp_compare(m->sent[0].message.record.before, last), 0);
 }
 
 /* Node 3 gets this replica's vote in one view after another, and never wins in time. */

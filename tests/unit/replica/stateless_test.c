@@ -86,7 +86,7 @@ static enum err ask(struct client *client, const struct request_of *request, str
     struct message message = said(client, MESSAGE_REQUEST);
     message.slot = request->slot;
     message.serial = request->serial;
-    message.op = request->op;
+    message.request.op = request->op;
     manager_forget(&m);
     manager_give(&m, client->number, &message);
     const struct message *reply = hear(client, MESSAGE_REPLY);
@@ -116,7 +116,7 @@ static uint64_t make_file(void)
     make.op.code = FS_MKNOD;
     make.op.mode = S_IFREG | 0644;
     assert_int_equal(ask(&one, &make, &reply), OK);
-    return reply.result.attr.ino;
+    return reply.reply.result.attr.ino;
 }
 
 static void reign_anew(void)
@@ -153,7 +153,7 @@ static void made_once_in_two_reigns(void **state)
     assert_int_equal(ask(&one, &make, &first), OK);
     reign_anew();
     assert_int_equal(ask(&one, &make, &again), OK);
-    assert_int_equal(again.result.attr.ino, first.result.attr.ino);
+    assert_int_equal(again.reply.result.attr.ino, first.reply.result.attr.ino);
     struct request_of other = mkdir_as(3, 1, "a");
     assert_int_equal(ask(&two, &other, NULL), ERR_EXIST);
 }
@@ -196,9 +196,9 @@ static void open_files_stay_open(void **state)
     struct fs_op write = {.code = FS_WRITE, .ino = ino, .cred.uid = 10};
     assert_int_equal(ask(&one, &(struct request_of){0, 2, hide}, NULL), OK);
     assert_int_equal(ask(&one, &(struct request_of){1, 2, read}, NULL), ERR_ACCES);
-    read.handle = write.handle = reply.result.handle;
+    read.handle = write.handle = reply.reply.result.handle;
     assert_int_equal(ask(&one, &(struct request_of){2, 1, open}, &reply), ERR_ACCES);
-    assert_int_equal(reply.result.handle.rights, 0);
+    assert_int_equal(reply.reply.result.handle.rights, 0);
     assert_int_equal(ask(&one, &(struct request_of){1, 3, read}, NULL), OK);
     assert_int_equal(ask(&one, &(struct request_of){1, 4, write}, NULL), ERR_ACCES);
     assert_int_equal(ask(&two, &(struct request_of){1, 1, read}, NULL), ERR_ACCES);
@@ -268,8 +268,8 @@ static void locks_are_claimed_in_time(void **state)
     assert_non_null(claim);
     struct message claimed = said(&one, MESSAGE_CLAIMED);
     claimed.serial = claim->serial;
-    claimed.locks = &lock.op.lock;
-    claimed.lock_count = 1;
+    claimed.claim.locks = &lock.op.lock;
+    claimed.claim.lock_count = 1;
     manager_give(&m, one.number, &claimed);
     assert_int_equal(renew(&one)->visit.fence, 1);
     assert_int_equal(ask(&one, &make, NULL), OK);
@@ -306,8 +306,8 @@ static void removed_files_stay_open(void **state)
             continue;
         struct message held = said(&one, MESSAGE_HELD);
         held.serial = holds->serial;
-        held.inos = holds->inos;
-        held.ino_count = holds->ino_count;
+        held.holds.inos = holds->holds.inos;
+        held.holds.ino_count = holds->holds.ino_count;
         manager_give(&m, one.number, &held);
     }
     assert_true(is_there(ino));
@@ -324,9 +324,9 @@ static void passes_on_what_the_primary_does(void **state)
     struct view view = {.number = m.view.number + 1, .primary = 2};
     struct message request = said(&one, MESSAGE_REQUEST), beat = {.kind = MESSAGE_HEARTBEAT};
     manager_view(&m, view.number, 2, 1u << 1 | 1u << 2);
-    beat.view = m.view;
+    beat.heartbeat.view = m.view;
     request.serial = 1;
-    request.op = mkdir_as(0, 1, "a").op;
+    request.request.op = mkdir_as(0, 1, "a").op;
     manager_pass(&m, FAILOVER / 4);
     manager_give(&m, 2, &beat);
     manager_forget(&m);

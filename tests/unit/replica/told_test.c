@@ -21,7 +21,7 @@ static uint32_t hears(struct manager *m, uint32_t uid)
         .serial = ++serial,
         .op = {.code = FS_READDIR, .ino = FS_TOLD_INO, .length = 100, .cred.uid = uid}};
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    return reply.result.entry_count;
+    return reply.reply.result.entry_count;
 }
 
 static void tell(struct manager *m, uint64_t hash, uint32_t asker)

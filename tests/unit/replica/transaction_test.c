@@ -99,7 +99,7 @@ static uint64_t make(struct manager *m, uint64_t txn, const char *name)
     struct asked asked = ask_for(txn, named(FS_MKNOD, name));
     struct message reply;
     assert_int_equal(manager_do(m, &asked, &reply), OK);
-    return reply.result.attr.ino;
+    return reply.reply.result.attr.ino;
 }
 
 static void content(struct manager *m, uint64_t txn, uint64_t ino, const char *is)
@@ -366,7 +366,7 @@ static void sees_what_was_answered_behind(void **state)
     m->other = manager_open(m, OTHER, false);
     m->session = manager_open(m, AGENT, true);
     assert_int_equal(manager_do(m, &change, &reply), OK);
-    assert_true(reply.lease.exclusive);
+    assert_true(reply.reply.lease.exclusive);
     manager_forget(m);
     begins = ask_for(TXN, (struct fs_op){.code = FS_BEGIN});
     begins.other = true;
@@ -389,7 +389,7 @@ static void sees_what_was_answered_behind(void **state)
     change.caches = true;
     change.behind = (struct message_behind){.able = true, .first = 1, .after = 1};
     assert_int_equal(manager_do(m, &change, &reply), OK);
-    assert_false(reply.lease.exclusive);
+    assert_false(reply.reply.lease.exclusive);
 }
 
 /* --- isolate = 2pl: schedule.c --- */

@@ -51,7 +51,7 @@ static void be_ahead(struct manager *m)
     m->other = manager_open(m, OTHER, false);
     m->session = manager_open(m, AGENT, true);
     assert_int_equal(manager_do(m, &first, &reply), OK);
-    assert_true(reply.lease.exclusive);
+    assert_true(reply.reply.lease.exclusive);
 }
 
 static struct asked list_of_other(uint64_t serial)
@@ -100,8 +100,9 @@ static void given_up_before_its_turn(void **state)
 {
     struct manager *m = *state;
     struct asked second = mkdir_behind(2, "b", 2);
-    struct message reply,
-        renew = {.kind = MESSAGE_RENEW, .caches = true, .behind = {.able = true, .first = 3}};
+    struct message reply, renew = {.kind = MESSAGE_RENEW,
+                                   .renew.caches = true,
+                                   .renew.behind = {.able = true, .first = 3}};
     be_ahead(m);
     second.slot = 2;
     manager_forget(m);
@@ -128,12 +129,12 @@ static void new_reign_waits_for_who_was_ahead(void **state)
     manager_ask(m, &look);
     manager_pass(m, HEARTBEAT);
     assert_false(manager_reply(m, &look, &reply));
-    struct message renew = {.kind = MESSAGE_RENEW, .session = m->session, .caches = true};
+    struct message renew = {.kind = MESSAGE_RENEW, .session = m->session, .renew.caches = true};
     manager_give(m, AGENT, &renew);
     const struct message *renewed = manager_got(m, AGENT, MESSAGE_RENEWED);
     assert_non_null(renewed);
-    renew.lease.epoch = renewed->lease.epoch;
-    renew.behind = (struct message_behind){.able = true, .sequence = 1, .first = 1};
+    renew.renew.epoch = renewed->terms.lease.epoch;
+    renew.renew.behind = (struct message_behind){.able = true, .sequence = 1, .first = 1};
     manager_give(m, AGENT, &renew);
     manager_pass(m, HEARTBEAT / 4);
     assert_false(manager_reply(m, &look, &reply)); /* it said that it has answered one more */
@@ -144,7 +145,7 @@ static void new_reign_waits_for_who_was_ahead(void **state)
         manager_give_back(m); /* what it made is exclusively its own again */
     manager_pass(m, HEARTBEAT / 4);
     assert_true(manager_reply(m, &look, &reply));
-    assert_int_equal(reply.result.attr.nlink, 4);
+    assert_int_equal(reply.reply.result.attr.nlink, 4);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -26,10 +26,10 @@ static struct stamp last_of(const struct manager *m)
 static void join(struct manager *m, uint32_t node)
 {
     struct message ask = {.kind = MESSAGE_JOIN,
-                          .last = last_of(m),
-                          .stamp = last_of(m),
-                          .whole = true,
-                          .life = m->life[node]};
+                          .position.last = last_of(m),
+                          .position.durable = last_of(m),
+                          .position.whole = true,
+                          .position.life = m->life[node]};
     m->alive[node] = m->takes[node] = true;
     m->has[node] = last_of(m);
     manager_give(m, node, &ask);
@@ -97,7 +97,7 @@ static void ask(struct manager *m, const struct fs_op *op)
     const struct message *opened = manager_got(m, AGENT, MESSAGE_OPENED);
     assert_non_null(opened);
     struct message request = {
-        .kind = MESSAGE_REQUEST, .session = opened->session, .serial = 1, .op = *op};
+        .kind = MESSAGE_REQUEST, .session = opened->session, .serial = 1, .request.op = *op};
     memcpy(request.visit.seal, opened->visit.seal, sizeof request.visit.seal);
     manager_give(m, AGENT, &request);
 }
@@ -190,7 +190,7 @@ static void assigned_replica_is_told_that_it_is_no_member(void **state)
     manager_pass(m, FAILOVER / 2);
     const struct message *heartbeat = manager_got(m, 4, MESSAGE_HEARTBEAT);
     assert_non_null(heartbeat);
-    assert_false(view_has(&heartbeat->view, 4));
+    assert_false(view_has(&heartbeat->heartbeat.view, 4));
 }
 
 /* --- VE1: promises --- */
@@ -198,17 +198,20 @@ static void assigned_replica_is_told_that_it_is_no_member(void **state)
 /* Node 2 has been elected, and its log is as the one here. */
 static void follow_2(struct manager *m, uint64_t number)
 {
-    struct message beat = {.kind = MESSAGE_HEARTBEAT, .view = {.number = number, .primary = 2}};
+    struct message beat = {.kind = MESSAGE_HEARTBEAT,
+                           .heartbeat.view = {.number = number, .primary = 2}};
     for (uint32_t node = 1; node <= 3; node++)
-        view_add(&beat.view, node);
+        view_add(&beat.heartbeat.view, node);
     memset(m->alive, 0, sizeof m->alive);
     manager_give(m, 2, &beat);
 }
 
 static void ask_for_vote(struct manager *m, uint32_t node, uint64_t number)
 {
-    struct message flush = {
-        .kind = MESSAGE_FLUSH, .number = number, .serial = number, .last = last_of(m)};
+    struct message flush = {.kind = MESSAGE_FLUSH,
+                            .number = number,
+                            .flush.newest_view = number,
+                            .flush.last = last_of(m)};
     manager_give(m, node, &flush);
 }
 
@@ -285,7 +288,7 @@ static void primary_cut_off_is_as_quick_as_before(void **state)
 static void primary_answered_late_is_more_patient(void **state)
 {
     struct manager *m = *state;
-    struct message late = {.kind = MESSAGE_HEARD, .life = LIFE(2)};
+    struct message late = {.kind = MESSAGE_HEARD, .position.life = LIFE(2)};
     hear_nobody(m);
     manager_give(m, 2, &late);
     assert_false(stands_within(m, FAILOVER * 3 / 10));
@@ -300,18 +303,18 @@ static void other_log_does_not_count(void **state)
     struct manager *m = *state;
     struct rm_status status;
     struct message beat = {.kind = MESSAGE_HEARTBEAT,
-                           .serial = 9,
-                           .stamp = {UINT64_MAX / 2, 2},
-                           .view = {.number = 5, .primary = 2}};
+                           .heartbeat.sent_ns = 9,
+                           .heartbeat.committed = {UINT64_MAX / 2, 2},
+                           .heartbeat.view = {.number = 5, .primary = 2}};
     for (uint32_t node = 1; node <= 3; node++)
-        view_add(&beat.view, node);
+        view_add(&beat.heartbeat.view, node);
     memset(m->alive, 0, sizeof m->alive);
     manager_forget(m);
     manager_give(m, 2, &beat); /* the first record of view 5 is not here */
     assert_non_null(manager_got(m, 2, MESSAGE_HEARD));
-    assert_int_equal(manager_got(m, 2, MESSAGE_HEARD)->stamp.time, 0);
+    assert_int_equal(manager_got(m, 2, MESSAGE_HEARD)->position.durable.time, 0);
     rm_status(m->manager, &status);
-    assert_true(stamp_compare(status.committed, beat.stamp) < 0);
+    assert_true(stamp_compare(status.committed, beat.heartbeat.committed) < 0);
 }
 
 /* --- stamps --- */
@@ -337,10 +340,10 @@ static void no_stamp_is_given_twice(void **state)
 
 static uint64_t lease_granted(struct manager *m)
 {
-    struct message renew = {.kind = MESSAGE_RENEW, .session = m->session, .caches = true};
+    struct message renew = {.kind = MESSAGE_RENEW, .session = m->session, .renew.caches = true};
     manager_give(m, AGENT, &renew);
     assert_non_null(manager_got(m, AGENT, MESSAGE_RENEWED));
-    return manager_got(m, AGENT, MESSAGE_RENEWED)->lease.left_ns;
+    return manager_got(m, AGENT, MESSAGE_RENEWED)->terms.lease.left_ns;
 }
 
 /* VI1 */
@@ -359,10 +362,10 @@ static void beat(struct manager *m, uint32_t primary, uint64_t number, uint64_t 
 {
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
                                 .number = number,
-                                .serial = serial,
-                                .view = {.number = number, .primary = primary}};
+                                .heartbeat.sent_ns = serial,
+                                .heartbeat.view = {.number = number, .primary = primary}};
     for (uint32_t node = 1; node <= 3; node++)
-        view_add(&heartbeat.view, node);
+        view_add(&heartbeat.heartbeat.view, node);
     memset(m->alive, 0, sizeof m->alive);
     manager_give(m, primary, &heartbeat);
 }
@@ -376,7 +379,7 @@ static uint64_t horizon_told(struct manager *m, uint64_t wait)
     manager_pass(m, 10 * MS);
     assert_non_null(manager_got(m, 3, MESSAGE_FLUSHED));
     assert_int_equal(manager_got(m, 3, MESSAGE_FLUSHED)->err, OK);
-    return manager_got(m, 3, MESSAGE_FLUSHED)->lease.left_ns;
+    return manager_got(m, 3, MESSAGE_FLUSHED)->flush.leases_ns;
 }
 
 /* VI2 */
@@ -397,7 +400,7 @@ static void start_assumes_leases(void **state)
 
 static void resignation_ends_the_horizon(void **state)
 {
-    struct message resign = {.kind = MESSAGE_RESIGN, .serial = 10, .count = 3};
+    struct message resign = {.kind = MESSAGE_RESIGN, .resign.sent_ns = 10, .resign.successor = 3};
     beat(*state, 2, 5, 9);
     manager_give(*state, 2, &resign);
     assert_int_equal(horizon_told(*state, 0), 0);
@@ -405,7 +408,7 @@ static void resignation_ends_the_horizon(void **state)
 
 static void overtaken_resignation_does_not(void **state)
 {
-    struct message resign = {.kind = MESSAGE_RESIGN, .serial = 8, .count = 3};
+    struct message resign = {.kind = MESSAGE_RESIGN, .resign.sent_ns = 8, .resign.successor = 3};
     beat(*state, 2, 5, 9);
     manager_give(*state, 2, &resign);
     assert_true(horizon_told(*state, 0) >= HORIZON - 10 * MS);
@@ -416,16 +419,16 @@ static void vote_for_it(struct manager *m, bool only_would, uint64_t left_ns)
 {
     const struct message *asked = NULL;
     manager_forget(m);
-    for (int i = 0; i < 1000 && !(asked && asked->end == only_would); i++) {
+    for (int i = 0; i < 1000 && !(asked && asked->flush.pre_vote == only_would); i++) {
         manager_pass(m, 5 * MS);
         asked = manager_got(m, 3, MESSAGE_FLUSH);
     }
-    assert_true(asked && asked->end == only_would);
+    assert_true(asked && asked->flush.pre_vote == only_would);
     struct message vote = {.kind = MESSAGE_FLUSHED,
                            .number = asked->number,
-                           .end = only_would,
-                           .life = LIFE(3),
-                           .lease.left_ns = left_ns};
+                           .flush.pre_vote = only_would,
+                           .flush.life = LIFE(3),
+                           .flush.leases_ns = left_ns};
     manager_give(m, 3, &vote);
 }
 
@@ -468,10 +471,10 @@ static void old_voters_stay_while_leases_last(void **state)
 {
     struct manager *m = *state;
     struct message ask = {.kind = MESSAGE_JOIN,
-                          .last = last_of(m),
-                          .stamp = last_of(m),
-                          .whole = true,
-                          .life = LIFE(4)};
+                          .position.last = last_of(m),
+                          .position.durable = last_of(m),
+                          .position.whole = true,
+                          .position.life = LIFE(4)};
     uint64_t left = lease_granted(m);
     m->alive[4] = m->takes[4] = true;
     m->life[4] = LIFE(4);
@@ -489,7 +492,8 @@ static void unconfirmed_primary_informs_nobody(void **state)
 {
     struct manager *m = *state;
     static const uint8_t other_volume[16] = {9};
-    struct message inquire = {.kind = MESSAGE_INQUIRE, .serial = 77, .text = {other_volume, 16}};
+    struct message inquire = {
+        .kind = MESSAGE_INQUIRE, .inquiry.txn = 77, .inquiry.sender = {other_volume, 16}};
     m->alive[2] = m->alive[3] = false;
     manager_pass(m, FAILOVER / 10);
     manager_give(m, 5, &inquire);
@@ -498,7 +502,7 @@ static void unconfirmed_primary_informs_nobody(void **state)
     m->alive[3] = true;
     manager_pass(m, FAILOVER / 10);
     assert_non_null(manager_got(m, 5, MESSAGE_INFORM));
-    assert_int_equal(manager_got(m, 5, MESSAGE_INFORM)->count, PARTICIPANT_GONE);
+    assert_int_equal(manager_got(m, 5, MESSAGE_INFORM)->inquiry.state, PARTICIPANT_GONE);
 }
 
 /* The session was opened in a view that this primary has not heard of. */
@@ -538,7 +542,7 @@ static uint64_t make_files(struct manager *m, uint32_t from, uint32_t to, uint32
         assert_int_equal(manager_do(m, &change, NULL), OK);
         if (sim_now(m->sim) - began > longest)
             longest = sim_now(m->sim) - began;
-        *told += manager_got(m, 3, MESSAGE_VOTING) != NULL;
+        *told += manager_got(m, 3, MESSAGE_WITNESS) != NULL;
     }
     return longest;
 }
@@ -567,9 +571,9 @@ static void witness_does_not_overtake_a_backup_that_keeps_up(void **state)
     manager_ask(m, &(struct asked){.serial = 1, .op = make});
     manager_pass(m, FAILOVER / 80 - MS);
     assert_true(stamp_less(both_have, last_of(m)));
-    assert_null(manager_got(m, 3, MESSAGE_VOTING));
+    assert_null(manager_got(m, 3, MESSAGE_WITNESS));
     manager_pass(m, FAILOVER / 20);
-    assert_non_null(manager_got(m, 3, MESSAGE_VOTING));
+    assert_non_null(manager_got(m, 3, MESSAGE_WITNESS));
 }
 
 /* VW5: node 2 has handed over, and its first answer in the new view is still on its way. */
@@ -578,16 +582,16 @@ static void witness_waits_for_the_former_primary(void **state)
     struct manager *m = *state;
     struct rm_status status;
     beat(m, 2, 5, 9);
-    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN, .serial = 10});
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN, .resign.sent_ns = 10});
     vote_for_it(m, true, 0);
     vote_for_it(m, false, 0);
     m->alive[3] = true;
     manager_pass(m, FAILOVER / 40);
     rm_status(m->manager, &status);
     assert_int_equal(status.view.primary, SELF);
-    assert_null(manager_got(m, 3, MESSAGE_VOTING));
+    assert_null(manager_got(m, 3, MESSAGE_WITNESS));
     manager_pass(m, FAILOVER / 10);
-    assert_non_null(manager_got(m, 3, MESSAGE_VOTING));
+    assert_non_null(manager_got(m, 3, MESSAGE_WITNESS));
 }
 
 int voting_run(void)

@@ -34,7 +34,9 @@ static int connect_two(void **state)
 static size_t send_kind(struct end *from, uint32_t to, enum message_kind kind)
 {
     struct arena arena;
-    const struct message message = {.kind = kind, .count = kind == MESSAGE_HEARTBEAT};
+    struct message message = {.kind = kind};
+    if (kind == MESSAGE_HEARTBEAT)
+        message.heartbeat.answer_us = 1;
     arena_init(&arena);
     assert_int_equal(wire_send(from->net, to, &message, NULL, 0, &arena), OK);
     size_t len = wire_encode(&message, &arena).len;

@@ -47,10 +47,10 @@ static void on_call(void *ctx, uint32_t from, struct bytes bytes)
     assert_int_equal(message.kind, MESSAGE_CALL);
     t.asked++;
     snprintf(text, sizeof text, "role %d: %.*s", (int)transport_who(end->t, from)->role,
-             (int)message.text.len, (const char *)message.text.data);
+             (int)message.call.text.len, (const char *)message.call.text.data);
     struct message answer = {.kind = MESSAGE_ANSWER,
                              .serial = message.serial,
-                             .text = {(const uint8_t *)text, strlen(text)}};
+                             .call.text = {(const uint8_t *)text, strlen(text)}};
     if (t.stop)
         assert_int_equal(write(t.stop, "", 1), 1);
     if (!t.silent)

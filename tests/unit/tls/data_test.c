@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 
-#include "core/wire/chunk.h"
 #include "core/wire/message.h"
 #include "io/tls/data.h"
 #include "raw.h"

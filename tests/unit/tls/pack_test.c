@@ -91,8 +91,9 @@ static struct bytes lookup(const char *name, uint64_t serial)
         .number = 3,
         .session = UINT64_C(0x123456789abcdef0),
         .serial = serial,
-        .last = {UINT64_C(0x66349a0012345000), 2},
-        .op = {.code = FS_LOOKUP, .ino = 77, .name = bytes_from(name), .cred.checked = true}};
+        .request.seen = {UINT64_C(0x66349a0012345000), 2},
+        .request.op = {
+            .code = FS_LOOKUP, .ino = 77, .name = bytes_from(name), .cred.checked = true}};
     return wire_encode(&message, &arena);
 }
 

@@ -65,7 +65,7 @@ static void each_kind_comes_back(void **state)
         assert_int_equal(out.version, wire_version());
         seen[in.kind] = true;
     }
-    for (unsigned kind = 0; kind < 98; kind++)
+    for (unsigned kind = 0; kind < 128; kind++)
         assert_int_equal(seen[kind],
                          strcmp(message_kind_name((enum message_kind)kind), "unknown") != 0);
 }
@@ -80,26 +80,21 @@ static void nothing_comes_back_as_nothing(void **state)
     in.kind = MESSAGE_REPLY;
     assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
     assert_true(sample_equal(&in, &out));
-    assert_non_null(out.result.value.data);
+    assert_non_null(out.reply.result.value.data);
 }
 
 static void a_kind_has_only_what_is_its_own(void **state)
 {
     (void)state;
-    struct message in, out, op;
-    unsigned n = 0;
-    assert_true(sample(0, &in));
-    while (sample(n, &op) && op.kind != MESSAGE_REQUEST)
-        n++;
-    in.op = op.op;
-    in.text = in.head = in.body = (struct bytes){(const uint8_t *)"x", 1};
-    in.result.length = 5;
-    in.inos = &(uint64_t){1};
-    in.ino_count = 1;
-    assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
-    struct message alone;
-    assert_true(sample(0, &alone));
-    assert_true(sample_equal(&alone, &out));
+    struct message in = {.kind = MESSAGE_ACK, .session = 1, .serial = 2, .body = bytes_from("x")};
+    assert_int_equal(wire_encode(&in, &arena).len, WIRE_PREFIX);
+    struct message out;
+    in.kind = MESSAGE_WORK;
+    struct bytes work = wire_encode(&in, &arena);
+    uint8_t *bytes = arena_copy(&arena, work.data, work.len);
+    bytes[KIND_AT] = MESSAGE_SNAPSHOT;
+    assert_int_equal(decode((struct bytes){bytes, work.len}, &out), OK);
+    assert_true(!out.session && !out.serial && !out.body.len);
 }
 
 static void every_error_has_a_name(void **state)
@@ -117,13 +112,13 @@ static void every_operation_passes(void **state)
     (void)state;
     struct message in = {.kind = MESSAGE_REQUEST}, out;
     for (unsigned code = 1; code < FS_CODE_COUNT; code++) {
-        in.op.code = (enum fs_code)code;
-        in.op.new_ino = 99;
+        in.request.op.code = (enum fs_code)code;
+        in.request.op.new_ino = 99;
         assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
-        assert_int_equal(out.op.code, code);
-        assert_int_equal(out.op.new_ino, 99);
-        assert_non_null(out.op.name.data);
-        assert_non_null(out.op.value.data);
+        assert_int_equal(out.request.op.code, code);
+        assert_int_equal(out.request.op.new_ino, 99);
+        assert_non_null(out.request.op.name.data);
+        assert_non_null(out.request.op.value.data);
     }
 }
 
@@ -143,8 +138,8 @@ static void the_largest_listing_fits(void **state)
         a->atime = a->mtime = a->ctime = a->btime = -1;
     }
     struct message in = {.kind = MESSAGE_REPLY}, out;
-    in.result.entries = entries;
-    in.result.entry_count = WIRE_ENTRIES_MAX;
+    in.reply.result.entries = entries;
+    in.reply.result.entry_count = WIRE_ENTRIES_MAX;
     struct bytes bytes = wire_encode(&in, &arena);
     assert_true(bytes.len <= NET_MESSAGE_MAX);
     assert_int_equal(decode(bytes, &out), OK);
@@ -157,21 +152,22 @@ static void the_largest_of_the_rest_fit(void **state)
     static uint8_t text[WIRE_TEXT_MAX];
     static uint32_t groups[WIRE_GROUPS_MAX];
     static uint64_t inos[WIRE_ENTRIES_MAX];
-    struct message in = {.kind = MESSAGE_CALL, .text = {text, sizeof text}}, out;
+    struct message in = {.kind = MESSAGE_CALL, .call.text = {text, sizeof text}}, out;
     assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
-    assert_int_equal(out.text.len, sizeof text);
-    in = (struct message){.kind = MESSAGE_APART, .body = {text, WIRE_BODY_MAX}};
+    assert_int_equal(out.call.text.len, sizeof text);
+    in = (struct message){.kind = MESSAGE_HAVE, .body = {text, WIRE_BODY_MAX}};
     assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
     assert_int_equal(out.body.len, WIRE_BODY_MAX);
     in = (struct message){.kind = MESSAGE_REQUEST};
-    in.op.code = FS_WRITE;
+    in.request.op.code = FS_WRITE;
     memset(groups, 0xff, sizeof groups);
-    in.op.cred.groups = groups;
-    in.op.cred.group_count = WIRE_GROUPS_MAX;
-    in.op.value = in.payload = (struct bytes){text, FS_IO_MAX};
+    in.request.op.cred.groups = groups;
+    in.request.op.cred.group_count = WIRE_GROUPS_MAX;
+    in.request.op.value = in.payload = (struct bytes){text, FS_IO_MAX};
     assert_int_equal(decode(sample_bytes(&in, &arena), &out), OK);
     assert_true(sample_equal(&in, &out));
-    in = (struct message){.kind = MESSAGE_HELD, .inos = inos, .ino_count = WIRE_ENTRIES_MAX};
+    in = (struct message){
+        .kind = MESSAGE_HELD, .holds.inos = inos, .holds.ino_count = WIRE_ENTRIES_MAX};
     assert_int_equal(decode(wire_encode(&in, &arena), &out), OK);
     assert_true(sample_equal(&in, &out));
 }
@@ -453,28 +449,29 @@ static void lists_end_somewhere(void **state)
     static struct message_leaf leaves[MOST];
     static struct message_name names[MOST];
     static struct fs_entry entries[MOST];
-    struct message in = {.kind = MESSAGE_NAMES, .names = names}, out;
+    struct message out;
     for (uint32_t i = 0; i < MOST; i++) {
         names[i].key = leaves[i].last = (struct object_key){OBJECT_INODE, i, 0};
         entries[i] = (struct fs_entry){{(const uint8_t *)"a", 1}, i + 1, {.ino = 5}};
     }
-    in.leaves = leaves;
-    in.result.entries = entries;
-    static const enum message_kind kinds[] = {MESSAGE_NAMES, MESSAGE_LEAVES, MESSAGE_REPLY};
+    struct message in[] = {{.kind = MESSAGE_NAMES, .names.items = names},
+                           {.kind = MESSAGE_LEAVES, .leaves.items = leaves},
+                           {.kind = MESSAGE_REPLY, .reply.result.entries = entries}};
+    uint32_t *counts[] = {&in[0].names.count, &in[1].leaves.count, &in[2].reply.result.entry_count};
+    const uint32_t *decoded[] = {&out.names.count, &out.leaves.count,
+                                 &out.reply.result.entry_count};
     static const struct bytes last[] = {
         {(const uint8_t *)"\xaa\x01\x05\x08\x01\x10\x80\x40", 8},
         {(const uint8_t *)"\xa2\x01\x05\x08\x01\x10\x80\x40", 8},
         {(const uint8_t *)"\x3a\x12\x32\x10\x0a\x01z\x11\x01\x20\0\0\0\0\0\0\x1a\x02\x08\x05", 20},
     };
     for (int i = 0; i < 3; i++) {
-        in.kind = kinds[i];
-        in.name_count = in.leaf_count = in.result.entry_count = WIRE_ENTRIES_MAX;
-        assert_int_equal(decode_longer(wire_encode(&in, &arena), last[i], &out), ERR_DECODE);
+        *counts[i] = WIRE_ENTRIES_MAX;
+        assert_int_equal(decode_longer(wire_encode(&in[i], &arena), last[i], &out), ERR_DECODE);
         /* what was put behind is sound by itself */
-        in.name_count = in.leaf_count = in.result.entry_count = WIRE_ENTRIES_MAX - 1;
-        assert_int_equal(decode_longer(wire_encode(&in, &arena), last[i], &out), OK);
-        assert_int_equal(out.name_count + out.leaf_count + out.result.entry_count,
-                         WIRE_ENTRIES_MAX);
+        *counts[i] = WIRE_ENTRIES_MAX - 1;
+        assert_int_equal(decode_longer(wire_encode(&in[i], &arena), last[i], &out), OK);
+        assert_int_equal(*decoded[i], WIRE_ENTRIES_MAX);
     }
 }
 
@@ -503,7 +500,7 @@ static void other_limits_hold(void **state)
     assert_int_equal(try_head(MESSAGE_CALL, &head, (struct bytes){0}), ERR_DECODE);
     head.text.len = 0;
     head.body = (ProtobufCBinaryData){WIRE_BODY_MAX + 1, zeros};
-    assert_int_equal(try_head(MESSAGE_VOTING, &head, (struct bytes){0}), ERR_DECODE);
+    assert_int_equal(try_head(MESSAGE_WITNESS, &head, (struct bytes){0}), ERR_DECODE);
     assert_int_equal(try_head(MESSAGE_WHERE, &head, (struct bytes){0}), OK); /* not looked at */
     head.body.len = 0;
     head.inos = inos;
@@ -615,8 +612,8 @@ static void a_kept_reply_is_given_again(void **state)
     assert_true(kept.len <= OBJECT_VALUE_MAX);
     assert_int_equal(wire_kept_reply(kept, &arena, &serial, &err, &out), OK);
     assert_true(serial == UINT64_MAX && err == ERR_DIR_COLLISION);
-    struct message a = {.kind = MESSAGE_REPLY, .result = in};
-    struct message b = {.kind = MESSAGE_REPLY, .result = out};
+    struct message a = {.kind = MESSAGE_REPLY, .reply.result = in};
+    struct message b = {.kind = MESSAGE_REPLY, .reply.result = out};
     assert_true(sample_equal(&a, &b));
     for (size_t len = 0; len < kept.len; len++) /* any cut, one of them between two fields */
         wire_kept_reply((struct bytes){arena_copy(&arena, kept.data, len), len}, &arena, &serial,
@@ -683,15 +680,18 @@ static void messages_are_printed(void **state)
             assert_int_equal(part[size], 'x');
         }
     }
-    m = (struct message){.kind = MESSAGE_ACK, .number = 2, .stamp = {(UINT64_C(3) << 12) + 4, 5}};
-    assert_string_equal(message_print(&m, all, sizeof all), "ack in 2 stamp 0.000003.4@5");
     m = (struct message){
-        .kind = MESSAGE_RENEWED, .session = 0xab, .slot = 1, .serial = 2, .err = ERR_SESSION};
-    assert_string_equal(message_print(&m, all, sizeof all), "renewed ab:1:2 SESSION");
+        .kind = MESSAGE_ACK, .number = 2, .position.durable = {(UINT64_C(3) << 12) + 4, 5}};
+    assert_string_equal(message_print(&m, all, sizeof all), "ack in 2 durable 0.000003.4@5");
+    m = (struct message){.kind = MESSAGE_RENEWED,
+                         .session = 0xab,
+                         .slot = 1,
+                         .terms.sent_ns = 2,
+                         .err = ERR_SESSION};
+    assert_string_equal(message_print(&m, all, sizeof all),
+                        "renewed SESSION session 171 slot 1 sent_ns 2");
     m.kind = (enum message_kind)127;
-    assert_string_equal(message_print(&m, all, sizeof all), "unknown (127) ab:1:2 SESSION");
-    m.kind = (enum message_kind)(MESSAGE_APART + 7);
-    assert_string_equal(message_print(&m, all, sizeof all), "apart (95) ab:1:2 SESSION");
+    assert_string_equal(message_print(&m, all, sizeof all), "unknown (127) SESSION");
 }
 
 int main(void)

@@ -2,7 +2,7 @@
 foreach name : ['codec', 'golden']
   test('wire_' + name,
     executable('wire_' + name + '_test', name + '_test.c', 'samples.c', dependencies: [core_dep, cmocka]),
-    suite: 'unit', timeout: 120)
+    args: files('released.txt', '../../../docs/internals/wire.md'), suite: 'unit', timeout: 120)
 endforeach
 
 test('wire_upgrade', executable('wire_upgrade_test', 'upgrade_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')

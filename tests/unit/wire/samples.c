@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#include "core/fs/snapshots.h"
+#include "core/wire/private.h"
+
 #define TEXT(text)   ((struct bytes){(const uint8_t *)(text), sizeof(text) - 1})
 #define COUNT(array) ((unsigned)(sizeof(array) / sizeof *(array)))
 
@@ -58,8 +61,8 @@ static const struct ws_range ranges[] = {
     {OBJECT_XATTR, 1, 5, 5, 0},
 };
 
-/* One of each field that any kind may have. */
-static const struct message whole = {
+/* One of each field; a kind takes its own. */
+static const struct wire_head whole = {
     .kind = MESSAGE_MOVED,
     .volume = VOLUME,
     .number = 7,
@@ -76,7 +79,9 @@ static const struct message whole = {
     .life = UINT64_MAX,
     .lease =
         {.left_ns = 800000000, .epoch = UINT64_MAX, .salt = 1, .known = true, .exclusive = true},
-    .behind = {.able = true, .sequence = 9, .after = 8, .first = 7, .from = 1, .to = UINT64_MAX},
+    .behind = {.able = true, .sequence = 9, .after = 8, .first = 7},
+    .numbers = {1, UINT64_MAX},
+    .space = {100, 50, 1, 6},
     .visit = {.seal = VOLUME, .noted = UINT64_MAX, .fence = 7, .asker = UINT32_MAX, .moves = 3},
     .err = ERR_NO_VOLUME,
     .view = VIEW,
@@ -87,14 +92,6 @@ static const struct message whole = {
     .to = {UINT8_MAX, UINT64_MAX, UINT64_MAX},
 };
 
-/* Kinds that have nothing of their own. */
-static const enum message_kind plain[] = {
-    MESSAGE_WHERE,  MESSAGE_MOVED,   MESSAGE_OPEN,      MESSAGE_OPENED, MESSAGE_CLOSE,
-    MESSAGE_RENEW,  MESSAGE_RENEWED, MESSAGE_HEARTBEAT, MESSAGE_HEARD,  MESSAGE_ACK,
-    MESSAGE_FLUSH,  MESSAGE_FLUSHED, MESSAGE_RESIGN,    MESSAGE_JOIN,   MESSAGE_SNAPSHOT,
-    MESSAGE_DIGEST, MESSAGE_KEYS,    MESSAGE_TAKE_OVER, MESSAGE_CLAIM,  MESSAGE_GRANTED,
-    MESSAGE_SYNC,   MESSAGE_PROBE};
-
 static const struct fs_op ops[] = {
     {.code = FS_READ,
      .cred = {.uid = 1000, .gid = 100, .checked = true},
@@ -103,6 +100,7 @@ static const struct fs_op ops[] = {
      .offset = 131072,
      .length = 131072,
      .flags = FS_READ_ATIME,
+     .version = {1234567, 2},
      .handle = {.rights = 6, .seal = VOLUME}},
     {.code = FS_WRITE,
      .cred = {.uid = 1000, .gid = 100, .checked = true},
@@ -134,20 +132,25 @@ static const struct fs_op ops[] = {
      .txn = UINT64_MAX,
      .new_ino = UINT64_MAX,
      .attr = ATTR},
+    {.code = FS_SEEK, .flags = FS_SEEK_CHANGES, .changes = {OBJECT_BLOCK, true, 77, 5}},
+    {.code = FS_SEEK, .flags = FS_SEEK_VERSION, .ino = 17, .version = {77, 2}},
+    {.code = FS_READDIR, .ino = FS_VERSIONS_INO, .ino2 = 17, .listed = {4, 1000}},
     {.code = FS_LOCK,
      .cred = {.uid = 1000, .gid = 100, .checked = true},
      .ino = 17,
-     .offset = 3,
+     .wait = 3,
+     .lock_number = 4,
      .flags = FS_LOCK_WAIT,
      .lock = {.ino = 17, .owner = 9, .last = LOCK_END, .type = LOCK_EXCLUSIVE, .pid = 4711}},
 };
 
 static const struct fs_result results[] = {
     {.attr = ATTR},
-    {.length = 5, .attr = ATTR},
+    {.length = 5, .attr = ATTR, .version = {17, {1234567, 2}}},
+    {.attr.ino = 17, .state_time = 9, .listed = {4, 1000}},
     {.lock = {.ino = 17, .owner = 9, .first = 5, .last = 7, .type = LOCK_SHARED, .pid = 4711}},
     {.attr = ATTR,
-     .attr2 = {.ino = 3},
+     .attr2 = {.ino = 3, .mode = 040000},
      .value = {(const uint8_t *)"target", 6},
      .offset = 77,
      .length = 5,
@@ -155,96 +158,56 @@ static const struct fs_result results[] = {
     {.entries = entries, .entry_count = COUNT(entries), .end = true, .attr = ATTR},
 };
 
-static void with_lists(unsigned number, struct message *out)
+static void add_parts(struct wire_head *head)
 {
-    static const enum message_kind kinds[] = {MESSAGE_HOLDS,    MESSAGE_HELD,   MESSAGE_RECALL,
-                                              MESSAGE_RECALLED, MESSAGE_LEAVES, MESSAGE_NAMES,
-                                              MESSAGE_FETCH,    MESSAGE_CLAIMED};
-    out->kind = kinds[number];
-    if (number < 4) {
-        out->inos = inos;
-        out->ino_count = COUNT(inos);
-    } else if (number == 4) {
-        out->leaves = leaves;
-        out->leaf_count = COUNT(leaves);
-    } else if (number < 7) {
-        out->names = names;
-        out->name_count = COUNT(names);
-    } else {
-        out->locks = locks;
-        out->lock_count = COUNT(locks);
-    }
+    head->inos = inos;
+    head->ino_count = COUNT(inos);
+    head->leaves = leaves;
+    head->leaf_count = COUNT(leaves);
+    head->names = names;
+    head->name_count = COUNT(names);
+    head->locks = locks;
+    head->lock_count = COUNT(locks);
+    head->head = TEXT("a record's head");
+    head->text = TEXT("{\"request\":\"status\"}");
+    head->body = TEXT("what a scheme has encoded");
+    head->payload = TEXT("and what it has not");
 }
 
-static bool with_bytes(unsigned number, struct message *out)
+/* The kinds but REQUEST and REPLY, the oldest first: all versions number them alike. 0: none. */
+static uint32_t other_kind(unsigned number)
 {
-    static const enum message_kind kinds[] = {MESSAGE_RECORD, MESSAGE_OBJECTS, MESSAGE_CALL,
-                                              MESSAGE_ANSWER, MESSAGE_INQUIRE, MESSAGE_INFORM};
-    if (number >= COUNT(kinds))
-        return false;
-    out->kind = kinds[number];
-    if (number < 2) {
-        out->head = TEXT("a record's head");
-        out->payload = TEXT("and its payload");
-        out->names = number ? names : NULL;
-        out->name_count = number ? COUNT(names) : 0;
-    } else {
-        out->text = TEXT("{\"request\":\"status\"}");
-    }
-    return true;
-}
-
-/* All that schemes may number. */
-static bool of_schemes(unsigned number, struct message *out)
-{
-    out->kind = (enum message_kind)(MESSAGE_VOTING + number);
-    out->body = TEXT("what a scheme has encoded");
-    out->payload = TEXT("and what it has not");
-    return message_of_scheme((uint32_t)out->kind);
+    for (uint32_t version = WIRE_OLDEST; version <= WIRE_CURRENT; version++)
+        for (uint32_t kind = 1; kind <= UINT8_MAX; kind++)
+            if (wire_kind_of(kind) && wire_since(message_kind_feature(kind)) == version &&
+                kind != MESSAGE_REQUEST && kind != MESSAGE_REPLY && number-- == 0)
+                return kind;
+    return 0;
 }
 
 bool sample(unsigned number, struct message *out)
 {
-    *out = whole;
-    if (number < COUNT(plain)) {
-        out->kind = plain[number];
-        return true;
-    }
-    number -= COUNT(plain);
+    struct wire_head head = whole;
+    add_parts(&head);
     if (number < COUNT(ops)) {
-        /* as an agent sends it */
-        *out = (struct message){.kind = MESSAGE_REQUEST,
-                                .volume = VOLUME,
-                                .number = 7,
-                                .session = 0x123456789abcdef0,
-                                .serial = 99,
-                                .slot = 3,
-                                .op = ops[number]};
-        if (out->op.code == FS_WRITE)
-            out->payload = out->op.value;
-        return true;
+        head.kind = MESSAGE_REQUEST;
+        head.op = ops[number];
+        head.payload = head.op.code == FS_WRITE ? head.op.value : (struct bytes){0};
+    } else if (number < COUNT(ops) + COUNT(results)) {
+        head.kind = MESSAGE_REPLY;
+        head.result = results[number - COUNT(ops)];
+        head.payload = head.result.version.ino ? TEXT("bytes") : (struct bytes){0};
+        head.lease.objects = objects;
+        head.lease.object_count = COUNT(objects);
+        head.lease.ranges = ranges;
+        head.lease.range_count = COUNT(ranges);
+    } else {
+        head.kind = (enum message_kind)other_kind(number - COUNT(ops) - COUNT(results));
     }
-    number -= COUNT(ops);
-    if (number < COUNT(results)) {
-        out->kind = MESSAGE_REPLY;
-        out->result = results[number];
-        out->payload = number == 1 ? TEXT("bytes") : (struct bytes){0};
-        if (number == 0) {
-            out->lease.objects = objects;
-            out->lease.object_count = COUNT(objects);
-            out->lease.ranges = ranges;
-            out->lease.range_count = COUNT(ranges);
-            out->inos = inos;
-            out->ino_count = COUNT(inos);
-        }
-        return true;
-    }
-    number -= COUNT(results);
-    if (number < 8) {
-        with_lists(number, out);
-        return true;
-    }
-    return with_bytes(number - 8, out) || of_schemes(number - 8 - 6, out);
+    *out = (struct message){.kind = head.kind};
+    if (head.kind)
+        wire_message_of(&head, out);
+    return head.kind != 0;
 }
 
 struct bytes sample_bytes(const struct message *message, struct arena *arena)
@@ -308,8 +271,13 @@ static bool same_op(const struct fs_op *a, const struct fs_op *b)
            same_bytes(a->value, b->value) && a->offset == b->offset && a->offset2 == b->offset2 &&
            a->length == b->length && a->rdev == b->rdev && a->mode == b->mode &&
            a->umask == b->umask && a->mask == b->mask && a->flags == b->flags && a->set == b->set &&
-           a->txn == b->txn && same_attr(&a->attr, &b->attr) && a->owner == b->owner &&
-           same_lock(&a->lock, &b->lock) && same_handle(&a->handle, &b->handle);
+           a->txn == b->txn && a->lock_number == b->lock_number &&
+           same_stamp(a->version, b->version) && a->changes.kind == b->changes.kind &&
+           a->changes.nameless == b->changes.nameless && a->changes.since == b->changes.since &&
+           a->changes.block == b->changes.block && a->listed.limit == b->listed.limit &&
+           a->listed.until_ns == b->listed.until_ns && same_attr(&a->attr, &b->attr) &&
+           a->owner == b->owner && same_lock(&a->lock, &b->lock) &&
+           same_handle(&a->handle, &b->handle);
 }
 
 static bool same_result(const struct fs_result *a, const struct fs_result *b)
@@ -317,6 +285,9 @@ static bool same_result(const struct fs_result *a, const struct fs_result *b)
     bool same = same_attr(&a->attr, &b->attr) && same_attr(&a->attr2, &b->attr2) &&
                 same_bytes(a->value, b->value) && a->offset == b->offset &&
                 a->length == b->length && a->end == b->end && a->again == b->again &&
+                a->version.ino == b->version.ino &&
+                same_stamp(a->version.token, b->version.token) &&
+                a->listed.limit == b->listed.limit && a->listed.until_ns == b->listed.until_ns &&
                 a->piece_count == b->piece_count && same_lock(&a->lock, &b->lock) &&
                 same_handle(&a->handle, &b->handle) && a->entry_count == b->entry_count;
     for (uint32_t i = 0; same && i < a->entry_count; i++)
@@ -345,10 +316,10 @@ static bool same_lease(const struct message_lease *a, const struct message_lease
 static bool same_behind(const struct message_behind *a, const struct message_behind *b)
 {
     return a->able == b->able && a->sequence == b->sequence && a->after == b->after &&
-           a->first == b->first && a->from == b->from && a->to == b->to;
+           a->first == b->first;
 }
 
-static bool same_lists(const struct message *a, const struct message *b)
+static bool same_lists(const struct wire_head *a, const struct wire_head *b)
 {
     bool same = a->ino_count == b->ino_count && a->leaf_count == b->leaf_count &&
                 a->name_count == b->name_count && a->lock_count == b->lock_count;
@@ -366,7 +337,7 @@ static bool same_lists(const struct message *a, const struct message *b)
     return same;
 }
 
-bool sample_equal(const struct message *a, const struct message *b)
+static bool same_head(const struct wire_head *a, const struct wire_head *b)
 {
     return a->kind == b->kind && memcmp(a->volume, b->volume, 16) == 0 && a->number == b->number &&
            a->session == b->session && a->serial == b->serial && a->slot == b->slot &&
@@ -375,9 +346,21 @@ bool sample_equal(const struct message *a, const struct message *b)
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
            same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
            object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
-           same_lease(&a->lease, &b->lease) && same_op(&a->op, &b->op) &&
+           same_lease(&a->lease, &b->lease) &&
+           (a->kind != MESSAGE_REQUEST || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
-           same_result(&a->result, &b->result) && same_lists(a, b) &&
-           same_bytes(a->head, b->head) && same_bytes(a->text, b->text) &&
+           (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&
+           a->numbers.from == b->numbers.from && a->numbers.to == b->numbers.to &&
+           a->space.total == b->space.total && a->space.left == b->space.left &&
+           a->space.state == b->space.state && a->space.limits == b->space.limits &&
+           same_lists(a, b) && same_bytes(a->head, b->head) && same_bytes(a->text, b->text) &&
            same_bytes(a->body, b->body) && same_bytes(a->payload, b->payload);
+}
+
+bool sample_equal(const struct message *a, const struct message *b)
+{
+    struct wire_head first, second;
+    wire_head_of(a, &first);
+    wire_head_of(b, &second);
+    return same_head(&first, &second);
 }

@@ -139,25 +139,25 @@ static void guests_and_too_many(void **state)
     for (uint32_t node = 4; node < 4 + VERSIONS_NODES; node++)
         versions_recorded(&versions, node, NEXT);
     assert_int_equal(versions_common(&versions), 1);
-    assert_true(says(3 + VERSIONS_NODES, MESSAGE_VOTING)); /* of whom nothing is known */
+    assert_true(says(3 + VERSIONS_NODES, MESSAGE_WITNESS)); /* of whom nothing is known */
 }
 
 /* V4: they have nothing else to say first, and others do not matter. */
 static void schemes_ask_only_for_their_receiver(void **state)
 {
     (void)state;
-    assert_int_equal(wire_since(message_kind_feature(MESSAGE_VOTING)), 2);
-    assert_false(says(2, MESSAGE_VOTING));
-    assert_true(says(1, MESSAGE_VOTING)); /* itself */
+    assert_int_equal(wire_since(message_kind_feature(MESSAGE_WITNESS)), 2);
+    assert_false(says(2, MESSAGE_WITNESS));
+    assert_true(says(1, MESSAGE_WITNESS)); /* itself */
     versions_recorded(&versions, 2, 2);
     assert_int_equal(versions_common(&versions), 1);
-    assert_true(says(2, MESSAGE_VOTING) && says(2, (enum message_kind)(MESSAGE_CALL - 1)));
-    assert_false(says(3, MESSAGE_VOTING));
-    assert_true(says(70000, MESSAGE_VOTING)); /* no node: it has asked in such a kind */
+    assert_true(says(2, MESSAGE_WITNESS) && says(2, (enum message_kind)(MESSAGE_CALL - 1)));
+    assert_false(says(3, MESSAGE_WITNESS));
+    assert_true(says(70000, MESSAGE_WITNESS)); /* no node: it has asked in such a kind */
     versions_lost(&versions, 2);
-    assert_true(says(2, MESSAGE_VOTING));
+    assert_true(says(2, MESSAGE_WITNESS));
     hear(2, 1); /* it went back */
-    assert_false(says(2, MESSAGE_VOTING));
+    assert_false(says(2, MESSAGE_WITNESS));
 }
 
 int main(void)

@@ -11,7 +11,7 @@
 static bool encode_sample(unsigned number, struct arena *arena, struct bytes *out)
 {
     struct message message;
-    if (!sample(number, &message) || !wire_kind_of((uint32_t)message.kind))
+    if (!sample(number, &message) || !wire_kind_of(message.kind))
         return false;
     *out = sample_bytes(&message, arena);
     return true;
@@ -43,7 +43,7 @@ static struct codec_view decode_sample(unsigned number, struct bytes bytes, stru
     struct message expected, message;
     struct codec_view view = {.err = wire_decode(bytes, arena, &message)};
     view.version = message.version;
-    view.kind = (uint32_t)message.kind;
+    view.kind = message.kind;
     view.newest = newest(bytes);
     view.same = view.err == OK && sample(number, &expected) && sample_equal(&expected, &message);
     return view;
@@ -51,7 +51,7 @@ static struct codec_view decode_sample(unsigned number, struct bytes bytes, stru
 
 static struct bytes greet(struct arena *arena)
 {
-    struct message greeting = {.kind = MESSAGE_GREETING, .serial = 5};
+    struct message greeting = {.kind = MESSAGE_GREETING, .greeting.common_version = 5};
     return wire_kind_of(MESSAGE_GREETING) ? wire_encode(&greeting, arena) : (struct bytes){0};
 }
 

@@ -31,7 +31,7 @@ static void all_samples_pass(const struct codec *from, const struct codec *to)
         assert_int_equal(view.same, known);
         assert_int_equal(view.newest, from->version == NEXT && to->version == NEXT ? NEXT : 0);
     }
-    assert_true(n > (from->version == 1 ? 30 : 62)); /* with 32 of schemes */
+    assert_true(n > (from->version == 1 ? 30 : 62)); /* with those of schemes */
     arena_free(&arena);
 }
 

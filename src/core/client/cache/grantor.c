@@ -108,10 +108,13 @@ uint32_t grantor_choose(struct remote *remote, const struct slot *slot, uint32_t
     return may_switch(remote, node) ? node : 0;
 }
 
-static bool is_other_epoch(const struct remote *remote, const struct message *message)
+static bool is_other_epoch(const struct remote *remote, const struct message *m)
 {
-    uint64_t epoch = remote->leases.epoch;
-    return epoch && message->lease.epoch && message->lease.epoch != epoch;
+    uint64_t epoch = m->kind == MESSAGE_REPLY     ? m->reply.lease.epoch
+                     : m->kind == MESSAGE_RENEWED ? m->terms.lease.epoch
+                     : m->kind == MESSAGE_RECALL  ? m->recall.epoch
+                                                  : 0;
+    return epoch && remote->leases.epoch && epoch != remote->leases.epoch;
 }
 
 void grantor_hear(struct remote *remote, uint32_t from, const struct message *message)
@@ -136,9 +139,7 @@ void grantor_dismiss(struct remote *remote, uint32_t from, const struct message 
     INVARIANT(!grantor_speaks(remote, from, recall)); /* GR2: nothing of it is cached */
     answer.session = recall->session;
     answer.serial = recall->serial;
-    answer.lease.epoch = recall->lease.epoch;
-    answer.inos = recall->inos;
-    answer.ino_count = recall->ino_count;
+    answer.recall = recall->recall;
     remote_say(remote, from, &answer);
 }
 
@@ -234,7 +235,7 @@ void grantor_answered(struct remote *remote, struct request *request, uint64_t m
         cache_set_token(cache, made, UNWRITTEN);
     struct stamp token = open_version_routes(op) ? cache_token(cache, op->ino) : STAMP_ZERO;
     if (token.time)
-        open_version_tell(&request->result, (struct open_version){op->ino, token});
+        request->result.version = (struct open_version){op->ino, token};
 }
 
 void grantor_supplied(struct remote *remote, const struct slot *slot, bool whole)
@@ -250,7 +251,7 @@ void grantor_supplied(struct remote *remote, const struct slot *slot, bool whole
         cache_set_token(&remote->leases.cache, request->result.attr.ino, UNWRITTEN);
     if (!open_version_routes(op))
         return;
-    const struct open_version told = open_version_told(&request->result);
+    const struct open_version told = request->result.version;
     if (whole && told.ino == op->ino)
         cache_set_token(&remote->leases.cache, op->ino, told.token);
     else if (!slot->read)

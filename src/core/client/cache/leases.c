@@ -301,7 +301,7 @@ static bool take_objects(struct remote *remote, const struct slot *slot,
 void leases_take(struct remote *remote, struct slot *slot, const struct message *message)
 {
     struct leases *leases = &remote->leases;
-    const struct message_lease *lease = &message->lease;
+    const struct message_lease *lease = &message->reply.lease;
     uint64_t now = remote_now(remote);
     if (!remote->options.caches)
         return;
@@ -316,9 +316,9 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     }
     if (lease->object_count)
         leases->volume.salt = lease->salt;
-    for (uint32_t i = 0; i < message->ino_count && !slot->read; i++)
-        cache_drop(&leases->cache, message->inos[i], remote->order);
-    bool all = take_objects(remote, slot, lease) && message->ino_count == 0;
+    for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
+        cache_drop(&leases->cache, message->reply.inos[i], remote->order);
+    bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;
     grantor_supplied(remote, slot, all);
     leases->used_ns = now;
     struct request *request = slot->asked.request;
@@ -362,9 +362,9 @@ static void answer_recall(struct remote *remote, struct recall *recall)
     struct message message = remote_message(remote, MESSAGE_RECALLED);
     message.session = remote->session;
     message.serial = recall->serial;
-    message.lease.epoch = recall->epoch;
-    message.inos = recall->inos;
-    message.ino_count = recall->count;
+    message.recall.epoch = recall->epoch;
+    message.recall.inos = recall->inos;
+    message.recall.ino_count = recall->count;
     remote_say(remote, recall->from, &message);
     free(recall->inos);
     *recall = (struct recall){0};
@@ -404,13 +404,13 @@ static struct recall *recall_begin(struct remote *remote, uint32_t from,
 {
     struct leases *leases = &remote->leases;
     struct recall *free_one = NULL;
-    size_t bytes = sizeof *message->inos * message->ino_count;
+    size_t bytes = sizeof *message->recall.inos * message->recall.ino_count;
     for (uint32_t i = 0; i < RECALLS_MAX; i++) {
         struct recall *recall = &leases->recalls[i];
         if (!recall->token) {
             free_one = recall;
-        } else if (recall->count == message->ino_count &&
-                   memcmp(recall->inos, message->inos, bytes) == 0) {
+        } else if (recall->count == message->recall.ino_count &&
+                   memcmp(recall->inos, message->recall.inos, bytes) == 0) {
             recall->serial = message->serial;
             recall->from = from;
             return NULL;
@@ -419,14 +419,14 @@ static struct recall *recall_begin(struct remote *remote, uint32_t from,
     uint64_t *inos = free_one ? malloc(bytes) : NULL;
     if (!inos)
         return NULL;
-    memcpy(inos, message->inos, bytes);
+    memcpy(inos, message->recall.inos, bytes);
     *free_one = (struct recall){.after = remote->write_back.last,
                                 .token = ++leases->tokens,
                                 .serial = message->serial,
-                                .epoch = message->lease.epoch,
+                                .epoch = message->recall.epoch,
                                 .from = from,
                                 .inos = inos,
-                                .count = message->ino_count};
+                                .count = message->recall.ino_count};
     return free_one;
 }
 
@@ -438,15 +438,15 @@ void leases_recall(struct remote *remote, uint32_t from, const struct message *m
         return;
     }
     if (!remote->options.caches || !remote->session || message->session != remote->session ||
-        message->ino_count == 0 || message->lease.epoch < leases->epoch)
+        message->recall.ino_count == 0 || message->recall.epoch < leases->epoch)
         return;
-    if (message->lease.epoch > leases->epoch)
-        take_epoch(remote, message->lease.epoch);
-    leases->recalled += message->ino_count;
-    for (uint32_t i = 0; i < message->ino_count; i++) {
-        if (cache_in_doubt(&leases->cache, message->inos[i]))
-            names_change(remote, message->inos[i]);
-        cache_drop(&leases->cache, message->inos[i], remote->order);
+    if (message->recall.epoch > leases->epoch)
+        take_epoch(remote, message->recall.epoch);
+    leases->recalled += message->recall.ino_count;
+    for (uint32_t i = 0; i < message->recall.ino_count; i++) {
+        if (cache_in_doubt(&leases->cache, message->recall.inos[i]))
+            names_change(remote, message->recall.inos[i]);
+        cache_drop(&leases->cache, message->recall.inos[i], remote->order);
     }
     struct recall *recall = recall_begin(remote, from, message);
     if (!recall)

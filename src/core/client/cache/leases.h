@@ -118,10 +118,10 @@ void write_back_hurry(struct remote *remote);
 /* May what is in the slot go out a moment later, with others? Then it will. */
 bool write_back_holds(struct remote *remote, struct slot *slot);
 void write_back_send(struct remote *remote); /* those that were held */
-void write_back_begin(struct remote *remote, const struct message_behind *numbers);
+void write_back_begin(struct remote *remote, const struct message_numbers *numbers);
 /* Where replicas give numbers in small lanes: is another needed? / Takes it, if so. */
 bool write_back_lacks_numbers(const struct remote *remote);
-void write_back_take_numbers(struct remote *remote, const struct message_behind *numbers);
+void write_back_take_numbers(struct remote *remote, const struct message_numbers *numbers);
 void write_back_free(struct remote *remote);
 /* All that is under way is about to end without an answer: an heir takes what was answered. */
 void write_back_lose(struct remote *remote);

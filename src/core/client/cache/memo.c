@@ -42,7 +42,7 @@
 #define BYTES       (32u << 20)
 #define LATE        UINT64_C(50000000)
 #define GROUPS_MOST 32u
-#define KEY_MAX     (160u + 4u * GROUPS_MOST + 2u * FS_NAME_MAX)
+#define KEY_MAX     (180u + 4u * GROUPS_MOST + 2u * FS_NAME_MAX)
 
 struct remembered {
     struct stamp state;
@@ -71,6 +71,9 @@ static size_t key_of(const struct fs_op *op, uint8_t out[KEY_MAX])
     put_u64(&cur, op->ino2);
     put_u64(&cur, op->offset);
     put_u64(&cur, op->offset2);
+    put_u64(&cur, op->listed.limit);
+    put_u64(&cur, op->version.time);
+    put_u32(&cur, op->version.node);
     put_u64(&cur, op->length);
     put_u32(&cur, op->mask);
     put_u32(&cur, op->flags);
@@ -148,13 +151,13 @@ static const struct remembered *find_attributes(const struct remote *remote, con
                                                 const struct remembered *one)
 {
     const struct fs_result nothing = {0};
-    uint64_t ino = one->answer.result.attr.ino;
+    uint64_t ino = one->answer.reply.result.attr.ino;
     if (op->code != FS_LOOKUP || !ino || remote->options.sync != SYNC_ALWAYS ||
         !may_be_given(remote, op, &nothing, one))
         return NULL;
     const struct fs_op look = question_of(op, ino);
     const struct remembered *other = find(remote, &look);
-    return other && may_be_given(remote, &look, &other->answer.result, other) ? other : NULL;
+    return other && may_be_given(remote, &look, &other->answer.reply.result, other) ? other : NULL;
 }
 
 bool memo_answer(struct remote *remote, struct request *request)
@@ -165,15 +168,15 @@ bool memo_answer(struct remote *remote, struct request *request)
     const struct remembered *one = find(remote, &request->op), *other = NULL;
     if (!one)
         return false;
-    if (!may_be_given(remote, &request->op, &one->answer.result, one) &&
+    if (!may_be_given(remote, &request->op, &one->answer.reply.result, one) &&
         !(other = find_attributes(remote, &request->op, one)))
         return false;
-    acquired_shown(remote, &request->op, &one->answer.result, one->state);
+    acquired_shown(remote, &request->op, &one->answer.reply.result, one->state);
     if (stamp_compare(one->state, memo->newest) < 0)
         MARK(answer_until_lock);
     answer_take(request, &one->answer);
     if (other)
-        request->result.attr = other->answer.result.attr;
+        request->result.attr = other->answer.reply.result.attr;
     if (stamp_compare(one->state, memo->newest) == 0)
         promises_give(remote, request);
     memo->answered++;
@@ -194,7 +197,7 @@ static void drop(struct memo *memo, struct remembered **place)
 
 static size_t size_of(const struct message *answer)
 {
-    const struct fs_result *result = &answer->result;
+    const struct fs_result *result = &answer->reply.result;
     size_t size = result->value.len + answer->payload.len;
     for (uint32_t i = 0; i < result->entry_count; i++)
         size += sizeof *result->entries + result->entries[i].name.len;
@@ -209,21 +212,21 @@ static struct remembered *copy_of(const struct message *answer, struct stamp sta
     *one = (struct remembered){.state = state,
                                .answer = {.kind = answer->kind,
                                           .err = answer->err,
-                                          .stamp = answer->stamp,
-                                          .result = answer->result},
+                                          .reply.stamp = answer->reply.stamp,
+                                          .reply.result = answer->reply.result},
                                .key_len = key_len,
                                .len = len + size_of(answer)};
-    struct fs_result *result = &one->answer.result;
+    struct fs_result *result = &one->answer.reply.result;
     uint8_t *at = one->bytes + room;
     memcpy(one->bytes, key, key_len);
     struct fs_entry *entries = (struct fs_entry *)(void *)at;
     at += sizeof *entries * result->entry_count;
     for (uint32_t i = 0; i < result->entry_count; i++) {
-        entries[i] = answer->result.entries[i];
+        entries[i] = answer->reply.result.entries[i];
         entries[i].name = bytes_copy(&at, entries[i].name);
     }
     result->entries = result->entry_count ? entries : NULL;
-    result->value = bytes_copy(&at, answer->result.value);
+    result->value = bytes_copy(&at, answer->reply.result.value);
     one->answer.payload = bytes_copy(&at, answer->payload);
     return one;
 }
@@ -252,7 +255,8 @@ static void remember_attributes(struct remote *remote, const struct slot *slot,
                                 struct stamp state)
 {
     const struct fs_op look = question_of(&slot->asked.request->op, attr->ino);
-    const struct message of = {.kind = answer->kind, .stamp = answer->stamp, .result.attr = *attr};
+    const struct message of = {
+        .kind = answer->kind, .reply.stamp = answer->reply.stamp, .reply.result.attr = *attr};
     if (attr->ino && may_be_kept(remote, &look))
         remember(remote, &look, &of, state, slot->first_ns);
 }
@@ -266,17 +270,18 @@ static void remember_entries(struct remote *remote, const struct slot *slot,
     if (!(op->flags & FS_READDIR_PLUS) || !op->cred.checked || op->cred.walks ||
         op->ino >= FS_VERSIONS_INO)
         return;
-    for (uint32_t i = 0; i < answer->result.entry_count; i++) {
-        const struct fs_entry *entry = &answer->result.entries[i];
+    for (uint32_t i = 0; i < answer->reply.result.entry_count; i++) {
+        const struct fs_entry *entry = &answer->reply.result.entries[i];
         const struct fs_op look = {
             .code = FS_LOOKUP, .ino = op->ino, .name = entry->name, .cred = op->cred};
-        const struct message of = {
-            .kind = answer->kind, .stamp = answer->stamp, .result.attr = entry->attr};
+        const struct message of = {.kind = answer->kind,
+                                   .reply.stamp = answer->reply.stamp,
+                                   .reply.result.attr = entry->attr};
         if (name_is_dot(entry->name) || name_is_up(entry->name) || !entry->attr.nlink ||
             !may_be_kept(remote, &look))
             continue;
-        remember(remote, &look, &of, answer->before, slot->first_ns);
-        remember_attributes(remote, slot, answer, &entry->attr, answer->before);
+        remember(remote, &look, &of, answer->reply.before, slot->first_ns);
+        remember_attributes(remote, slot, answer, &entry->attr, answer->reply.before);
     }
 }
 
@@ -300,18 +305,19 @@ static void note_change(struct remote *remote, const struct slot *slot,
 {
     struct memo *memo = &remote->memo;
     const struct fs_op *op = &slot->asked.request->op;
-    const struct fs_result *result = &answer->result;
+    const struct fs_result *result = &answer->reply.result;
     struct stamp known = memo->newest, all = remote->acquired.all;
     if (!remote->options.alone || remote->options.tokens || answer->err != OK ||
-        stamp_compare(answer->before, STAMP_ZERO) == 0 || stamp_compare(answer->stamp, known) <= 0)
+        stamp_compare(answer->reply.before, STAMP_ZERO) == 0 ||
+        stamp_compare(answer->reply.stamp, known) <= 0)
         return;
-    learn(remote, answer->stamp, slot->first_ns);
-    if (stamp_compare(answer->before, known) == 0)
+    learn(remote, answer->reply.stamp, slot->first_ns);
+    if (stamp_compare(answer->reply.before, known) == 0)
         remote->acquired.all = all;
     if (!MUTANT(memo_of_changed))
-        acquired_changed(remote, op, result, answer->stamp);
-    remember_attributes(remote, slot, answer, &result->attr, answer->stamp);
-    remember_attributes(remote, slot, answer, &result->attr2, answer->stamp);
+        acquired_changed(remote, op, result, answer->reply.stamp);
+    remember_attributes(remote, slot, answer, &result->attr, answer->reply.stamp);
+    remember_attributes(remote, slot, answer, &result->attr2, answer->reply.stamp);
 }
 
 void memo_keep(struct remote *remote, const struct slot *slot, const struct message *answer)
@@ -320,17 +326,17 @@ void memo_keep(struct remote *remote, const struct slot *slot, const struct mess
     const struct fs_op *op = &slot->asked.request->op;
     if (!slot->read)
         note_change(remote, slot, answer);
-    if (!may_be_kept(remote, op) || stamp_compare(answer->before, STAMP_ZERO) == 0)
+    if (!may_be_kept(remote, op) || stamp_compare(answer->reply.before, STAMP_ZERO) == 0)
         return;
-    learn(remote, answer->before, slot->first_ns);
-    acquired_shown(remote, op, &answer->result, answer->before);
+    learn(remote, answer->reply.before, slot->first_ns);
+    acquired_shown(remote, op, &answer->reply.result, answer->reply.before);
     bool lasts = answer->err == OK || answer->err == ERR_NOENT || answer->err == ERR_NODATA;
-    bool newest = stamp_compare(answer->before, memo->newest) == 0;
+    bool newest = stamp_compare(answer->reply.before, memo->newest) == 0;
     if (!lasts || (!newest && remote->options.sync == SYNC_ALWAYS))
         return;
-    remember(remote, op, answer, answer->before, slot->first_ns);
+    remember(remote, op, answer, answer->reply.before, slot->first_ns);
     if (op->code == FS_LOOKUP && !remote->options.tokens)
-        remember_attributes(remote, slot, answer, &answer->result.attr, answer->before);
+        remember_attributes(remote, slot, answer, &answer->reply.result.attr, answer->reply.before);
     if (op->code == FS_READDIR && !remote->options.tokens)
         remember_entries(remote, slot, answer);
     if (newest)

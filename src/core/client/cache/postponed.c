@@ -27,13 +27,13 @@ static bool may_take(const struct remote *remote, struct stamp stamp)
 bool postpone(struct remote *remote, struct slot *slot, uint32_t from,
               const struct message *message)
 {
-    if (!remote->postponed && may_take(remote, message->stamp))
+    if (!remote->postponed && may_take(remote, message->reply.stamp))
         return false;
     struct bytes head = wire_encode(message, &remote->scratch);
     size_t len = head.len + message->payload.len;
     struct postponed *answer = malloc(sizeof *answer + len), **end = &remote->postponed;
     INVARIANT(answer != NULL);
-    *answer = (struct postponed){.stamp = message->stamp, .from = from, .len = len};
+    *answer = (struct postponed){.stamp = message->reply.stamp, .from = from, .len = len};
     memcpy(answer->bytes, head.data, head.len);
     if (message->payload.len)
         memcpy(answer->bytes + head.len, message->payload.data, message->payload.len);

@@ -129,10 +129,10 @@ bool promises_forgotten(struct remote *remote, uint64_t token)
 bool promises_delay(struct remote *remote, struct slot *slot, const struct message *answer)
 {
     const struct promises *promises = &remote->memo.promises;
-    struct stamp state = answer->before;
+    struct stamp state = answer->reply.before;
     bool older = slot->read && stamp_compare(state, STAMP_ZERO) != 0 &&
                  stamp_compare(state, promises->state) <= 0 &&
-                 stamp_compare(answer->stamp, promises->state) <= 0;
+                 stamp_compare(answer->reply.stamp, promises->state) <= 0;
     if (!older)
         promises_recall(remote);
     if (older || !promises->token)

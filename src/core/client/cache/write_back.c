@@ -158,7 +158,7 @@ static bool check_limits(void *ctx, const struct ws_found *object)
         return true;
     check->good =
         inode_decode(check->arena, object->key.ino, object->version.value, &inode) == OK &&
-        !(quota_bits(&inode) & check->remote->space.limits);
+        !(quota_bits(&inode) & check->remote->space.near_quota);
     return check->good;
 }
 
@@ -302,7 +302,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
     enum err err = leases_apply(leases, &request->ws, &op, &request->result);
     if (err == OK)
         ws_each_object(&request->ws, true, check_written, &check);
-    if (err == OK && check.good && remote->space.limits)
+    if (err == OK && check.good && remote->space.near_quota)
         ws_each_object(&request->ws, true, check_limits, &check);
     if (leases_cannot_tell(remote, err) || !check.good || request->result.again) {
         ws_reset(&request->ws);
@@ -541,7 +541,7 @@ uint64_t remote_numbers_left(const struct remote *remote)
 
 /* --- its session --- */
 
-void write_back_begin(struct remote *remote, const struct message_behind *numbers)
+void write_back_begin(struct remote *remote, const struct message_numbers *numbers)
 {
     struct write_back *back = &remote->write_back;
     back->able = remote->options.behind && numbers->to > numbers->from;
@@ -554,7 +554,7 @@ bool write_back_lacks_numbers(const struct remote *remote)
     return back->able && remote->options.lazy && back->given.next + FEW_LEFT > back->given.to;
 }
 
-void write_back_take_numbers(struct remote *remote, const struct message_behind *numbers)
+void write_back_take_numbers(struct remote *remote, const struct message_numbers *numbers)
 {
     struct inode_numbers *given = &remote->write_back.given;
     if (write_back_lacks_numbers(remote) && numbers->to > numbers->from && numbers->to != given->to)

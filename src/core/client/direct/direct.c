@@ -66,7 +66,7 @@ void direct_fall_back(struct direct *d, struct slot *slot)
 void direct_tell(struct direct *d, const struct chunk_packet *packet, enum err err)
 {
     struct remote *remote = d->remote;
-    struct message message = remote_message(remote, (enum message_kind)MESSAGE_CHUNK_LOAN);
+    struct message message = remote_message(remote, MESSAGE_CHUNK_LOAN);
     message.session = remote->session;
     message.err = err;
     if (remote->route.view
@@ -80,11 +80,11 @@ void direct_tell(struct direct *d, const struct chunk_packet *packet, enum err e
 /* A volume never goes back to data = log, so an offer is not withdrawn. */
 void direct_offered(struct remote *remote, const struct message *message)
 {
-    if (remote->direct || !remote->options.direct || message->count < 2 * PAGE_BYTES)
+    if (remote->direct || !remote->options.direct || message->terms.direct_least < 2 * PAGE_BYTES)
         return;
     struct direct *d = remote->direct = zalloc(sizeof *d);
     d->remote = remote;
-    d->least = message->count;
+    d->least = message->terms.direct_least;
     d->view = remote->route.view.number;
     TAILQ_INIT(&d->reads);
     TAILQ_INIT(&d->waiting);
@@ -132,7 +132,7 @@ void direct_lost(struct remote *remote, uint32_t node)
 
 bool direct_deliver(struct remote *remote, uint32_t from, const struct message *message)
 {
-    uint32_t kind = (uint32_t)message->kind;
+    uint32_t kind = message->kind;
     if (kind != MESSAGE_CHUNK_ANSWER && kind != MESSAGE_CHUNK_LENT)
         return false;
     if (remote->direct)
@@ -160,14 +160,14 @@ bool direct_holds(struct remote *remote, struct slot *slot)
     return slot->download || (slot->upload && !direct_write_is_ready(slot));
 }
 
-void direct_encode(struct remote *remote, struct slot *slot, struct message *request)
+void direct_encode(struct remote *remote, struct slot *slot, struct message *m)
 {
-    const struct fs_op *op = &request->op;
+    const struct fs_op *op = &m->request.op;
     const struct direct *d = remote->direct;
     if (slot->upload)
-        direct_write_encode(slot, request);
+        direct_write_encode(slot, m);
     else if (d && op->code == FS_READ && op->length >= d->least && is_plain(op) && !slot->indirect)
-        request->body =
+        m->body =
             chunk_references_encode(&(struct chunk_references){.length = FS_IO_MAX}, &slot->arena);
 }
 

@@ -216,7 +216,7 @@ void direct_read_begin(struct direct *d, struct slot *slot, uint32_t from,
         return;
     }
     whole.body = (struct bytes){NULL, 0};
-    whole.result.length = read->length = all.length;
+    whole.reply.result.length = read->length = all.length;
     read->reply = wire_encode(&whole, &read->arena);
     d->remote->replied_ns = direct_now(d);
     slots_take_back(d->remote, slot);

@@ -423,18 +423,18 @@ bool direct_write_is_ready(const struct slot *slot)
     return slot->upload->state == UPLOAD_READY;
 }
 
-void direct_write_encode(struct slot *slot, struct message *request)
+void direct_write_encode(struct slot *slot, struct message *m)
 {
     const struct direct_write *write = slot->upload;
-    const struct bytes all = request->op.value;
+    const struct bytes all = m->request.op.value;
     const struct chunk_references references = {
         .length = (uint32_t)all.len, .head = write->head, .count = 1, .items = &write->reference};
     uint8_t *edges = arena_alloc(&slot->arena, write->head + write->tail);
     INVARIANT(write->state == UPLOAD_READY); /* DI1 */
     memcpy(edges, all.data, write->head);
     memcpy(edges + write->head, all.data + all.len - write->tail, write->tail);
-    request->op.value = (struct bytes){edges, write->head + write->tail};
-    request->body = chunk_references_encode(&references, &slot->arena);
+    m->request.op.value = (struct bytes){edges, write->head + write->tail};
+    m->body = chunk_references_encode(&references, &slot->arena);
 }
 
 /* --- time --- */

@@ -25,10 +25,10 @@ static bool go_on(struct question *q)
     struct request *request = q->waits;
     enum err err = q->request.err;
     if (err == OK)
-        request->op.ino = q->request.result.offset;
+        request->op.ino = q->request.result.version_ino;
     request_free(&q->request);
     free(q);
-    if (!apart_unanswered(err)) /* a primary of release 0.2 does not know the question */
+    if (!apart_unanswered(err)) /* also without WIRE_FEATURE_OPEN_VERSIONS */
         return executor->ops->execute(executor, request);
     request->err = err;
     return true;
@@ -64,8 +64,7 @@ bool open_follow(struct apart_agent *a, struct request *request)
                                    .flags = FS_SEEK_VERSION,
                                    .cred = request->op.cred,
                                    .ino = request->op.ino,
-                                   .offset = token.node,
-                                   .offset2 = token.time};
+                                   .version = token};
     q->request.done = answered;
     return a->executor.ops->execute(&a->executor, &q->request) && go_on(q);
 }
@@ -73,6 +72,6 @@ bool open_follow(struct apart_agent *a, struct request *request)
 void open_tell(const struct apart_agent *a, struct request *request)
 {
     if (request->err == OK && !request->op.txn && open_version_routes(&request->op))
-        open_version_tell(&request->result,
-                          (struct open_version){request->op.ino, {a->returned, a->kept.number}});
+        request->result.version =
+            (struct open_version){request->op.ino, {a->returned, a->kept.number}};
 }

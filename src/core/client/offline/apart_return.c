@@ -154,9 +154,9 @@ bool return_send(struct apart_agent *a, const struct batch *batch, struct reques
 static enum err learn_fates(struct apart_agent *a, const struct fs_result *result)
 {
     struct apart_round *round = &a->round;
-    if (result->offset > log_last(a) * 2 + 1)
+    if (result->taken > log_last(a) * 2 + 1)
         return ERR_EXIST; /* somebody else uses a copy of this copy: what is here has to stay */
-    a->taken = result->offset;
+    a->taken = result->taken;
     /* The primary stops at a change that it wants whole, but has read for all behind it, and those
      * are sent again. So a batch is twice as long as what was last taken. */
     size_t window = 2 * result->value.len;

@@ -67,10 +67,10 @@ bool causal_wait_applies(const struct fs_op *op)
 
 static void answer(struct request *request, enum err err, const char *value)
 {
-    struct message reply = {.kind = MESSAGE_REPLY, .err = err};
+    struct message m = {.kind = MESSAGE_REPLY, .err = err};
     if (err == OK && request->op.code == FS_GETXATTR)
-        reply.result.value = bytes_from(value);
-    answer_take(request, &reply);
+        m.reply.result.value = bytes_from(value);
+    answer_take(request, &m);
 }
 
 /* CT5. Only what the client has seen is kept, so a forged floor has no effect (CT2). */
@@ -115,11 +115,12 @@ static void probe(struct remote *remote, struct causal_waiter *waiter, uint64_t 
     struct message message = remote_message(remote, MESSAGE_REQUEST);
     message.session = remote->session;
     message.slot = PROBE_SLOT;
-    message.caches = remote->options.caches; /* the reply shows a restart by its epoch */
-    message.behind.able = remote->write_back.able;
+    message.request.caches = remote->options.caches; /* the reply shows a restart by its epoch */
+    message.request.behind.able = remote->write_back.able;
     message.serial = waiter->serial;
     message.body = (struct bytes){body, sizeof body - cursor_left(&cursor)};
-    message.op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
+    message.request.op =
+        (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
     bool all = now - waiter->began_ns >= wait_ns(remote) / 2; /* CT4 */
     for (uint32_t i = 0; i < route->candidate_count; i++)
         if (all || route->candidates[i].node == route->way)

@@ -90,17 +90,17 @@ void host_answered(struct remote *remote, const struct slot *slot, uint32_t from
     if (!is_about_one(remote, op))
         return;
     if (op->code == FS_BEGIN && answer->err == OK && !(op->flags & FS_BEGIN_AT))
-        note(hosts, (struct hosted){.txn = op->txn, .life = answer->life, .node = from});
+        note(hosts, (struct hosted){.txn = op->txn, .life = answer->visit.txn_life, .node = from});
     host_ended(remote, op);
 }
 
 void host_renew(struct remote *remote, uint64_t now)
 {
     for (uint32_t i = 0; i < remote->hosts.count; i++) {
-        struct message renew = remote_message(remote, MESSAGE_RENEW);
-        renew.session = remote->session;
-        renew.serial = now;
-        renew.life = remote->hosts.all[i].life;
-        remote_say(remote, remote->hosts.all[i].node, &renew);
+        struct message m = remote_message(remote, MESSAGE_RENEW);
+        m.session = remote->session;
+        m.renew.sent_ns = now;
+        m.visit.txn_life = remote->hosts.all[i].life;
+        remote_say(remote, remote->hosts.all[i].node, &m);
     }
 }

@@ -110,10 +110,10 @@ static uint32_t slot_of(const struct jury *jury, const struct question *q)
 
 static void send_to(struct jury *jury, struct question *q, uint32_t member, bool whole)
 {
-    struct message ask = {.kind = (enum message_kind)BYZANTINE_ASK,
+    struct message ask = {.kind = MESSAGE_PBFT_ASK,
                           .serial = q->number,
-                          .count = q->how,
-                          .whole = whole};
+                          .pbft_ask.how = q->how,
+                          .pbft_ask.whole = whole};
     struct env_iov letter = {(void *)(uintptr_t)q->letter.data, q->letter.len};
     memcpy(ask.volume, jury->options.volume, sizeof ask.volume);
     enum err err = wire_send(jury->options.net, jury->charter.members[member].node, &ask, &letter,
@@ -138,7 +138,7 @@ static uint64_t timeout_of(const struct jury *jury, const struct question *q)
 static void send_all(struct jury *jury, struct question *q)
 {
     uint32_t count = jury->charter.count, chosen = (uint32_t)(q->number % count);
-    bool all = q->whole || q->asked.op.code != FS_READ;
+    bool all = q->whole || q->asked.request.op.code != FS_READ;
     for (uint32_t i = 0; i < count; i++)
         send_to(jury, q, i, all || i == chosen);
     q->sent_ns = now_ns(jury);
@@ -157,20 +157,23 @@ static uint64_t clock_us(const struct jury *jury)
 static void write_letter(struct jury *jury, struct question *q, enum ask_how how)
 {
     uint64_t clock = clock_us(jury) + (uint64_t)jury->clock_us;
-    struct message request = {.kind = MESSAGE_REQUEST, .slot = slot_of(jury, q), .op = q->asked.op};
-    if (request.op.code == FS_LOCK)
-        request.visit = (struct message_visit){.noted = jury->holds, .fence = q->asked.visit.fence};
+    struct message m = {
+        .kind = MESSAGE_REQUEST, .slot = slot_of(jury, q), .request.op = q->asked.request.op};
+    if (m.request.op.code == FS_LOCK) {
+        m.request.holds_locks = jury->holds;
+        m.visit.fence = q->asked.visit.fence;
+    }
     q->serial = clock > q->serial ? clock : q->serial + 1;
     q->begun_ns = now_ns(jury);
     q->how = how;
-    request.serial = q->serial;
-    request.session = letter_session(jury->pass.key);
-    request.op.now = 0;
-    request.op.new_ino = 0;
-    request.op.owner = NULL;
-    memcpy(request.volume, jury->options.volume, sizeof request.volume);
+    m.serial = q->serial;
+    m.session = letter_session(jury->pass.key);
+    m.request.op.now = 0;
+    m.request.op.new_ino = 0;
+    m.request.op.owner = NULL;
+    memcpy(m.volume, jury->options.volume, sizeof m.volume);
     arena_reset(&q->paper);
-    q->letter = letter_write(jury->options.signer, &jury->pass, &request, &q->paper);
+    q->letter = letter_write(jury->options.signer, &jury->pass, &m, &q->paper);
 }
 
 static void begin(struct jury *jury, struct question *q, enum ask_how how)
@@ -201,7 +204,7 @@ static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op)
     struct question *q = &jury->questions[slot];
     if (q->busy)
         return;
-    q->asked = (struct message){.kind = MESSAGE_REQUEST, .op = *op};
+    q->asked = (struct message){.kind = MESSAGE_REQUEST, .request.op = *op};
     q->asked.visit.fence = jury->era;
     q->taken_ns = now_ns(jury);
     begin(jury, q, letter_only_reads(op) ? ASK_NOW : ASK_ORDERED);
@@ -219,14 +222,14 @@ static void renew_locks(struct jury *jury)
 
 static void note_lock(struct jury *jury, const struct question *q, enum err err)
 {
-    if (q->asked.op.code != FS_LOCK || letter_only_reads(&q->asked.op) ||
+    if (q->asked.request.op.code != FS_LOCK || letter_only_reads(&q->asked.request.op) ||
         q->asked.visit.fence != jury->era)
         return;
     if (err == ERR_LOCK_LOST)
         jury->locks_lost = true;
     else if (err == OK && jury->kept_ns < q->begun_ns)
         jury->kept_ns = q->begun_ns;
-    jury->holds |= err == OK && q->asked.op.lock.type != LOCK_NONE;
+    jury->holds |= err == OK && q->asked.request.op.lock.type != LOCK_NONE;
 }
 
 /* An era begins when the one before was lost. */
@@ -275,16 +278,16 @@ static void tell_waiting(struct jury *jury)
         jury->open = false;
         opened.kind = MESSAGE_OPENED;
         opened.session = letter_session(jury->pass.key);
-        opened.view = jury->view;
-        opened.space = space_of(jury);
+        opened.terms.view = jury->view;
+        opened.terms.space = space_of(jury);
         tell(jury, &opened);
     }
     if (jury->renew) {
         struct message renewed = jury->renewed;
         jury->renew = false;
         renewed.kind = MESSAGE_RENEWED;
-        renewed.view = jury->view;
-        renewed.space = space_of(jury);
+        renewed.terms.view = jury->view;
+        renewed.terms.space = space_of(jury);
         if (renewed.visit.fence) {
             renew_locks(jury);
             renewed.err = jury->locks_lost ? ERR_LOCK_LOST : OK;
@@ -307,14 +310,14 @@ static void note_removed(struct jury *jury, const struct fs_attr *attr)
     wake(jury, jury->touch_ns);
 }
 
-static void note_result(struct jury *jury, const struct fs_op *op, const struct message *reply)
+static void note_result(struct jury *jury, const struct fs_op *op, const struct message *m)
 {
-    if (reply->err != OK)
+    if (m->err != OK)
         return;
     if (op->code == FS_UNLINK || op->code == FS_RMDIR || op->code == FS_TMPFILE)
-        note_removed(jury, &reply->result.attr);
+        note_removed(jury, &m->reply.result.attr);
     if (op->code == FS_RENAME)
-        note_removed(jury, &reply->result.attr2);
+        note_removed(jury, &m->reply.result.attr2);
 }
 
 /* One after another; the replicas keep each for three times as long. */
@@ -369,7 +372,7 @@ static void finish(struct jury *jury, struct question *q)
     reply.session = asked.session;
     reply.slot = asked.slot;
     reply.serial = asked.serial;
-    note_result(jury, &asked.op, &reply);
+    note_result(jury, &asked.request.op, &reply);
     if (slot_of(jury, q) < JURY_SLOTS)
         tell(jury, &reply);
     tell_waiting(jury);
@@ -389,9 +392,9 @@ static bool is_void(const struct jury *jury, const struct question *q)
  * back. */
 static bool was_passed_over(struct jury *jury, struct question *q)
 {
-    struct message reply;
-    enum err err = wire_decode(q->belief.contents, &jury->scratch, &reply);
-    uint64_t at = err == OK && reply.err == ERR_UNSURE ? reply.result.offset : 0;
+    struct message m;
+    enum err err = wire_decode(q->belief.contents, &jury->scratch, &m);
+    uint64_t at = err == OK && m.err == ERR_UNSURE ? m.reply.result.last_serial : 0;
     arena_reset(&jury->scratch);
     if (!at || is_void(jury, q))
         return false;
@@ -404,7 +407,7 @@ static bool was_passed_over(struct jury *jury, struct question *q)
 /* J5 */
 static void hear_granted(struct jury *jury, uint32_t from, uint64_t number)
 {
-    struct message granted = {.kind = MESSAGE_GRANTED, .serial = number};
+    struct message granted = {.kind = MESSAGE_GRANTED, .granted.wait = number};
     uint32_t member = charter_find(&jury->charter, from), i = 0;
     if (member == CHARTER_NOBODY || !number)
         return;
@@ -423,16 +426,16 @@ static void hear_granted(struct jury *jury, uint32_t from, uint64_t number)
 void jury_deliver(struct jury *jury, uint32_t from, const struct message *message)
 {
     struct question *q = jury->questions;
-    if ((uint32_t)message->kind != BYZANTINE_ANSWER)
+    if (message->kind != MESSAGE_PBFT_ANSWER)
         return;
     if (!message->serial) {
-        hear_granted(jury, from, message->session);
+        hear_granted(jury, from, message->pbft_answer.granted);
         return;
     }
     uint32_t member = charter_find(&jury->charter, from);
     if (member != CHARTER_NOBODY) {
-        jury->totals[member] = message->space.total;
-        jury->lefts[member] = message->space.left;
+        jury->totals[member] = message->pbft_answer.space.total;
+        jury->lefts[member] = message->pbft_answer.space.left;
     }
     while (q < jury->questions + QUESTIONS && (!q->busy || q->number != message->serial))
         q++;
@@ -489,7 +492,7 @@ static void fire(struct env_timer *timer)
     uint64_t now = now_ns(jury);
     jury->timer_at = UINT64_MAX;
     if (jury->where) {
-        struct message moved = {.kind = MESSAGE_MOVED, .view = jury->view};
+        struct message moved = {.kind = MESSAGE_MOVED, .moved.view = jury->view};
         jury->where = false;
         tell(jury, &moved);
     }
@@ -525,8 +528,8 @@ static void take_request(struct jury *jury, const struct message *message, uint8
     q->arena = *memory;
     q->taken_ns = now_ns(jury);
     note_era(jury, message->visit.fence);
-    fs_forget_atime(&q->asked.op); /* a note of each read would be a change */
-    begin(jury, q, letter_only_reads(&q->asked.op) ? ASK_NOW : ASK_ORDERED);
+    fs_forget_atime(&q->asked.request.op); /* a note of each read would be a change */
+    begin(jury, q, letter_only_reads(&q->asked.request.op) ? ASK_NOW : ASK_ORDERED);
 }
 
 static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
@@ -554,7 +557,8 @@ static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces,
         jury->opened = (struct message){.serial = message.serial};
     } else if (message.kind == MESSAGE_RENEW) {
         jury->renew = true;
-        jury->renewed = (struct message){.serial = message.serial, .session = message.session};
+        jury->renewed =
+            (struct message){.terms.sent_ns = message.renew.sent_ns, .session = message.session};
         jury->renewed.visit.fence = message.visit.fence;
         note_era(jury, message.visit.fence);
         if (!message.visit.fence) /* it has no locks */

@@ -85,7 +85,7 @@ void locate_learn(struct remote *remote, const struct view *view)
 void locate_moved(struct remote *remote, uint32_t from, const struct message *message)
 {
     uint64_t before = remote->route.view.number;
-    locate_learn(remote, &message->view);
+    locate_learn(remote, &message->moved.view);
     if (!remote->session || message->session != remote->session)
         return;
     if (message->err == ERR_BUSY)

@@ -50,18 +50,19 @@ static bool take_data(struct request *request, struct bytes payload)
 void answer_take(struct request *request, const struct message *message)
 {
     struct arena *arena = &request->ws.arena;
-    request->err = message->err;
-    request->stamp = message->stamp;
-    request->parted = message->parted;
-    request->seen =
-        stamp_compare(message->stamp, message->last) > 0 ? message->stamp : message->last;
+    request->err = wire_op_error(message->version, &request->op, message->err);
+    request->stamp = message->reply.stamp;
+    request->parted = message->reply.parted;
+    request->seen = stamp_compare(message->reply.stamp, message->reply.seen) > 0
+                        ? message->reply.stamp
+                        : message->reply.seen;
     if (message->err != OK)
         return;
-    request->result = message->result;
+    request->result = message->reply.result;
     request->result.pieces = NULL;
     request->result.piece_count = 0;
-    request->result.value = copy(arena, message->result.value);
-    request->result.entries = copy_entries(arena, &message->result);
+    request->result.value = copy(arena, message->reply.result.value);
+    request->result.entries = copy_entries(arena, &message->reply.result);
     if (!take_data(request, message->payload))
         request->err = ERR_IO;
 }

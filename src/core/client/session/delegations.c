@@ -67,13 +67,14 @@ static struct delegation *add(struct remote *remote, uint64_t ino)
 static void send_return(struct remote *remote, uint32_t to, uint64_t ino, uint64_t number)
 {
     struct message message = remote_message(remote, MESSAGE_CLAIMED);
-    struct lock *locks = delegation_locks(remote->locks.table, 0, ino, &message.lock_count);
-    INVARIANT(message.lock_count <= WIRE_LOCKS_MAX);
+    struct lock *locks = delegation_locks(remote->locks.table, 0, ino, &message.claim.lock_count);
+    INVARIANT(message.claim.lock_count <= WIRE_LOCKS_MAX);
     message.session = remote->session;
-    message.from = delegation_key(ino, number);
-    message.locks = locks;
+    message.claim.delegated_ino = ino;
+    message.claim.lock_number = number;
+    message.claim.locks = locks;
     if (MUTANT(delegation_returned_empty))
-        message.lock_count = 0;
+        message.claim.lock_count = 0;
     remote_say(remote, to, &message);
     free(locks);
 }
@@ -95,10 +96,10 @@ static void give_back(struct remote *remote, struct delegation *file)
 /* One that is not known here was returned before, or its grant was lost. */
 void delegation_recalled(struct remote *remote, uint32_t from, const struct message *recall)
 {
-    struct delegation *file = find(remote, recall->from.ino);
-    if (file && is_active(file) && file->number == recall->from.sub)
+    struct delegation *file = find(remote, recall->claim.delegated_ino);
+    if (file && is_active(file) && file->number == recall->claim.lock_number)
         end(remote, file);
-    send_return(remote, from, recall->from.ino, recall->from.sub);
+    send_return(remote, from, recall->claim.delegated_ino, recall->claim.lock_number);
 }
 
 /* An owner's place in the queue depends on whether it holds locks: T3 of core/lock/table.c. */
@@ -184,7 +185,7 @@ void delegation_request(struct remote *remote, struct fs_op *op, bool alone, uin
         give_back(remote, file); /* DC2 */
     if (!remote->options.caches || remote->options.stateless)
         return;
-    op->offset2 = ++remote->locks.delegations.number;
+    op->lock_number = ++remote->locks.delegations.number;
     if (crowded || op->lock.type == LOCK_NONE || !is_delegable(remote, op))
         return;
     file = file ? file : add(remote, op->ino);
@@ -194,7 +195,7 @@ void delegation_request(struct remote *remote, struct fs_op *op, bool alone, uin
         return;
     op->flags |= FS_LOCK_DELEGATE;
     file->state = DELEGATION_REQUESTED;
-    file->number = op->offset2;
+    file->number = op->lock_number;
     file->repeated = remote->status.repeated;
 }
 
@@ -204,8 +205,8 @@ bool delegation_take_reply(struct remote *remote, const struct request *request)
     if (!(op->flags & FS_LOCK_DELEGATE))
         return true;
     struct delegation *file = find(remote, op->ino);
-    bool pending = file && file->state == DELEGATION_REQUESTED && file->number == op->offset2;
-    if (pending && request->err == OK && request->result.offset == file->number) {
+    bool pending = file && file->state == DELEGATION_REQUESTED && file->number == op->lock_number;
+    if (pending && request->err == OK && request->result.delegation == file->number) {
         file->state = DELEGATION_HELD;
         return true;
     }

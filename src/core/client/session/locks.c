@@ -150,12 +150,12 @@ static void expire(struct remote *remote)
 void agent_locks_renewed(struct remote *remote, const struct message *renewed)
 {
     uint64_t fence = agent_locks_fence(remote);
-    if (!fence || renewed->serial > remote_now(remote))
+    if (!fence || renewed->terms.sent_ns > remote_now(remote))
         return;
     if (renewed->err == ERR_LOCK_LOST)
         remote->locks.until = 0;
     else if (renewed->err == OK && renewed->visit.fence == fence)
-        renewed_at(remote, renewed->serial);
+        renewed_at(remote, renewed->terms.sent_ns);
     expire(remote);
 }
 
@@ -191,7 +191,7 @@ static void send_ask(struct lock_ask *ask)
     ask->told = false;
     ask->sent_ns = remote_now(ask->remote);
     ask->era = ask->remote->locks.era;
-    op->offset = ask->number; /* also when it waits no more: then that is its end */
+    op->wait = ask->number; /* also when it waits no more: then that is its end */
     op->flags = ask->waits ? FS_LOCK_WAIT : 0;
     delegation_request(ask->remote, op, count_asks(ask->remote, op->ino) == 1,
                        count_asks(ask->remote, 0));
@@ -401,10 +401,10 @@ static void ask_again(struct lock_ask *ask)
 void agent_locks_granted(struct remote *remote, const struct message *message)
 {
     struct lock_ask *ask;
-    if (message->session != remote->session || message->serial == 0)
+    if (message->session != remote->session || message->granted.wait == 0)
         return;
     TAILQ_FOREACH(ask, &remote->locks.asks, link)
-    if (ask->number == message->serial)
+    if (ask->number == message->granted.wait)
         break;
     if (ask && ask->state == ASK_QUEUED)
         ask_again(ask);
@@ -447,7 +447,7 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
         return;
     if (remote->route.moves && !remote->route.ops->speaks(remote, from)) /* route_near.c, NR5 */
         return;
-    if (message->from.ino) {
+    if (message->claim.delegated_ino) {
         delegation_recalled(remote, from, message);
         return;
     }
@@ -464,9 +464,9 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
     claimed.session = remote->session;
     claimed.visit.fence = remote->locks.era;
     claimed.serial = message->serial;
-    claimed.from.sub = remote->locks.delegations.number;
-    claimed.locks = claim.locks;
-    claimed.lock_count = claim.count < WIRE_LOCKS_MAX ? claim.count : WIRE_LOCKS_MAX;
+    claimed.claim.lock_number = remote->locks.delegations.number;
+    claimed.claim.locks = claim.locks;
+    claimed.claim.lock_count = claim.count < WIRE_LOCKS_MAX ? claim.count : WIRE_LOCKS_MAX;
     remote_say(remote, from, &claimed);
     free(claim.locks);
 }

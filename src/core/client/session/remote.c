@@ -104,7 +104,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
         session_renewed(remote, from, message);
         break;
     case MESSAGE_REPLY:
-        remote->space.limits |= message->space.limits; /* all of them come with RENEWED */
+        remote->space.near_quota |= message->reply.near_quota; /* all of them come with RENEWED */
         reply(remote, from, message);
         break;
     case MESSAGE_HOLDS:

@@ -49,7 +49,7 @@ static void ask_session(struct remote *remote, uint64_t now)
     while (!remote->opening)
         remote->opening = remote->env->ops->random(remote->env);
     open.serial = remote->opening;
-    open.behind.able = remote->options.behind;
+    open.open.writes_back = remote->options.behind;
     /* Making one is work for all replicas: not as often as a mere question. */
     remote->route.probe_ns = now + remote->timing.retry;
     remote->route.ops->ask(remote, &open);
@@ -57,19 +57,21 @@ static void ask_session(struct remote *remote, uint64_t now)
 
 void session_use(struct remote *remote, uint64_t now)
 {
-    struct message renew = remote_message(remote, MESSAGE_RENEW);
-    renew.session = remote->session;
-    renew.serial = now;
-    renew.caches = remote->options.caches;
-    renew.lease.epoch = remote->leases.epoch;
-    renew.behind = (struct message_behind){.able = remote->write_back.able,
-                                           .sequence = remote->write_back.last,
-                                           .first = slots_first_unmade(remote)};
+    struct message m = remote_message(remote, MESSAGE_RENEW);
+    m.session = remote->session;
+    m.renew.sent_ns = now;
+    m.renew.caches = remote->options.caches;
+    m.renew.epoch = remote->leases.epoch;
+    m.renew.behind = (struct message_behind){.able = remote->write_back.able,
+                                             .sequence = remote->write_back.last,
+                                             .first = slots_first_unmade(remote)};
     if (remote->options.lazy && !write_back_lacks_numbers(remote))
-        renew.behind.to = remote->write_back.given.to;
-    renew.visit.fence = agent_locks_fence(remote);
+        m.renew.numbers_end = remote->write_back.given.to;
+    if (!remote->write_back.able && !remote->write_back.last && !m.renew.numbers_end)
+        m.renew.behind.first = 0; /* it has never written back */
+    m.visit.fence = agent_locks_fence(remote);
     remote->renewed_ns = now;
-    remote->route.ops->ask(remote, &renew);
+    remote->route.ops->ask(remote, &m);
     host_renew(remote, now);
 }
 
@@ -102,7 +104,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     uint64_t now = remote_now(remote);
     if (!remote->opening || message->serial != remote->opening)
         return;
-    locate_learn(remote, &message->view);
+    locate_learn(remote, &message->terms.view);
     if (message->err != OK || message->session == 0) {
         if (!remote->session && message->err != OK && !passes(message->err))
             tell_begun(remote, message->err);
@@ -111,9 +113,9 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     if (remote->session)
         return;
     remote->session = message->session;
-    remote->space = message->space;
+    remote->space = message->terms.space;
     memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
-    write_back_begin(remote, &message->behind);
+    write_back_begin(remote, &message->terms.numbers);
     direct_offered(remote, message);
     remote->renewed_ns = now;
     remote->route.probe_ns = 0;
@@ -131,16 +133,17 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     uint64_t now = remote_now(remote);
     if (!remote->session || message->session != remote->session)
         return;
-    locate_learn(remote, &message->view);
-    if (!remote->route.ops->renewed(remote, from, message->serial))
+    locate_learn(remote, &message->terms.view);
+    if (!remote->route.ops->renewed(remote, from, message->terms.sent_ns))
         return;
-    if (message->space.total)
-        remote->space = message->space;
+    if (message->terms.space.total)
+        remote->space = message->terms.space;
     direct_offered(remote, message);
     agent_locks_renewed(remote, message);
-    write_back_take_numbers(remote, &message->behind);
-    if (message->err == OK && message->serial <= now && grantor_speaks(remote, from, message))
-        leases_promised(remote, &message->lease, message->serial);
+    write_back_take_numbers(remote, &message->terms.numbers);
+    if (message->err == OK && message->terms.sent_ns <= now &&
+        grantor_speaks(remote, from, message))
+        leases_promised(remote, &message->terms.lease, message->terms.sent_ns);
     if (message->err == ERR_SESSION)
         session_lost(remote);
     else if (!remote->route.serves)
@@ -211,8 +214,8 @@ static void answer_holds(struct remote *remote)
     INVARIANT(kept <= holds.count);
     held.session = remote->session;
     held.serial = holds.serial;
-    held.inos = holds.inos;
-    held.ino_count = kept;
+    held.holds.inos = holds.inos;
+    held.holds.ino_count = kept;
     remote_say(remote, holds.from, &held);
     free(holds.inos);
 }
@@ -226,18 +229,18 @@ void session_settle(struct remote *remote)
 void session_holds(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct holds *holds = &remote->holds;
-    if (!remote->session || message->session != remote->session || message->ino_count == 0 ||
-        message->ino_count > WIRE_ENTRIES_MAX)
+    if (!remote->session || message->session != remote->session || message->holds.ino_count == 0 ||
+        message->holds.ino_count > WIRE_ENTRIES_MAX)
         return;
     if (holds->inos && holds->serial == message->serial && holds->from == from)
         return; /* the same again; the answer is due */
-    uint64_t *inos = malloc(sizeof *inos * message->ino_count);
+    uint64_t *inos = malloc(sizeof *inos * message->holds.ino_count);
     if (!inos)
         return;
-    memcpy(inos, message->inos, sizeof *inos * message->ino_count);
+    memcpy(inos, message->holds.inos, sizeof *inos * message->holds.ino_count);
     free(holds->inos);
     *holds = (struct holds){.inos = inos,
-                            .count = message->ino_count,
+                            .count = message->holds.ino_count,
                             .from = from,
                             .serial = message->serial,
                             .waiting = slots_mark_asked(remote)};

@@ -59,24 +59,24 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.session = remote->session;
     message.slot = index_of(remote, slot);
     message.serial = slot->serial;
-    message.last = slot->seen;
-    message.caches = remote->options.caches && tokens_orders(remote, slot);
-    message.lease.epoch = slot->leased ? remote->leases.epoch : 0;
-    message.durable = slot->asked.durable;
+    message.request.seen = slot->seen;
+    message.request.caches = remote->options.caches && tokens_orders(remote, slot);
+    message.request.epoch = slot->leased ? remote->leases.epoch : 0;
+    message.request.durable = slot->asked.durable;
     message.visit.noted = slot->noted;
     message.visit.fence = slot->fence;
-    message.life = host_life(remote, op);
+    message.visit.txn_life = host_life(remote, op);
     if (remote->write_back.able)
-        message.behind = (struct message_behind){.able = true,
-                                                 .sequence = slot->asked.sequence,
-                                                 .after = slot->asked.after,
-                                                 .first = slots_first_unmade(remote)};
-    message.op = *op;
+        message.request.behind = (struct message_behind){.able = true,
+                                                         .sequence = slot->asked.sequence,
+                                                         .after = slot->asked.after,
+                                                         .first = slots_first_unmade(remote)};
+    message.request.op = *op;
     if (!slot->asked.sequence)
-        message.op.new_ino = 0;
+        message.request.op.new_ino = 0;
     arena_reset(&slot->arena);
     direct_encode(remote, slot, &message);
-    slot->payload = op->code == FS_WRITE ? message.op.value : (struct bytes){NULL, 0};
+    slot->payload = op->code == FS_WRITE ? message.request.op.value : (struct bytes){NULL, 0};
     slot->number = message.number;
     slot->outdated = false;
     slot->head = wire_encode(&message, &slot->arena);

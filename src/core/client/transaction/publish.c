@@ -207,7 +207,7 @@ static void numbered(struct request *request)
 {
     struct edition *e = request->ctx;
     enum err err = request->err;
-    e->closes = request->result.offset;
+    e->closes = request->result.version_number;
     request_end(request);
     if (err == OK)
         isolated_commit(&e->isolated, committed, e);

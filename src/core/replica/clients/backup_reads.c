@@ -17,14 +17,15 @@
 
 bool backup_read_takes(struct clients *c, uint32_t from, const struct message *m)
 {
-    bool leased = m->lease.epoch && m->op.code == FS_READ && !m->op.flags && !m->op.txn &&
-                  m->op.cred.checked && m->op.ino < FS_VERSIONS_INO && !m->durable;
+    bool leased = m->request.epoch && m->request.op.code == FS_READ && !m->request.op.flags &&
+                  !m->request.op.txn && m->request.op.cred.checked &&
+                  m->request.op.ino < FS_VERSIONS_INO && !m->request.durable;
     if (!leased || leads(c) || !contract_reads_at_backups(&c->contract) ||
         m->number != c->group->view.number || !c->group->ops->answers_reads(c->group))
         return false;
     struct message asked = *m;
     if (MUTANT(leased_read_any_version))
-        asked.last = STAMP_ZERO;
+        asked.request.seen = STAMP_ZERO;
     struct call *call = serve_near(c, from, &asked); /* BU1 */
     if (!call)
         return true;

@@ -40,7 +40,7 @@ struct call *call_of(struct clients *c, uint32_t from, const struct message *m)
     call->slot = m->slot;
     call->from = from;
     call->asker = m->visit.asker;
-    call->durable = m->durable || fs_settles(m->op.code);
+    call->durable = m->request.durable || fs_settles(m->request.op.code);
     return call;
 }
 

@@ -53,14 +53,15 @@ static void send_recall(struct clients *c, struct session *session, uint64_t num
     uint64_t inos[RECALL_MAX];
     struct message m = message_new(c->group, MESSAGE_RECALL);
     const struct grant *grant = session->recalled_grants.newest;
-    for (; grant && grant->number >= number && m.ino_count < RECALL_MAX; grant = grant->older)
-        inos[m.ino_count++] = grant->inode->ino;
+    for (; grant && grant->number >= number && m.recall.ino_count < RECALL_MAX;
+         grant = grant->older)
+        inos[m.recall.ino_count++] = grant->inode->ino;
     m.session = session->id;
     m.serial = c->leases.recalls;
-    m.lease.epoch = session->epoch;
-    m.inos = inos;
+    m.recall.epoch = session->epoch;
+    m.recall.inos = inos;
     m.visit.asker = session->asker;
-    if (session->from && m.ino_count)
+    if (session->from && m.recall.ino_count)
         send_message(c->group, session->from, &m);
 }
 
@@ -119,12 +120,12 @@ void client_leases_asked(struct clients *c)
 void client_leases_returned(struct clients *c, uint32_t from, const struct message *m)
 {
     struct session *session = lessee_find(c, m->session);
-    if (!leads(c) || !session || m->lease.epoch != session->epoch)
+    if (!leads(c) || !session || m->recall.epoch != session->epoch)
         return;
     session_heard(c, session, from, m);
     session->reminded = 0;
-    for (uint32_t i = 0; i < m->ino_count; i++) {
-        struct granted *inode = grants_find(&c->leases.grants, m->inos[i]);
+    for (uint32_t i = 0; i < m->recall.ino_count; i++) {
+        struct granted *inode = grants_find(&c->leases.grants, m->recall.inos[i]);
         struct grant *grant = inode ? grant_find(inode, session) : NULL;
         if (grant && grant->number && grant->number <= m->serial)
             grant_drop(&c->leases.grants, grant);

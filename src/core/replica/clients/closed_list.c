@@ -13,7 +13,7 @@
  *        number: store/numbered.c.
  *
  * Each request looks at some states and says where the next goes on, so others do not wait for it:
- * offset, and attributes `ino`, `size` and `rdev`, which become offset, ino2, offset2 and rdev.
+ * state_time, `listed` and attr.ino, which becomes ino2.
  *
  * An entry has the machine's name ("?": not known) and the attributes that the file had, but
  * `flags` is the number (0: it has none), `rdev` the one that it began from, `ctime` when the
@@ -249,18 +249,20 @@ bool closed_list_takes(struct call *call)
                                  .op = op,
                                  .result = &request->result},
                         .ino = op->ino2,
-                        .limit = op->offset2 ? op->offset2 : UINT64_MAX,
-                        .until = op->rdev ? op->rdev : c->env->ops->wall_ns(c->env) + PAUSE_NS,
+                        .limit = op->listed.limit ? op->listed.limit : UINT64_MAX,
+                        .until = op->listed.until_ns ? op->listed.until_ns
+                                                     : c->env->ops->wall_ns(c->env) + PAUSE_NS,
                         .most = op->length < MOST ? (uint32_t)op->length : MOST};
     l.entries = ARENA_ARRAY(&request->ws.arena, struct fs_entry, MOST + 1);
-    l.at = moment_of(&l, op->offset);
-    look_back(&l, op->offset == 0);
+    l.at = moment_of(&l, op->state_time);
+    look_back(&l, op->state_time == 0);
     if (l.pinned)
         store_unpin(c->store, &l.pin);
-    request->result = (struct fs_result){.attr = {.ino = l.ino, .size = l.limit, .rdev = l.until},
+    request->result = (struct fs_result){.attr.ino = l.ino,
+                                         .listed = {l.limit, l.until},
                                          .entries = l.entries,
                                          .entry_count = l.count,
-                                         .offset = l.at.time,
+                                         .state_time = l.at.time,
                                          .end = l.at.time == 0};
     request->seen = store_last_stamp(c->store);
     call_answer_now(call, l.most ? OK : ERR_INVAL);

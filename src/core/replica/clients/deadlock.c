@@ -47,9 +47,9 @@ static bool is_older(const struct transaction *t, const struct chase *chase)
 static void send_elsewhere(const struct chase *chase, const struct transaction *t)
 {
     const struct message probe = {.kind = MESSAGE_PROBE,
-                                  .serial = t->id,
-                                  .session = chase->initiator,
-                                  .life = (uint64_t)chase->began};
+                                  .probe.txn = t->id,
+                                  .probe.initiator = chase->initiator,
+                                  .probe.began = chase->began};
     for (uint32_t i = 0; i < t->place_of.count; i++) {
         const uint8_t *volume = t->place_of.volumes + (size_t)i * 16;
         if (memcmp(volume, chase->clients->group->identity.uuid, 16) != 0)
@@ -118,8 +118,8 @@ void deadlock_arrived(struct clients *c, uint32_t from, const struct message *m)
 {
     (void)from;
     struct chase chase = {
-        .clients = c, .initiator = m->session, .began = (int64_t)m->life, .depth = 1};
-    struct transaction *t = transaction_find(c, m->serial);
+        .clients = c, .initiator = m->probe.initiator, .began = m->probe.began, .depth = 1};
+    struct transaction *t = transaction_find(c, m->probe.txn);
     if (t && serves(c)) /* D2 */
         schedule_each_awaited(t, reach, &chase);
 }

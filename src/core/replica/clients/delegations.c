@@ -85,10 +85,10 @@ void delegated_executed(struct call *call, struct session *session)
     struct clients *c = call->clients;
     const struct fs_op *op = &call->request.op;
     bool contended = note_use(c, session->id, op->ino);
-    bool overtaken = op->offset2 <= session->lock_number; /* DP4 */
+    bool overtaken = op->lock_number <= session->lock_number; /* DP4 */
     bool granted = call->request.err == OK && op->lock.type != LOCK_NONE;
     if (call->request.err != ERR_AGAIN && !overtaken)
-        session->lock_number = op->offset2;
+        session->lock_number = op->lock_number;
     /* Without `caches` its kernel is not trusted to check permissions. */
     if ((op->flags & (FS_LOCK_DELEGATE | FS_LOCK_TEST)) != FS_LOCK_DELEGATE || !call->caches ||
         !granted || contended || overtaken || !contract_delegates_locks(&c->contract) ||
@@ -101,8 +101,9 @@ void delegated_executed(struct call *call, struct session *session)
     bool fresh;
     struct delegated_file *file = hash_add(&c->locks.delegated.files, by_ino, &op->ino, &fresh);
     INVARIANT(fresh || MUTANT(delegation_not_recalled)); /* DP2 */
-    *file = (struct delegated_file){.ino = op->ino, .session = session->id, .number = op->offset2};
-    call->request.result.offset = file->number;
+    *file =
+        (struct delegated_file){.ino = op->ino, .session = session->id, .number = op->lock_number};
+    call->request.result.delegation = file->number;
 }
 
 /* --- recalling --- */
@@ -116,7 +117,7 @@ static void recall(struct clients *c, struct delegated_file *file)
         return;
     m.session = holder->id;
     m.visit.asker = holder->asker;
-    m.from = delegation_key(file->ino, file->number);
+    m.claim = (struct message_claim){.delegated_ino = file->ino, .lock_number = file->number};
     send_message(c->group, holder->from, &m);
 }
 
@@ -156,13 +157,14 @@ void delegated_tick(struct clients *c)
 
 bool delegated_returned(struct clients *c, const struct message *m)
 {
-    const struct delegated_file *file = find(c, m->from.ino);
+    const struct delegated_file *file = find(c, m->claim.delegated_ino);
     enum err err = OK;
-    if (!file || file->session != m->session || file->number != m->from.sub)
+    if (!file || file->session != m->session || file->number != m->claim.lock_number)
         return false;
-    for (uint32_t i = 0; i < m->lock_count && err == OK; i++)
-        err = m->locks[i].ino == file->ino ? lock_take(c->locks.table, m->session, &m->locks[i])
-                                           : ERR_INVAL;
+    for (uint32_t i = 0; i < m->claim.lock_count && err == OK; i++)
+        err = m->claim.locks[i].ino == file->ino
+                  ? lock_take(c->locks.table, m->session, &m->claim.locks[i])
+                  : ERR_INVAL;
     if (err != OK) { /* the file stays closed to others until the session has ended */
         tell(c->group, "a client returns locks that it cannot hold: its session ends");
         session_end(c, m->session);

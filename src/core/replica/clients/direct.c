@@ -85,11 +85,11 @@ bool direct_call_refused(struct call *call)
     return true;
 }
 
-void direct_call_reply(const struct call *call, struct message *reply)
+void direct_call_reply(const struct call *call, struct message *m)
 {
-    if (reply->err != OK || !call->direct.references.len)
+    if (m->err != OK || !call->direct.references.len)
         return;
-    INVARIANT(call->request.op.code == FS_READ && !reply->body.len);
-    reply->body = call->direct.references;
-    reply->result.length = call->direct.inline_bytes;
+    INVARIANT(call->request.op.code == FS_READ && !m->body.len);
+    m->body = call->direct.references;
+    m->reply.result.length = call->direct.inline_bytes;
 }

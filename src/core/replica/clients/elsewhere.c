@@ -38,12 +38,13 @@ void elsewhere_end_all(struct clients *c)
  * that were open end as in a failover. */
 static void answer_for_departed(struct clients *c, const struct message *question)
 {
+    if (question->kind != MESSAGE_INQUIRE)
+        return;
     const struct message answer = {.kind = MESSAGE_INFORM,
-                                   .serial = question->serial,
-                                   .count = PARTICIPANT_GONE,
-                                   .text = {question->volume, sizeof question->volume}};
-    if (question->kind == MESSAGE_INQUIRE)
-        prepared_told(c, 0, &answer);
+                                   .inquiry.txn = question->inquiry.txn,
+                                   .inquiry.state = PARTICIPANT_GONE,
+                                   .inquiry.sender = {question->volume, sizeof question->volume}};
+    prepared_told(c, 0, &answer);
 }
 
 static void found(struct registry_read *read)

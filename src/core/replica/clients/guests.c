@@ -66,7 +66,7 @@ static bool only_reads(const struct fs_op *op)
 
 static void request(struct clients *c, uint32_t from, const struct message *m)
 {
-    if (!only_reads(&m->op)) {
+    if (!only_reads(&m->request.op)) {
         c->refused++;
         serve_refuse(c, from, m, ERR_READ_ONLY);
         return;
@@ -99,8 +99,7 @@ static void greet(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
         return;
     }
-    struct message answer =
-        session_answer(c, opens ? MESSAGE_OPENED : MESSAGE_RENEWED, id, m->serial);
+    struct message answer = session_answer(c, m, id);
     send_message(c->group, from, &answer);
 }
 

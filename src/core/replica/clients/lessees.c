@@ -66,12 +66,12 @@ static uint64_t draw_epoch(const struct clients *c)
     return MUTANT(lessee_epoch_repeats) ? 1 : c->env->ops->random(c->env) >> 1 | 1;
 }
 
-static struct session *add(struct clients *c, const struct message *request)
+static struct session *add(struct clients *c, const struct message *m)
 {
     struct session *lessee = zalloc(sizeof *lessee);
-    lessee->id = request->session;
+    lessee->id = m->session;
     lessee->epoch = draw_epoch(c);
-    lessee->write_back.able = lessee->write_back.ahead = request->behind.able;
+    lessee->write_back.able = lessee->write_back.ahead = m->request.behind.able;
     lessee->write_back.turn = 1; /* a probe for a causality token names no change */
     const struct session *other = RB_INSERT(sessions, &c->lessees.all, lessee);
     INVARIANT(c->lessees.soft && !other);
@@ -135,50 +135,50 @@ void lessee_revoke(struct clients *c, struct session *lessee)
 
 /* --- requests --- */
 
-static bool may_number(const struct clients *c, const struct message *request)
+static bool may_number(const struct clients *c, const struct message *m)
 {
-    uint64_t ino = request->op.new_ino;
-    return c->lessees.soft && request->behind.sequence && request->op.cred.checked &&
+    uint64_t ino = m->request.op.new_ino;
+    return c->lessees.soft && m->request.behind.sequence && m->request.op.cred.checked &&
            ino >= APART_INO && ino < 2 * APART_INO;
 }
 
-bool lessees_hear(struct clients *c, uint32_t from, const struct message *request)
+bool lessees_hear(struct clients *c, uint32_t from, const struct message *m)
 {
-    if (request->op.new_ino && !may_number(c, request))
+    if (m->request.op.new_ino && !may_number(c, m))
         return false;
-    if (!c->lessees.soft || !request->caches)
+    if (!c->lessees.soft || !m->request.caches)
         return true;
-    struct session *lessee = lessee_find(c, request->session);
+    struct session *lessee = lessee_find(c, m->session);
     if (!lessee)
-        lessee = add(c, request);
-    if (lessee->moves < request->visit.moves)
-        lessee->moves = request->visit.moves;
-    session_heard(c, lessee, from, request);
-    write_back_heard(c, lessee, request);
+        lessee = add(c, m);
+    if (lessee->moves < m->visit.moves)
+        lessee->moves = m->visit.moves;
+    session_heard(c, lessee, from, m);
+    write_back_heard(c, lessee, m);
     return true;
 }
 
-void lessees_repeated(struct clients *c, const struct message *request)
+void lessees_repeated(struct clients *c, const struct message *m)
 {
-    struct session *lessee = find_soft(c, request->session);
+    struct session *lessee = find_soft(c, m->session);
     if (lessee)
-        write_back_done(c, lessee, request->behind.sequence);
+        write_back_done(c, lessee, m->request.behind.sequence);
 }
 
-void lessees_begin_call(struct call *call, const struct message *request)
+void lessees_begin_call(struct call *call, const struct message *m)
 {
-    const struct session *lessee = find_soft(call->clients, request->session);
-    if (!lessee || !request->caches)
+    const struct session *lessee = find_soft(call->clients, m->session);
+    if (!lessee || !m->request.caches)
         return;
     call->caches = true; /* every answer names the epoch: LE1 */
-    call->moves = request->visit.moves;
-    call->irregular = !request->op.cred.checked || request->op.txn;
-    call->able = request->behind.able && lessee->write_back.able;
+    call->moves = m->visit.moves;
+    call->irregular = !m->request.op.cred.checked || m->request.op.txn;
+    call->able = m->request.behind.able && lessee->write_back.able;
     if (!call->able)
         return;
-    call->sequence = request->behind.sequence;
-    call->after = request->behind.after;
-    call->first = request->behind.first;
+    call->sequence = m->request.behind.sequence;
+    call->after = m->request.behind.after;
+    call->first = m->request.behind.first;
 }
 
 /* --- numbers for the inodes that a client makes --- */
@@ -201,13 +201,13 @@ static bool is_free_lane(struct clients *c, uint64_t from)
     return next.kind != OBJECT_INODE || next.ino >= from + INODE_LANE;
 }
 
-static void give_numbers(struct clients *c, struct message_behind *out)
+static void give_numbers(struct clients *c, struct message_numbers *out)
 {
     for (uint32_t i = 0; i < LANE_TRIES && !out->to; i++) {
         uint64_t lane = c->env->ops->random(c->env) & ((1u << INODE_LANE_BITS) - 1);
         uint64_t from = APART_INO | lane * INODE_LANE;
         if (is_free_lane(c, from))
-            *out = (struct message_behind){.from = from, .to = from + INODE_LANE};
+            *out = (struct message_numbers){.from = from, .to = from + INODE_LANE};
     }
 }
 
@@ -216,17 +216,18 @@ void lessees_answer(struct clients *c, uint32_t from, const struct message *ques
 {
     if (!c->lessees.soft)
         return;
-    if (question->behind.able && !question->behind.to)
-        give_numbers(c, &answer->behind);
+    const struct message_renew *renew = question->kind == MESSAGE_RENEW ? &question->renew : NULL;
+    if (renew ? renew->behind.able && !renew->numbers_end : question->open.writes_back)
+        give_numbers(c, &answer->terms.numbers);
     struct session *lessee = lessee_find(c, question->session);
-    if (question->kind != MESSAGE_RENEW || !lessee || !serves(c))
+    if (!renew || !lessee || !serves(c))
         return;
     session_heard(c, lessee, from, question);
-    client_leases_promise(c, lessee, &answer->lease);
-    struct message renew = *question;
-    renew.behind.first = 0; /* LE5 */
-    write_back_heard(c, lessee, &renew);
-    lessee->write_back.owes &= question->behind.first <= question->behind.sequence;
+    client_leases_promise(c, lessee, &answer->terms.lease);
+    struct message heard = *question;
+    heard.renew.behind.first = 0; /* LE5 */
+    write_back_heard(c, lessee, &heard);
+    lessee->write_back.owes &= renew->behind.first <= renew->behind.sequence;
 }
 
 /* --- exclusive leases --- */

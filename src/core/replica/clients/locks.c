@@ -120,11 +120,14 @@ static enum err mark(struct clients *c, struct session *session, struct stamp *n
 }
 
 static void tell_session(struct clients *c, const struct session *session, enum message_kind kind,
-                         uint64_t serial)
+                         uint64_t number)
 {
     struct message m = message_new(c->group, kind);
     m.session = session->id;
-    m.serial = serial;
+    if (kind == MESSAGE_GRANTED)
+        m.granted.wait = number;
+    else
+        m.serial = number;
     m.visit.asker = session->asker;
     if (session->from)
         send_message(c->group, session->from, &m);
@@ -151,11 +154,11 @@ static void note_grant(struct clients *c, uint64_t session, uint64_t ino)
 
 bool locks_undisputed(const struct clients *c, const struct message *m)
 {
-    for (uint32_t i = 0; i < m->lock_count; i++) {
-        const struct last_grant *last = &c->locks.grants[grant_place(m->locks[i].ino)];
+    for (uint32_t i = 0; i < m->claim.lock_count; i++) {
+        const struct last_grant *last = &c->locks.grants[grant_place(m->claim.locks[i].ino)];
         uint64_t granted_ns = last->session == m->session ? last->other_ns : last->ns, holder;
         struct lock found;
-        if (lock_test(c->locks.table, m->session, &m->locks[i], &found, &holder) ||
+        if (lock_test(c->locks.table, m->session, &m->claim.locks[i], &found, &holder) ||
             (granted_ns && now_ns(c) - granted_ns <= c->server->silence(&c->timing)))
             return false;
     }
@@ -178,18 +181,18 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
     enum err err = OK;
     if (!leads(c) || !session || m->number < c->group->reign_from)
         return;
-    if (m->from.ino && delegated_returned(c, m)) {
+    if (m->claim.delegated_ino && delegated_returned(c, m)) {
         tell_granted(c);
         calls_go_on(c);
     }
-    if (m->from.ino || session->claimed || m->serial != c->group->reign)
+    if (m->claim.delegated_ino || session->claimed || m->serial != c->group->reign)
         return;
     session_heard(c, session, from, m);
-    session->lock_number = m->from.sub;
-    for (uint32_t i = 0; i < m->lock_count && err == OK; i++)
-        err = lock_take(c->locks.table, m->session, &m->locks[i]);
+    session->lock_number = m->claim.lock_number;
+    for (uint32_t i = 0; i < m->claim.lock_count && err == OK; i++)
+        err = lock_take(c->locks.table, m->session, &m->claim.locks[i]);
     session->claimed = err == OK;
-    if (m->lock_count)
+    if (m->claim.lock_count)
         MARK(lock_claimed);
     if (err != OK) {
         /* It cannot be: whose claim was first may be wrong, but two holders would be worse. Until
@@ -315,10 +318,10 @@ static enum err change(struct clients *c, struct call *call)
 {
     const struct fs_op *op = &call->request.op;
     enum err err;
-    if ((op->flags & FS_LOCK_WAIT) && op->offset && op->lock.type != LOCK_NONE)
-        return lock_wait(c->locks.table, call->session, &op->lock, op->offset);
-    if (op->offset)
-        lock_cancel(c->locks.table, call->session, &op->lock, op->offset);
+    if ((op->flags & FS_LOCK_WAIT) && op->wait && op->lock.type != LOCK_NONE)
+        return lock_wait(c->locks.table, call->session, &op->lock, op->wait);
+    if (op->wait)
+        lock_cancel(c->locks.table, call->session, &op->lock, op->wait);
     err = lock_take(c->locks.table, call->session, &op->lock);
     return err == ERR_HELD ? held(c, call) : err;
 }

@@ -56,8 +56,8 @@ void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t aske
     m.session = session;
     m.serial = o->round;
     m.visit.asker = asker;
-    m.inos = o->inos;
-    m.ino_count = o->count;
+    m.holds.inos = o->inos;
+    m.holds.ino_count = o->count;
     send_message(c->group, to, &m);
 }
 
@@ -91,8 +91,8 @@ void orphans_held(struct clients *c, uint32_t from, const struct message *m)
         session_heard(c, session, from, m);
         session->held = true;
     }
-    for (uint32_t i = 0; i < m->ino_count; i++)
-        forget(o, m->inos[i]);
+    for (uint32_t i = 0; i < m->holds.ino_count; i++)
+        forget(o, m->holds.inos[i]);
 }
 
 static void reclaimed(struct call *call)

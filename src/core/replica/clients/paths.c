@@ -213,9 +213,9 @@ static bool earlier_state(const struct call *call, struct stamp *at, bool *whole
 {
     const struct fs_op *op = &call->request.op;
     if (lists_versions(op)) {
-        *at = (struct stamp){.time = op->offset, .node = UINT32_MAX};
+        *at = (struct stamp){.time = op->state_time, .node = UINT32_MAX};
         *whole = store_readable(call->clients->store, *at);
-        return op->offset != 0;
+        return op->state_time != 0;
     }
     if (!op->txn || snapshot_read_state(call, at, whole))
         return op->txn != 0;

@@ -390,23 +390,26 @@ static void inform(struct call *call)
 {
     struct clients *c = call->clients;
     const struct fs_op *op = &call->request.op;
-    struct message answer = {.kind = MESSAGE_INFORM, .serial = call->serial, .count = op->flags};
+    struct message answer = {
+        .kind = MESSAGE_INFORM, .inquiry.txn = call->serial, .inquiry.state = op->flags};
     INVARIANT(serves(c) && op->value.len == sizeof answer.volume); /* Q7 */
     memcpy(answer.volume, op->value.data, sizeof answer.volume);
-    answer.text = (struct bytes){c->group->identity.uuid, sizeof c->group->identity.uuid};
+    answer.inquiry.sender = (struct bytes){c->group->identity.uuid, sizeof c->group->identity.uuid};
     send_message(c->group, call->from, &answer);
 }
 
 void prepared_asked(struct clients *c, uint32_t from, const struct message *m)
 {
-    if (!serves(c) || m->text.len != sizeof m->volume || c->call_count >= CALLS_MAX)
+    if (!serves(c) || m->inquiry.sender.len != sizeof m->volume || c->call_count >= CALLS_MAX)
         return;
     struct call *call = call_take(c);
     struct fs_op *op = &call->request.op;
-    op->value = (struct bytes){arena_copy(&call->reply, m->text.data, m->text.len), m->text.len};
-    op->flags = (uint32_t)state_here(c, m->serial);
+    op->value =
+        (struct bytes){arena_copy(&call->reply, m->inquiry.sender.data, m->inquiry.sender.len),
+                       m->inquiry.sender.len};
+    op->flags = (uint32_t)state_here(c, m->inquiry.txn);
     call->from = from;
-    call->serial = m->serial;
+    call->serial = m->inquiry.txn;
     call->finished = inform;
     call_wait(call, MUTANT(deposed_primary_informs) ? STAMP_ZERO : c->group->committed);
 }
@@ -428,13 +431,13 @@ static void go_by_protocol(struct prepared *one)
 void prepared_told(struct clients *c, uint32_t from, const struct message *m)
 {
     (void)from;
-    struct prepared *one = find(c, m->serial);
+    struct prepared *one = find(c, m->inquiry.txn);
     if (!one || !serves(c) || one->staged.state <= PARTICIPANT_WORKING ||
-        m->count >= PARTICIPANT_STATES || m->text.len != 16)
+        m->inquiry.state >= PARTICIPANT_STATES || m->inquiry.sender.len != 16)
         return;
     for (uint32_t i = 0; i < one->staged.count; i++)
-        if (memcmp(one->staged.volumes[i], m->text.data, 16) == 0)
-            one->others.states[i] = (enum participant_state)m->count;
+        if (memcmp(one->staged.volumes[i], m->inquiry.sender.data, 16) == 0)
+            one->others.states[i] = (enum participant_state)m->inquiry.state;
     go_by_protocol(one);
 }
 
@@ -450,9 +453,10 @@ static void ask_others(struct prepared *one)
 {
     struct clients *c = one->clients;
     const struct staged *staged = &one->staged;
-    const struct message m = {.kind = MESSAGE_INQUIRE,
-                              .serial = one->txn,
-                              .text = {c->group->identity.uuid, sizeof c->group->identity.uuid}};
+    const struct message m = {
+        .kind = MESSAGE_INQUIRE,
+        .inquiry.txn = one->txn,
+        .inquiry.sender = {c->group->identity.uuid, sizeof c->group->identity.uuid}};
     uint64_t now = now_ns(c);
     if (now - one->since < patience(one) || now - one->asked < c->timing.suspect / 2)
         return;

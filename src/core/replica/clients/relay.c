@@ -25,8 +25,8 @@ bool relay_passes(struct clients *c, uint32_t from, const struct message *m)
     struct message copy = *m;
     copy.visit.asker = from;
     MARK(relay_passed);
-    pass(c, c->group->view.primary, &copy,
-         m->op.code == FS_WRITE ? m->op.value : (struct bytes){NULL, 0});
+    bool writes = m->kind == MESSAGE_REQUEST && m->request.op.code == FS_WRITE;
+    pass(c, c->group->view.primary, &copy, writes ? m->request.op.value : (struct bytes){NULL, 0});
     return true;
 }
 

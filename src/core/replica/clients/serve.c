@@ -26,13 +26,10 @@
 void clients_moved(struct clients *c, uint32_t to, const struct message *about)
 {
     struct message m = message_new(c->group, MESSAGE_MOVED);
-    m.view = c->group->view;
+    m.moved.view = c->group->view;
     if (merges(c))
         m.err = ERR_BUSY; /* NR4 of core/client/routing/route_near.c */
-    m.session = about->session;
-    m.slot = about->slot;
-    m.serial = about->serial;
-    m.visit.asker = about->visit.asker;
+    message_echo(&m, about);
     send_message(c->group, to, &m);
 }
 
@@ -69,35 +66,35 @@ static void response(struct call *call)
     m.slot = call->slot;
     m.serial = call->serial;
     m.err = request->err;
-    m.stamp = call->need;
+    m.reply.stamp = call->need;
     m.visit = (struct message_visit){.noted = c->answers.last, .asker = call->asker};
     if (m.err == OK)
         c->server->give_handle(call);
     if (call->near && contract_reads_alone(&c->contract))
-        m.before = call->state; /* see core/client/cache/memo.c */
+        m.reply.before = call->state; /* see core/client/cache/memo.c */
     if (call->near && call->transaction)
-        m.life = call->transaction->life; /* hosted.c, HO5 */
+        m.visit.txn_life = call->transaction->life; /* hosted.c, HO5 */
     if (serve_tells(call))
-        m.result = request->result;
+        m.reply.result = request->result;
     if (call->change && c->cache_hints)
         c->cache_hints->tell(call, &m);
     if (c->group->ops->past)
         m.body = c->group->ops->past(c->group);
-    m.parted = may_be_undone(call);
+    m.reply.parted = may_be_undone(call);
     struct session *session = call->caches ? lessee_find(c, call->session) : NULL;
     if (session) {
-        m.lease = call->lease;
-        m.inos = call->inos;
-        m.ino_count = call->ino_count;
-        INVARIANT(!m.lease.exclusive || session->write_back.ahead); /* J5 */
-        client_leases_promise(c, session, &m.lease);
+        m.reply.lease = call->lease;
+        m.reply.inos = call->inos;
+        m.reply.ino_count = call->ino_count;
+        INVARIANT(!m.reply.lease.exclusive || session->write_back.ahead); /* J5 */
+        client_leases_promise(c, session, &m.reply.lease);
         if (session->write_back.able)
-            m.space.limits = replica_near_limits(c->replica, c->session_count);
+            m.reply.near_quota = replica_near_limits(c->replica, c->session_count);
     }
     direct_call_reply(call, &m);
     if (m.err == OK && request->op.code == FS_READ && request->into)
-        payload = (struct env_iov){request->into,
-                                   request->direct ? m.result.length : request->result.length};
+        payload = (struct env_iov){request->into, request->direct ? m.reply.result.length
+                                                                  : request->result.length};
     arena_reset(&c->group->arena);
     wire_send(c->group->net, call->from, &m, &payload, payload.len ? 1 : 0, &c->group->arena);
 }
@@ -238,13 +235,11 @@ void serve_refuse(struct clients *c, uint32_t to, const struct message *m, enum 
 {
     bool renews = m->kind == MESSAGE_RENEW;
     struct message answer = message_new(c->group, renews ? MESSAGE_RENEWED : MESSAGE_REPLY);
-    answer.session = m->session;
-    answer.slot = m->slot;
-    answer.serial = m->serial;
+    message_echo(&answer, m);
     answer.err = err;
     if (!renews) /* a lock that was given before, or a failure: what it rested on is committed */
-        answer.stamp = c->group->committed;
-    answer.visit = (struct message_visit){.noted = c->answers.last, .asker = m->visit.asker};
+        answer.reply.stamp = c->group->committed;
+    answer.visit.noted = c->answers.last;
     send_message(c->group, to, &answer);
 }
 
@@ -266,12 +261,12 @@ static enum before answered_before(struct clients *c, struct slot *slot,
         return BEFORE_UNDER_WAY; /* of long ago: nobody waits for it */
     }
     MARK(reply_repeated);
-    if (m->op.txn && !fs_settles(m->op.code))
+    if (m->request.op.txn && !fs_settles(m->request.op.code))
         MARK(transaction_repeated);
     c->repeated++;
     slot->serial = m->serial;
-    call->change = !serve_only_reads(&m->op);
-    call->caches = m->caches && !m->op.txn;
+    call->change = !serve_only_reads(&m->request.op);
+    call->caches = m->request.caches && !m->request.op.txn;
     call_wait(call, kept->stamp);
     return BEFORE_DONE;
 }
@@ -680,14 +675,15 @@ struct call *serve_near(struct clients *c, uint32_t from, const struct message *
 {
     struct call *call = call_of(c, from, m);
     call->near = true;
-    call->need = m->last;
+    call->need = m->request.seen;
     /* Its client was answered that: it is committed. */
-    call->state = stamp_less(c->group->committed, m->last) ? m->last : c->group->committed;
+    call->state =
+        stamp_less(c->group->committed, m->request.seen) ? m->request.seen : c->group->committed;
     read_held(call);
-    take_over(call, &m->op);
+    take_over(call, &m->request.op);
     fs_forget_atime(&call->request.op);
     /* What the client has seen before has to be here, too. */
-    if (stamp_less(store_last_stamp(c->store), m->last) || prepared_hides(c)) {
+    if (stamp_less(store_last_stamp(c->store), m->request.seen) || prepared_hides(c)) {
         MARK(near_behind);
         call_moved(call);
         call_free(call);
@@ -699,25 +695,25 @@ struct call *serve_near(struct clients *c, uint32_t from, const struct message *
 void serve_new(struct call *call, struct slot *slot, const struct message *m)
 {
     struct clients *c = call->clients;
-    call->change = !serve_only_reads(&m->op);
-    call->now = m->op.now;
+    call->change = !serve_only_reads(&m->request.op);
+    call->now = m->request.op.now;
     if (slot) {
         INVARIANT(!slot->call); /* session.c, I2 */
         slot->serial = m->serial;
         slot->quiet.present = false;
         slot->call = call;
     }
-    take_over(call, &m->op);
+    take_over(call, &m->request.op);
     if (!direct_call_begin(call, m))
         return;
-    if (!has_least(c) || m->op.txn)
+    if (!has_least(c) || m->request.op.txn)
         fs_forget_atime(&call->request.op);
     make_room(call);
-    if (fs_takes_number(&m->op) && !m->op.new_ino)
+    if (fs_takes_number(&m->request.op) && !m->request.op.new_ino)
         call->request.op.new_ino = replica_new_ino(c->replica);
     if (write_back_waits(call))
         call_park(call);
-    else if (call->change && must_wait(c, m->op.txn))
+    else if (call->change && must_wait(c, m->request.op.txn))
         hold(call);
     else
         call_execute(call);
@@ -727,19 +723,19 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
  * answered changes that it has to see, asks the primary: core/client/cache/tokens.c, TK4. */
 static bool may_be_near(const struct clients *c, const struct message *m)
 {
-    return contract_reads_any(&c->contract) && serve_only_reads(&m->op) && !m->op.txn &&
-           !m->durable && m->op.code != FS_LOCK &&
-           !(m->caches && contract_has_tokens(&c->contract));
+    return contract_reads_any(&c->contract) && serve_only_reads(&m->request.op) &&
+           !m->request.op.txn && !m->request.durable && m->request.op.code != FS_LOCK &&
+           !(m->request.caches && contract_has_tokens(&c->contract));
 }
 
 void serve_request(struct clients *c, uint32_t from, const struct message *m)
 {
-    bool change = !serve_only_reads(&m->op);
+    bool change = !serve_only_reads(&m->request.op);
     c->requests++;
     if (c->call_count >= CALLS_MAX || (c->group->stopping && (!c->group->yields || is_draining(c))))
         return; /* it comes again */
-    if (m->op.code == FS_FORMAT || m->op.code == FS_INHERIT ||
-        (m->op.code == FS_RECLAIM && !m->op.txn)) {
+    if (m->request.op.code == FS_FORMAT || m->request.op.code == FS_INHERIT ||
+        (m->request.op.code == FS_RECLAIM && !m->request.op.txn)) {
         c->refused++;
         serve_refuse(c, from, m, ERR_PERM);
         return;
@@ -747,7 +743,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
     if ((c->host && c->host->takes(c->hosting, from, m)) || backup_read_takes(c, from, m))
         return;
     enum err kept = OK;
-    if (m->op.code == FS_MKDIR && m->op.ino == FS_SNAPSHOTS_INO && leads(c))
+    if (m->request.op.code == FS_MKDIR && m->request.op.ino == FS_SNAPSHOTS_INO && leads(c))
         kept = c->group->ops->keeps_snapshots(c->group);
     if (kept != OK) {
         c->refused++;
@@ -770,7 +766,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
         return;
     }
-    if (m->op.code == FS_SETXATTR && quota_is_attribute(m->op.name) &&
+    if (m->request.op.code == FS_SETXATTR && quota_is_attribute(m->request.op.name) &&
         !c->group->ops->knows_limits(c->group)) {
         serve_refuse(c, from, m, ERR_NOTSUP); /* one that does not count may be the next primary */
         return;

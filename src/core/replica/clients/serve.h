@@ -157,8 +157,7 @@ struct session *session_add(struct clients *c, uint64_t id); /* in memory */
 void session_heard(struct clients *c, struct session *session, uint32_t from,
                    const struct message *message);
 /* OPENED or RENEWED, to be filled. */
-struct message session_answer(struct clients *c, enum message_kind kind, uint64_t id,
-                              uint64_t serial);
+struct message session_answer(struct clients *c, const struct message *question, uint64_t id);
 void session_end(struct clients *c, uint64_t id);              /* nothing, when there is none */
 void session_drop(struct clients *c, struct session *session); /* from memory */
 void session_load_all(struct clients *c);                      /* those that the store knows */

@@ -172,16 +172,16 @@ void session_heard(struct clients *c, struct session *session, uint32_t from,
     session->heard = now_ns(c);
 }
 
-struct message session_answer(struct clients *c, enum message_kind kind, uint64_t id,
-                              uint64_t serial)
+struct message session_answer(struct clients *c, const struct message *question, uint64_t id)
 {
-    struct message m = message_new(c->group, kind);
+    struct message m =
+        message_new(c->group, question->kind == MESSAGE_OPEN ? MESSAGE_OPENED : MESSAGE_RENEWED);
+    message_echo(&m, question);
     m.session = id;
-    m.serial = serial;
-    m.view = c->group->view;
+    m.terms.view = c->group->view;
     c->group->ops->tell_room(c->group, &m);
-    m.space.limits = replica_near_limits(c->replica, c->session_count);
-    m.count = chunk_direct_least(replica_chunks(c->replica));
+    m.terms.space.near_quota = replica_near_limits(c->replica, c->session_count);
+    m.terms.direct_least = chunk_direct_least(replica_chunks(c->replica));
     return m;
 }
 

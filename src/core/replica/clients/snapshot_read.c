@@ -130,7 +130,7 @@ static bool find_file(struct clients *c, const struct fs_op *op, struct stamp *a
     struct stamp moments[NUMBERED_MOST];
     uint32_t count = op->ino2 ? store_numbered(c->store, op->ino2, moments) : 0;
     for (uint32_t i = 0; i < count; i++)
-        if (moments[i].time == op->offset) {
+        if (moments[i].time == op->state_time) {
             *at = moments[i];
             return true;
         }
@@ -141,16 +141,16 @@ static bool find_file(struct clients *c, const struct fs_op *op, struct stamp *a
 static void name_state(struct clients *c, struct request *request, struct stamp at)
 {
     struct stamp snapshot;
-    request->result.offset = at.time;
+    request->result.state_time = at.time;
     if (!contract_is_lazy(&c->contract))
         return;
-    if (store_snapshot_at(c->store, request->op.offset, &snapshot)) {
-        request->result.offset = request->op.offset;
+    if (store_snapshot_at(c->store, request->op.state_time, &snapshot)) {
+        request->result.state_time = request->op.state_time;
         return;
     }
     if (!c->snapshot_reads.clock)
         c->snapshot_reads.clock = c->env->ops->random(c->env) >> 2 | UINT64_C(1) << 62;
-    request->result.length = c->snapshot_reads.clock; /* A7 */
+    request->result.clock = c->snapshot_reads.clock; /* A7 */
 }
 
 static bool expects_snapshot(struct clients *c)
@@ -171,11 +171,11 @@ static enum err begin(struct clients *c, struct call *call)
 {
     struct request *request = &call->request;
     struct snapshot_read *read = *find(c, call->session, request->op.txn);
-    struct stamp at = read ? read->at : stamp_of(c, request->op.offset);
+    struct stamp at = read ? read->at : stamp_of(c, request->op.state_time);
     bool alone = !read && !store_readable(c->store, at) && find_file(c, &request->op, &at);
     if (!read && c->snapshot_reads.count >= SNAPSHOT_READS_MAX)
         return ERR_LIMIT;
-    if (!read && is_early(c, request->op.offset))
+    if (!read && is_early(c, request->op.state_time))
         return ERR_MOVED;
     if (!read && !alone &&
         (make_whole(c, &at) != OK || !store_readable(c->store, at) || !has_root(c, at)))

@@ -35,12 +35,13 @@ static void astray(struct clients *c, uint32_t from, const struct message *m)
 static void answer_open(struct call *call)
 {
     struct clients *c = call->clients;
-    struct message answer = session_answer(c, MESSAGE_OPENED, call->session, call->serial);
+    const struct message open = {
+        .kind = MESSAGE_OPEN, .serial = call->serial, .visit.asker = call->asker};
+    struct message answer = session_answer(c, &open, call->session);
     const struct session *session = session_find(c, call->session);
-    answer.visit.asker = call->asker;
     if (session) {
-        answer.behind.from = session->write_back.ino_from;
-        answer.behind.to = session->write_back.ino_to;
+        answer.terms.numbers.from = session->write_back.ino_from;
+        answer.terms.numbers.to = session->write_back.ino_to;
     }
     send_message(c->group, call->from, &answer);
 }
@@ -82,7 +83,7 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     uint8_t mark[WRITE_BACK_MARK];
-    struct write_back numbers = {.able = m->behind.able};
+    struct write_back numbers = {.able = m->open.writes_back};
     if (numbers.able) {
         numbers.ino_from = replica_new_ino(c->replica);
         numbers.ino_to = numbers.ino_from + WRITE_BACK_INOS;
@@ -161,12 +162,11 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
         return;
     }
-    struct message answer = session_answer(c, MESSAGE_RENEWED, m->session, m->serial);
+    struct message answer = session_answer(c, m, m->session);
     answer.err = session ? OK : ERR_SESSION;
-    answer.visit.asker = m->visit.asker;
     if (session) {
-        if (m->caches)
-            client_leases_promise(c, session, &answer.lease);
+        if (m->renew.caches)
+            client_leases_promise(c, session, &answer.terms.lease);
         write_back_heard(c, session, m);
     }
     send_message(c->group, from, &answer);
@@ -189,12 +189,13 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     case BEFORE_NEVER:
         break;
     case BEFORE_DONE:
-        write_back_done(c, session, m->behind.sequence);
+        write_back_done(c, session, m->request.behind.sequence);
         return;
     case BEFORE_UNDER_WAY:
         return;
     }
-    if (m->op.new_ino && (!m->behind.sequence || !write_back_may_make(c, session, m->op.new_ino))) {
+    if (m->request.op.new_ino &&
+        (!m->request.behind.sequence || !write_back_may_make(c, session, m->request.op.new_ino))) {
         c->refused++;
         serve_refuse(c, from, m, ERR_PERM);
         return;
@@ -202,12 +203,12 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     struct call *call = call_of(c, from, m);
     /* Others' kernels are not trusted with more; a transaction sees another state; and what a
      * machine that was apart has changed is too much to be named. */
-    call->caches = m->caches && m->op.cred.checked && !m->op.txn &&
-                   !(m->op.code == FS_WRITE && (m->op.flags & FS_WRITE_CHANGES));
-    call->able = m->behind.able && session->write_back.able;
-    call->sequence = m->behind.sequence;
-    call->after = m->behind.after;
-    call->first = m->behind.first;
+    call->caches = m->request.caches && m->request.op.cred.checked && !m->request.op.txn &&
+                   !(m->request.op.code == FS_WRITE && (m->request.op.flags & FS_WRITE_CHANGES));
+    call->able = m->request.behind.able && session->write_back.able;
+    call->sequence = m->request.behind.sequence;
+    call->after = m->request.behind.after;
+    call->first = m->request.behind.first;
     serve_new(call, slot, m);
 }
 

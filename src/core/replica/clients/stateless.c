@@ -103,7 +103,7 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
         return;
     }
-    struct message answer = session_answer(c, MESSAGE_OPENED, id, m->serial);
+    struct message answer = session_answer(c, m, id);
     seal(c, &(struct sealing_of){.kind = SEALED_SESSION, .session = id}, answer.visit.seal);
     lessees_answer(c, from, m, &answer);
     send_message(c->group, from, &answer);
@@ -285,7 +285,7 @@ static struct session *mover_heard(struct clients *c, uint32_t from, const struc
         visitor = visitor_add(c, m->session, m->visit.fence);
         visitor->moves = m->visit.moves;
         /* Who brings locks along renews them here before it asks for another. */
-        visitor->claimed &= m->kind == MESSAGE_REQUEST && m->op.code == FS_LOCK;
+        visitor->claimed &= m->kind == MESSAGE_REQUEST && m->request.op.code == FS_LOCK;
     }
     if (!visitor || visitor->era != m->visit.fence || visitor->moves > m->visit.moves)
         return NULL;
@@ -338,7 +338,7 @@ static bool hears(struct clients *c, uint32_t from, const struct message *m)
     if (m->kind == MESSAGE_REQUEST)
         return true;
     bool elsewhere = c->replay && !leads(c);
-    if (m->kind == MESSAGE_RENEW && m->life && !elsewhere) { /* of a transaction here */
+    if (m->kind == MESSAGE_RENEW && m->visit.txn_life && !elsewhere) { /* of a transaction here */
         struct transaction *t = hosted(c, m);
         if (t)
             t->heard_ns = now_ns(c);
@@ -389,7 +389,7 @@ static void load(struct clients *c)
 /* Only what changes something, or takes a lock, must not happen twice. */
 static void request(struct clients *c, uint32_t from, const struct message *m)
 {
-    bool once = !serve_only_reads(&m->op) || m->op.code == FS_LOCK;
+    bool once = !serve_only_reads(&m->request.op) || m->request.op.code == FS_LOCK;
     if (m->slot >= SLOTS_MAX || !lessees_hear(c, from, m)) {
         c->refused++;
         serve_refuse(c, from, m, ERR_PERM);
@@ -407,7 +407,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         lessees_repeated(c, m);
     if (before != BEFORE_NEVER)
         return;
-    if (m->op.code != FS_LOCK && may_claim_yet(c, m)) {
+    if (m->request.op.code != FS_LOCK && may_claim_yet(c, m)) {
         serve_refuse(c, from, m, ERR_AGAIN);
         return;
     }
@@ -415,7 +415,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     lessees_begin_call(call, m);
     call->fence = m->visit.fence;
     call->answer = once ? answers_take(c, m) : NULL;
-    call->transaction = fs_settles(m->op.code) ? hosted(c, m) : NULL;
+    call->transaction = fs_settles(m->request.op.code) ? hosted(c, m) : NULL;
     if (call->transaction)
         call->transaction->refs++;
     serve_new(call, slot_of(call), m);
@@ -428,9 +428,8 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         clients_moved(c, from, m);
         return;
     }
-    struct message answer = session_answer(c, MESSAGE_RENEWED, m->session, m->serial);
+    struct message answer = session_answer(c, m, m->session);
     answer.visit.noted = c->answers.last;
-    answer.visit.asker = m->visit.asker;
     if (m->visit.fence) {
         const struct session *visitor = visitor_heard(c, from, m, c->locks.claiming);
         if (!visitor)

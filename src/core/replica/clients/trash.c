@@ -115,7 +115,7 @@ bool trash_takes(struct call *call)
     struct looking l = {.c = c, .arena = &request->ws.arena, .cred = &request->op.cred};
     if (request->op.ino != FS_TRASH_INO || request->op.code != FS_READDIR)
         return false;
-    struct store_walk walk = {.from = {OBJECT_DIRENT, request->op.offset, request->op.offset2},
+    struct store_walk walk = {.from = {OBJECT_DIRENT, request->op.from_ino, request->op.from_sub},
                               .at = STAMP_MAX,
                               .most = LOOKS,
                               .gone = true};
@@ -128,8 +128,8 @@ bool trash_takes(struct call *call)
     const struct object_key next = all ? walk.next : l.keys[looked];
     request->result = (struct fs_result){.entries = l.entries,
                                          .entry_count = l.count,
-                                         .offset = next.ino,
-                                         .length = next.sub,
+                                         .next_ino = next.ino,
+                                         .next_sub = next.sub,
                                          .end = all && (!walk.more || next.kind != OBJECT_DIRENT)};
     request->seen = store_last_stamp(c->store);
     call_answer_now(call, err);

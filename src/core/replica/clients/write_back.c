@@ -108,16 +108,18 @@ static void look_whether_back(struct clients *c, struct session *session)
 void write_back_heard(struct clients *c, struct session *session, const struct message *m)
 {
     struct write_back *w = &session->write_back;
+    const struct message_behind *behind =
+        m->kind == MESSAGE_RENEW ? &m->renew.behind : &m->request.behind;
     if (!w->able || m->number < c->group->reign_from)
         return;
     if (m->kind == MESSAGE_RENEW)
-        w->owes = m->behind.sequence && m->behind.first <= m->behind.sequence;
-    bool skips = w->turn < m->behind.first;
+        w->owes = behind->sequence && behind->first <= behind->sequence;
+    bool skips = w->turn < behind->first;
     if (skips)
-        w->turn = m->behind.first;
-    if (m->kind == MESSAGE_RENEW && m->lease.epoch == session->epoch && !w->back) {
+        w->turn = behind->first;
+    if (m->kind == MESSAGE_RENEW && m->renew.epoch == session->epoch && !w->back) {
         w->back = true; /* in this epoch it has answered nothing yet */
-        w->last = m->behind.sequence;
+        w->last = behind->sequence;
     }
     look_whether_back(c, session);
     if (skips) /* what waited for its turn ends */

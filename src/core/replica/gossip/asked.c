@@ -60,7 +60,7 @@ static void tell_room(struct group *group, struct message *m)
 {
     struct env_space here;
     store_left(lazy_of(group)->store, &here);
-    m->space = (struct message_space){.total = here.total, .left = here.available};
+    m->terms.space = (struct message_space){.total = here.total, .left = here.available};
 }
 
 static void recorded(struct group *group)

@@ -463,7 +463,7 @@ static enum err apply_rule(struct journal *j, struct workspace *ws, const struct
     change.when = (struct stamp){journal_when(j), j->author};
     if (err == OK)
         err = ruled_ask(j, ws, &change, result);
-    return err != OK || result->offset ? err : make_known(j, ws, &change, call, result);
+    return err != OK || result->rule_failed ? err : make_known(j, ws, &change, call, result);
 }
 
 static bool add_checksum(void *ctx, const struct ws_found *object)

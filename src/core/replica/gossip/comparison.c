@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
  * comparison.c: see comparison.h.
- *
- * LAZY_COMPARES has the run's number in `session`, and in `count` what it says. A question has the
- * clock in `body`, and `end` if the run is a regular one. An answer has `err`; a digest is in
- * `serial`, and `end` says that nothing was undone for it.
  */
 #include "core/replica/gossip/comparison.h"
 
@@ -148,53 +144,54 @@ static struct task *task_for(struct comparison *c, uint32_t initiator, uint64_t 
 
 static void answer(struct comparison *c, uint32_t from, const struct message *question)
 {
-    struct message m = message_new(&c->l->group, (enum message_kind)LAZY_COMPARES);
+    struct message m = message_new(&c->l->group, MESSAGE_COMPARES);
     struct cursor cursor = cursor_over(question->body.data, question->body.len);
     arena_reset(&c->l->told);
     struct past clock = get_past(&cursor, &c->l->told);
-    struct task *task = cursor.bad ? NULL : task_for(c, from, question->session);
+    struct task *task = cursor.bad ? NULL : task_for(c, from, question->compares.run);
     if (!task)
         return;
     past_copy(&task->clock, &clock);
-    task->gentle = question->end;
+    task->gentle = question->compares.gentle;
     task->asked_ns = now_ns(c->l);
     advance_task(c->l, task);
-    m.session = task->run;
-    m.count = task->outcome.stage;
+    m.compares.run = task->run;
+    m.compares.stage = task->outcome.stage;
     m.err = task->outcome.err;
-    m.serial = task->outcome.sum.hash;
-    m.end = task->outcome.exact;
+    m.compares.hash = task->outcome.sum.hash;
+    m.compares.exact = task->outcome.exact;
     send_message(&c->l->group, from, &m);
 }
 
 void comparison_hear(struct comparison *c, uint32_t from, const struct message *m)
 {
-    if (m->count == SAYS_ASK && neighbour_find(c->l, from))
+    if (m->compares.stage == SAYS_ASK && neighbour_find(c->l, from))
         answer(c, from, m);
-    if (m->count == SAYS_ASK || m->count > SAYS_ENDED || !c->purpose ||
-        m->session != c->tasks[0]->run)
+    if (m->compares.stage == SAYS_ASK || m->compares.stage > SAYS_ENDED || !c->purpose ||
+        m->compares.run != c->tasks[0]->run)
         return;
     for (uint32_t i = 1; i < c->count; i++) {
         struct answer *a = &c->answers[i];
         if (a->node != from || a->outcome.stage == SAYS_ENDED)
             continue;
         a->heard_ns = now_ns(c->l);
-        a->outcome = (struct outcome){(enum says)m->count, m->err, {.hash = m->serial}, m->end};
+        a->outcome = (struct outcome){
+            (enum says)m->compares.stage, m->err, {.hash = m->compares.hash}, m->compares.exact};
     }
 }
 
 static void ask(struct comparison *c, uint32_t node)
 {
     const struct task *own = c->tasks[0];
-    struct message m = message_new(&c->l->group, (enum message_kind)LAZY_COMPARES);
+    struct message m = message_new(&c->l->group, MESSAGE_COMPARES);
     size_t room = PAST_BYTES(own->clock.count);
     arena_reset(&c->l->told);
     struct cursor cursor = cursor_over(arena_alloc(&c->l->told, room), room);
     m.body = (struct bytes){cursor.at, room};
     put_past(&cursor, &own->clock);
-    m.session = own->run;
-    m.count = SAYS_ASK;
-    m.end = own->gentle;
+    m.compares.run = own->run;
+    m.compares.stage = SAYS_ASK;
+    m.compares.gentle = own->gentle;
     send_message(&c->l->group, node, &m);
     gossip_tell(c->l, node, false); /* it asks for what it lacks, however updates propagate */
 }

@@ -322,7 +322,7 @@ enum err describe_token(struct journal *j, struct workspace *ws, const struct fs
     if (!open_version_applies(op) && !open_version_shown(op).time)
         return OK;
     enum err err = get_head(&a, op->ino, &head);
-    open_version_tell(result, (struct open_version){
-                                  op->ino, head.other.time ? head.other : (struct stamp){1, 0}});
+    result->version =
+        (struct open_version){op->ino, head.other.time ? head.other : (struct stamp){1, 0}};
     return err;
 }

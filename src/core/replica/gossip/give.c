@@ -56,7 +56,7 @@ enum err journal_give(struct journal *j, struct workspace *ws, const struct past
     }
     INVARIANT(updates.count || first == j->count);
     result->value = updates_pack(&updates, &ws->arena);
-    result->offset = updates.count;
+    result->update_count = updates.count;
     return OK;
 }
 

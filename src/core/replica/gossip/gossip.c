@@ -80,12 +80,12 @@ struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
 static void add_fields(const struct lazy *l, const struct neighbour *to, struct message *m)
 {
     uint64_t floor = journal_past(l->journal)->floor;
-    m->life = l->incarnation;
-    m->serial = to ? to->incarnation : 0;
-    m->session = l->trim.busy && l->trim.floor.time > floor ? l->trim.floor.time : floor;
-    m->forgot = rebuild_isolates(l);
-    m->visit.noted = m->forgot ? journal_time(l->journal) : 0;
-    m->space.state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;
+    m->have.incarnation = l->incarnation;
+    m->have.your_incarnation = to ? to->incarnation : 0;
+    m->have.floor = l->trim.busy && l->trim.floor.time > floor ? l->trim.floor.time : floor;
+    m->have.rebuilding = rebuild_isolates(l);
+    m->have.seen_time = m->have.rebuilding ? journal_time(l->journal) : 0;
+    m->have.space_state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;
 }
 
 /* Nothing is made here with this time or an earlier one, and the others may rely on it. */
@@ -98,11 +98,11 @@ static uint64_t acknowledged_time(const struct lazy *l)
 
 void gossip_tell(struct lazy *l, uint32_t to, bool asks)
 {
-    struct message m = message_new(&l->group, (enum message_kind)LAZY_HAVE);
+    struct message m = message_new(&l->group, MESSAGE_HAVE);
     struct have have = {.asks = asks && !(MUTANT(gossip_never_asks) && l->serves),
                         .whole = l->serves && !rebuild_isolates(l)};
     add_fields(l, neighbour_find(l, to), &m);
-    have.asks &= !m.forgot;
+    have.asks &= !m.have.rebuilding;
     if (have.whole) {
         have.time = acknowledged_time(l);
         have.past = l->durable_past;
@@ -136,16 +136,16 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
 static void note_fields(struct lazy *l, struct neighbour *n, const struct message *m)
 {
     bool repairs = wire_has(m->version, WIRE_FEATURE_GOSSIP_REPAIR);
-    bool news = repairs && m->life != n->incarnation;
+    bool news = repairs && m->have.incarnation != n->incarnation;
     n->version = m->version;
-    n->incarnation = m->life;
-    n->full = m->space.state != 0;
+    n->incarnation = m->have.incarnation;
+    n->full = m->have.space_state != 0;
     if (!l->serves)
         return;
-    if (m->forgot) /* its clients have seen that time, and will come here */
-        journal_stop_before(l->journal, m->visit.noted);
-    rebuild_heard(l, n, repairs ? m->session : n->has.floor,
-                  !repairs || m->serial == l->incarnation);
+    if (m->have.rebuilding) /* its clients have seen that time, and will come here */
+        journal_stop_before(l->journal, m->have.seen_time);
+    rebuild_heard(l, n, repairs ? m->have.floor : n->has.floor,
+                  !repairs || m->have.your_incarnation == l->incarnation);
     if (news && !n->wants)
         gossip_tell(l, n->node, false);
 }

@@ -27,14 +27,6 @@
 #include "core/replica/gossip/spread.h"
 #include "core/replica/repair/repair.h"
 
-/* Kinds of messages. */
-enum {
-    LAZY_HAVE = MESSAGE_APART, /* what the sender has on its disk */
-    LAZY_UPDATES,              /* updates, as the payload */
-    LAZY_DECIDES,              /* see council.h */
-    LAZY_COMPARES,             /* see comparison.c */
-};
-
 /* What a replica says of itself. */
 struct have {
     bool asks;     /* to be told what it lacks */

@@ -86,7 +86,7 @@ enum err journal_apply(struct journal *j, struct workspace *ws, const struct fs_
  * over. An empty one goes on with what was left. result->again: there is more to be done. */
 enum err journal_take(struct journal *j, struct workspace *ws, struct bytes updates,
                       struct fs_result *result);
-/* What somebody lacks who has that: `most` bytes, or one update. result->value; result->offset: how
+/* What somebody lacks who has that: `most` bytes, or one update. result->value; update_count: how
  * many. */
 enum err journal_give(struct journal *j, struct workspace *ws, const struct past *has,
                       uint32_t most, struct fs_result *result);

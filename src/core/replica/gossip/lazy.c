@@ -302,21 +302,21 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     struct lazy *l = of(rm);
     if (memcmp(m->volume, l->group.identity.uuid, sizeof m->volume) != 0 || l->broken)
         return;
-    if (from > RECORD_NODE_LAST && message_kind_sender((uint32_t)m->kind) > SENDER_GUEST)
+    if (from > RECORD_NODE_LAST && message_kind_sender(m->kind) > SENDER_GUEST)
         return;
-    if (rebuild_deliver(l, from, m) || ((uint32_t)m->kind == LAZY_DECIDES && rebuild_isolates(l)))
+    if (rebuild_deliver(l, from, m) || (m->kind == MESSAGE_DECIDES && rebuild_isolates(l)))
         return;
-    if ((uint32_t)m->kind == LAZY_HAVE)
+    if (m->kind == MESSAGE_HAVE)
         gossip_have(l, from, m);
-    else if ((uint32_t)m->kind == LAZY_UPDATES)
+    else if (m->kind == MESSAGE_UPDATES)
         gossip_updates(l, from, m);
-    else if ((uint32_t)m->kind == LAZY_DECIDES)
+    else if (m->kind == MESSAGE_DECIDES)
         decide_hear(l, from, m);
-    else if ((uint32_t)m->kind == LAZY_COMPARES)
+    else if (m->kind == MESSAGE_COMPARES)
         comparison_hear(l->comparison, from, m);
     else if (repair_deliver(l->repair, from, m))
         return;
-    else if ((uint32_t)m->kind == ORDERER_BEAT)
+    else if (m->kind == MESSAGE_ORDERER_BEAT)
         orderer_heard(l->orderer, from, m);
     else if (clients_pass_answer(l->clients, m))
         return;

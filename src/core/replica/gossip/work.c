@@ -248,13 +248,13 @@ static void given(struct work *work)
     struct lazy *l = work->l;
     const struct fs_result *result = &work->request.result;
     struct neighbour *to = neighbour_find(l, work->node);
-    struct message m = message_new(&l->group, (enum message_kind)LAZY_UPDATES);
+    struct message m = message_new(&l->group, MESSAGE_UPDATES);
     if (!to)
         return;
     /* Also when there was nothing to give: the disk fails, or what it lacks is forgotten here. The
      * next try would else follow at once, and for ever. */
     to->wait = now_ns(l) + l->timing.retry;
-    if (work->request.err != OK || !result->offset)
+    if (work->request.err != OK || !result->update_count)
         return;
     struct env_iov payload = {(void *)(uintptr_t)result->value.data, result->value.len};
     arena_reset(&l->group.arena);

@@ -209,17 +209,17 @@ static bool is_level(const struct follower *f)
     return !stamp_less(last_of(f), f->primary);
 }
 
-static void say(struct follower *f, enum message_kind kind, uint64_t serial)
+static void say(struct follower *f, enum message_kind kind, uint64_t sent_ns)
 {
     struct message m = message_new(&f->group, kind);
     struct stamp last = last_of(f);
     bool whole =
         (f->group.whole || f->rejoin) && !repair_copies(f->repair) && !follower_has_own(last);
-    m.serial = serial;
-    m.whole = whole;
-    m.caches = f->sent != NULL;
+    m.position.sent_ns = sent_ns;
+    m.position.whole = whole;
+    m.position.keeps_data = f->sent != NULL;
     if (whole)
-        m.last = m.stamp = last;
+        m.position.last = m.position.durable = last;
     f->unsaid = 0;
     send_message(&f->group, f->group.view.primary, &m);
 }
@@ -293,16 +293,16 @@ void follower_view(struct follower *f, const struct view *view)
 
 static void heartbeat(struct follower *f, uint32_t from, const struct message *m)
 {
-    if (!view_sound(&m->view) || m->view.primary != from)
+    if (!view_sound(&m->heartbeat.view) || m->heartbeat.view.primary != from)
         return;
-    follower_view(f, &m->view);
-    if (m->view.number != f->group.view.number)
+    follower_view(f, &m->heartbeat.view);
+    if (m->heartbeat.view.number != f->group.view.number)
         return;
     f->heard = mono_now(f);
-    f->primary = m->stamp;
-    f->ahead = f->ahead && stamp_less(m->stamp, store_last_stamp(f->store));
+    f->primary = m->heartbeat.committed;
+    f->ahead = f->ahead && stamp_less(m->heartbeat.committed, store_last_stamp(f->store));
     if (!f->holds || listens(f))
-        say(f, MESSAGE_HEARD, m->serial);
+        say(f, MESSAGE_HEARD, m->heartbeat.sent_ns);
 }
 
 /* What came before was lost: it is sent again from there on. */
@@ -316,14 +316,14 @@ static void tell_gap(struct follower *f, uint64_t now)
 
 static bool take(struct follower *f, const struct message *m)
 {
-    struct store_shipped shipped = {.head = m->head, .payload = m->payload};
+    struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
     if (m->session && f->sent) /* AC4; the store knows its own bytes by their checksums */
         shipped.payload = f->sent(f->group.ctx, m->session, m->slot, m->serial);
     if (m->session && !shipped.payload.len) /* what waits to be taken later has to be whole now */
         return false;
     f->unsaid += shipped.head.len + shipped.payload.len; /* as the primary counts them */
     if (f->rejoin) {
-        rejoin_take(f->rejoin, m->stamp, &shipped);
+        rejoin_take(f->rejoin, m->record.stamp, &shipped);
         settle(f);
         return true;
     }
@@ -357,11 +357,11 @@ static bool can_take(struct follower *f)
 /* AC2 */
 static void record(struct follower *f, uint32_t from, const struct message *m)
 {
-    const struct store_shipped shipped = {.head = m->head, .payload = m->payload};
+    const struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
     if (from != f->group.view.primary || m->number != f->group.view.number || !can_take(f) ||
         !may_go_on(f, &shipped))
         return;
-    if (!stamp_equal(m->before, last_of(f))) {
+    if (!stamp_equal(m->record.before, last_of(f))) {
         tell_gap(f, mono_now(f));
         return;
     }
@@ -396,7 +396,7 @@ void follower_deliver(struct follower *f, uint32_t from, const struct message *m
         record(f, from, m);
         break;
     case MESSAGE_MOVED:
-        follower_view(f, &m->view);
+        follower_view(f, &m->moved.view);
         break;
     case MESSAGE_SNAPSHOT:
         if (!may_go_on(f, NULL) || (f->rejoin && !compares_instead(f)))
@@ -405,7 +405,7 @@ void follower_deliver(struct follower *f, uint32_t from, const struct message *m
     case MESSAGE_LEAVES:
     case MESSAGE_NAMES:
     case MESSAGE_OBJECTS:
-        if (f->kept && m->kind == MESSAGE_OBJECTS && stamp_equal(m->stamp, STAMP_ZERO))
+        if (f->kept && m->kind == MESSAGE_OBJECTS && stamp_equal(m->objects.at, STAMP_ZERO))
             kept_deliver(f->kept, from, m);
         else if (!f->holds && !f->broken)
             repair_deliver(f->repair, from, m);

@@ -217,8 +217,8 @@ static void ask(struct kept *k, struct fetch *fetch)
     const struct message_name name = {.key = fetch->block};
     fetch->asked = now_ns(k);
     m.serial = fetch->serial;
-    m.names = &name;
-    m.name_count = 1;
+    m.fetch.names = &name;
+    m.fetch.name_count = 1;
     send_message(group, group->view.primary, &m);
     fetch->transfer = transfer_begin(group->net, group->view.primary);
 }
@@ -363,10 +363,12 @@ void kept_deliver(struct kept *k, uint32_t from, const struct message *m)
 {
     struct fetch *fetch = fetch_of(k, m);
     if (!k->may || !fetch || from != k->options.group->view.primary || m->err != OK ||
-        m->name_count != 1 || !object_key_equal(&m->names[0].key, &fetch->block))
+        m->objects.name_count != 1 || !object_key_equal(&m->objects.names[0].key, &fetch->block))
         return; /* it is asked for again */
     const struct store_filling filling = {
-        .block = fetch->block, .object = {.head = m->head, .payload = m->payload}, .last = m->last};
+        .block = fetch->block,
+        .object = {.head = m->objects.head, .payload = m->payload},
+        .last = m->objects.last};
     enum err err = store_fill(k->options.store, &filling);
     if (err == ERR_FAILED || err == ERR_IO)
         k->options.failed(k->options.group, err);

@@ -72,7 +72,7 @@ static void say_vote(struct byzantine *b, const struct vote *vote)
 {
     uint8_t body[2 * VOTE_BYTES] = {0};
     struct cursor c = cursor_over(body, sizeof body);
-    struct message m = statement_new(b, BYZANTINE_VOTE);
+    struct message m = statement_new(b, MESSAGE_PBFT_VOTE);
     const struct vote *proposal = vote_at(b, leader_of(b, vote->round), VOTE_PROPOSE);
     vote_put(&c, vote);
     if (proposal && proposal->round == vote->round)
@@ -100,7 +100,7 @@ static void say_proposal(struct byzantine *b, sender *say)
     const struct heard *own = &b->heard[b->self];
     uint8_t body[VOTE_BYTES + 2 * CERTIFICATE_BYTES] = {0};
     struct cursor c = cursor_over(body, sizeof body);
-    struct message m = statement_new(b, BYZANTINE_PROPOSE);
+    struct message m = statement_new(b, MESSAGE_PBFT_PROPOSE);
     vote_put(&c, &own->votes[VOTE_PROPOSE]);
     certificate_put(&c, &own->changes);
     certificate_put(&c, &own->prepared);
@@ -363,7 +363,7 @@ static void say_change(struct byzantine *b, sender *say)
     const struct sheet *sheet = own->carried;
     uint8_t body[VOTE_BYTES + CERTIFICATE_BYTES] = {0};
     struct cursor c = cursor_over(body, sizeof body);
-    struct message m = statement_new(b, BYZANTINE_CHANGE);
+    struct message m = statement_new(b, MESSAGE_PBFT_CHANGE);
     vote_put(&c, &own->votes[VOTE_CHANGE]);
     certificate_put(&c, &own->proof);
     m.body = (struct bytes){body, sizeof body - cursor_left(&c)};

@@ -28,9 +28,9 @@ void tell_node(const struct byzantine *b, const char *format, ...)
     b->options.say(b->options.ctx, line);
 }
 
-struct message statement_new(const struct byzantine *b, enum byzantine_kind kind)
+struct message statement_new(const struct byzantine *b, enum message_kind kind)
 {
-    struct message m = {.kind = (enum message_kind)kind};
+    struct message m = {.kind = kind};
     memcpy(m.volume, b->volume, sizeof m.volume);
     return m;
 }
@@ -69,27 +69,27 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     struct byzantine *b = of(rm);
     if (b->broken || b->stopped || b->tick.fire != tick)
         return;
-    switch ((uint32_t)m->kind) {
-    case BYZANTINE_ASK:
+    switch (m->kind) {
+    case MESSAGE_PBFT_ASK:
         pool_ask(b, from, m);
         break;
-    case BYZANTINE_PROPOSE:
+    case MESSAGE_PBFT_PROPOSE:
         hear_proposal(b, from, m);
         break;
-    case BYZANTINE_VOTE:
+    case MESSAGE_PBFT_VOTE:
         hear_vote(b, m);
         break;
-    case BYZANTINE_CHANGE:
+    case MESSAGE_PBFT_CHANGE:
         hear_change(b, m);
         break;
-    case BYZANTINE_DECIDED:
+    case MESSAGE_PBFT_DECIDED:
         hear_decided(b, m);
         break;
-    case BYZANTINE_WANT:
+    case MESSAGE_PBFT_WANT:
         hear_want(b, from, m);
         break;
-    case BYZANTINE_STATE:
-        if (m->count < STATE_ANSWERS)
+    case MESSAGE_PBFT_STATE:
+        if (m->pbft_state.step < STATE_ANSWERS)
             give_hear(b, from, m);
         else
             copy_hear(b, from, m);

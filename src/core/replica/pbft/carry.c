@@ -275,7 +275,7 @@ static enum err commit_alone(struct byzantine *b, enum err *answer)
     struct workspace ws;
     uint64_t lsn;
     ws_init(&ws);
-    if (answer && !*answer && c->asked.op.code == FS_LOCK) {
+    if (answer && !*answer && c->asked.request.op.code == FS_LOCK) {
         *answer = locks_change(b, &c->asked, &ws);
         link_chain(b, &ws);
     }
@@ -326,7 +326,7 @@ static bool conclude(struct byzantine *b, bool reads)
 {
     struct carrying *c = &b->carrying;
     struct request *request = &c->request;
-    enum err err = request->err, failed = c->asked.op.code == FS_LOCK ? locks_ready(b) : OK;
+    enum err err = request->err, failed = c->asked.request.op.code == FS_LOCK ? locks_ready(b) : OK;
     if (failed || (is_own_trouble(err) && !c->denied)) {
         request_end(request);
         stand_still(b, failed ? failed : err);
@@ -347,7 +347,7 @@ static bool conclude(struct byzantine *b, bool reads)
     struct saying saying = {.asked = &c->asked, .err = err, .result = &request->result};
     if (!err && request->into)
         saying.data = (struct bytes){request->into, request->result.length};
-    if (!err && reads && c->asked.op.code == FS_LOCK)
+    if (!err && reads && c->asked.request.op.code == FS_LOCK)
         locks_test(b, &c->asked, c->batch.time, &request->result);
     b->head = c->next;
     tell_client(b, &saying);
@@ -360,7 +360,7 @@ static bool conclude(struct byzantine *b, bool reads)
 static void executed(struct request *request)
 {
     struct byzantine *b = OWNER(request, struct byzantine, carrying.request);
-    if (conclude(b, letter_only_reads(&b->carrying.asked.op)))
+    if (conclude(b, letter_only_reads(&b->carrying.asked.request.op)))
         go_on(b);
 }
 
@@ -387,7 +387,7 @@ static bool come_late(struct byzantine *b)
     struct carrying *c = &b->carrying;
     uint64_t now = (uint64_t)c->batch.time / 1000;
     c->request.err = ERR_UNSURE;
-    c->request.result.offset = letter_is_forgotten(c->asked.serial, now) ? 0 : now;
+    c->request.result.last_serial = letter_is_forgotten(c->asked.serial, now) ? 0 : now;
     return conclude(b, true);
 }
 
@@ -404,7 +404,7 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     uint64_t serial = 0;
     if (letter_open(b, bytes, &c->arena, &c->asked) != OK)
         return skip(b);
-    bool reads = letter_only_reads(&c->asked.op);
+    bool reads = letter_only_reads(&c->asked.request.op);
     kept_serial(b, &c->asked, &serial);
     if (!reads && serial >= c->asked.serial)
         return skip(b);
@@ -420,11 +420,11 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     request->commit_at = next_stamp(b, c->batch.time);
     request->record = record;
     request->done = executed;
-    request->err = may_ask(&c->asked.op);
-    c->denied = !request->err && c->batch.full && !reads && !gives_space(&c->asked.op);
+    request->err = may_ask(&c->asked.request.op);
+    c->denied = !request->err && c->batch.full && !reads && !gives_space(&c->asked.request.op);
     if (c->denied)
         request->err = ERR_NOSPC; /* BR1 of room.c */
-    if (request->err || letter_renews(&c->asked.op) || replica_execute(b->replica, request))
+    if (request->err || letter_renews(&c->asked.request.op) || replica_execute(b->replica, request))
         return conclude(b, reads);
     return false;
 }

@@ -95,7 +95,7 @@ static void ask_forms(struct copying *c, struct message *m)
         put_u64(&out, c->entries[i].key.ino);
         put_u64(&out, c->entries[i].key.sub);
     }
-    m->count = STATE_FORMS;
+    m->pbft_state.step = STATE_FORMS;
     do
         c->donor = (c->donor + 1) % b->charter.count;
     while (c->donor == b->self || c->of[c->donor].held != c->target);
@@ -105,16 +105,16 @@ static void ask_forms(struct copying *c, struct message *m)
 
 static void ask(struct copying *c)
 {
-    struct message m = statement_new(c->b, BYZANTINE_STATE);
+    struct message m = statement_new(c->b, MESSAGE_PBFT_STATE);
     c->asked++;
     c->asked_ns = now_ns(c->b);
-    m.serial = c->step == COPY_LOOK ? 0 : c->target;
+    m.pbft_state.height = c->step == COPY_LOOK ? 0 : c->target;
     if (c->step == COPY_FETCH) {
         ask_forms(c, &m);
         return;
     }
-    m.count = c->step == COPY_PAGE ? STATE_PAGE : STATE_HOLD;
-    m.from = c->from;
+    m.pbft_state.step = c->step == COPY_PAGE ? STATE_PAGE : STATE_HOLD;
+    m.pbft_state.from = c->from;
     say_all(c->b, &m, (struct bytes){NULL, 0});
 }
 
@@ -164,11 +164,11 @@ static bool begin_overwriting(struct byzantine *b)
 static void hear_held(struct copying *c, uint32_t member, const struct message *m)
 {
     uint32_t held = 0;
-    if (c->step > COPY_HOLD && m->serial != c->target)
+    if (c->step > COPY_HOLD && m->pbft_state.height != c->target)
         return; /* it is asked for what it held: ask_forms */
     c->of[member].heard = true;
-    c->of[member].height = m->session;
-    c->of[member].held = m->serial;
+    c->of[member].height = m->pbft_state.reached;
+    c->of[member].held = m->pbft_state.height;
     if (c->step == COPY_LOOK && (c->target = choose(c))) {
         c->step = COPY_HOLD;
         c->asked = 0;
@@ -307,14 +307,14 @@ static bool take_page(struct copying *c, const struct message *m)
 {
     struct cursor in = cursor_over(m->payload.data, m->payload.len);
     uint32_t count = (uint32_t)(m->payload.len / (KEY_BYTES + SIGN_DIGEST));
-    if (m->payload.len % (KEY_BYTES + SIGN_DIGEST) || (!count && !m->end))
+    if (m->payload.len % (KEY_BYTES + SIGN_DIGEST) || (!count && !m->pbft_state.end))
         return false;
     free(c->entries);
     free(c->there);
     c->entries = zarray(count, sizeof *c->entries);
     c->there = zarray(count, sizeof *c->there);
     c->count = count;
-    c->last = m->end;
+    c->last = m->pbft_state.end;
     for (uint32_t i = 0; i < count; i++) {
         struct page_entry *entry = &c->entries[i];
         entry->key.kind = get_u8(&in);
@@ -331,11 +331,11 @@ static void hear_page(struct copying *c, uint32_t member, const struct message *
     struct byzantine *b = c->b;
     struct told *told = &c->of[member];
     uint32_t same = 0;
-    if (c->step != COPY_PAGE || c->own.busy || m->serial != c->target ||
-        !object_key_equal(&m->from, &c->from))
+    if (c->step != COPY_PAGE || c->own.busy || m->pbft_state.height != c->target ||
+        !object_key_equal(&m->pbft_state.from, &c->from))
         return;
     told->page = true;
-    told->last = m->end;
+    told->last = m->pbft_state.end;
     b->options.signer->ops->digest(b->options.signer, &m->payload, 1, told->digest);
     for (uint32_t i = 0; i < b->charter.count; i++)
         same += c->of[i].page && c->of[i].last == told->last &&
@@ -376,7 +376,7 @@ static void hear_forms(struct copying *c, const struct message *m)
 {
     struct cursor in = cursor_over(m->payload.data, m->payload.len);
     uint32_t before = c->missing;
-    if (c->step != COPY_FETCH || m->serial != c->target)
+    if (c->step != COPY_FETCH || m->pbft_state.height != c->target)
         return;
     while (!in.bad && cursor_left(&in)) {
         uint32_t len = get_u32(&in);
@@ -396,7 +396,7 @@ static void hear_forms(struct copying *c, const struct message *m)
 static void hear_gone(struct byzantine *b, uint32_t member, const struct message *m)
 {
     uint32_t count = 0;
-    b->heard[member].gone_at = m->serial > b->head.height ? height_next(b) : 0;
+    b->heard[member].gone_at = m->pbft_state.height > b->head.height ? height_next(b) : 0;
     for (uint32_t i = 0; i < b->charter.count; i++)
         count += b->heard[i].gone_at == height_next(b);
     if (count > charter_faults(&b->charter) && !b->carrying.sheet)
@@ -409,13 +409,13 @@ void copy_hear(struct byzantine *b, uint32_t from, const struct message *m)
     struct copying *c = b->copying ? b->copying : b->healing;
     if (member == CHARTER_NOBODY || member == b->self || b->stopped)
         return;
-    if (!b->copying && m->count == STATE_GONE)
+    if (!b->copying && m->pbft_state.step == STATE_GONE)
         hear_gone(b, member, m);
-    else if (c && m->count == STATE_HELD)
+    else if (c && m->pbft_state.step == STATE_HELD)
         hear_held(c, member, m);
-    else if (c && m->count == STATE_ENTRIES)
+    else if (c && m->pbft_state.step == STATE_ENTRIES)
         hear_page(c, member, m);
-    else if (c && m->count == STATE_OBJECTS)
+    else if (c && m->pbft_state.step == STATE_OBJECTS)
         hear_forms(c, m);
 }
 

@@ -84,13 +84,13 @@ struct copying {
     struct heal *heal; /* it takes part meanwhile; NULL: it has no volume until the end */
 };
 
-/* BYZANTINE_STATE: what `count` says. Questions first. */
+/* MESSAGE_PBFT_STATE: its `step`. Questions first. */
 enum state_kind {
-    STATE_HOLD,  /* serial: keep the volume as it is at that height. 0: how far are you? -> HELD */
-    STATE_PAGE,  /* serial: of that height, objects from `from` on -> ENTRIES */
+    STATE_HOLD,  /* keep the volume as it is at `height`. 0: how far are you? -> HELD */
+    STATE_PAGE,  /* of `height`, objects from `from` on -> ENTRIES */
     STATE_FORMS, /* likewise; payload: keys -> OBJECTS */
     STATE_ANSWERS,
-    STATE_HELD = STATE_ANSWERS, /* serial: the height that is held; session: so far it is */
+    STATE_HELD = STATE_ANSWERS, /* `height` is held; the sender is at `reached` */
     STATE_ENTRIES,              /* end: there are no more; payload: a page */
     STATE_OBJECTS,              /* payload: forms, each behind its length */
     STATE_GONE,                 /* a batch that was wanted is not there any more */

@@ -45,17 +45,17 @@ static struct gift *gift_of(struct byzantine *b, uint32_t member)
 
 static struct message state_new(const struct gift *gift, enum state_kind kind)
 {
-    struct message m = statement_new(gift->b, BYZANTINE_STATE);
-    m.count = kind;
-    m.serial = gift->held ? gift->height : 0;
+    struct message m = statement_new(gift->b, MESSAGE_PBFT_STATE);
+    m.pbft_state.step = kind;
+    m.pbft_state.height = gift->held ? gift->height : 0;
     return m;
 }
 
 void give_refuse(struct byzantine *b, uint32_t member)
 {
-    struct message m = statement_new(b, BYZANTINE_STATE);
-    m.count = STATE_GONE;
-    m.serial = b->head.height;
+    struct message m = statement_new(b, MESSAGE_PBFT_STATE);
+    m.pbft_state.step = STATE_GONE;
+    m.pbft_state.height = b->head.height;
     say_to(b, member, &m, (struct bytes){NULL, 0});
 }
 
@@ -82,7 +82,7 @@ static void hold(struct gift *gift)
 static void say_held(struct gift *gift)
 {
     struct message m = state_new(gift, STATE_HELD);
-    m.session = gift->b->head.height;
+    m.pbft_state.reached = gift->b->head.height;
     say_to(gift->b, gift->member, &m, (struct bytes){NULL, 0});
 }
 
@@ -114,8 +114,8 @@ static void page_done(struct page *page)
         put_u64(&c, page->entries[i].key.sub);
         put_bytes(&c, page->entries[i].digest, SIGN_DIGEST);
     }
-    m.from = page->from;
-    m.end = !page->more;
+    m.pbft_state.from = page->from;
+    m.pbft_state.end = !page->more;
     if (!page->err && gift->held)
         say_to(b, gift->member, &m, (struct bytes){bytes, size});
     free(bytes);
@@ -131,7 +131,7 @@ static void give_page(struct gift *gift, const struct message *m)
     page->store = gift->b->store;
     page->signer = gift->b->options.signer;
     page->at = gift->pin.at;
-    page->from = m->from;
+    page->from = m->pbft_state.from;
     page->to = (struct object_key){OBJECT_KIND_COUNT, 0, 0};
     page->most = PAGE_MOST;
     page->done = page_done;
@@ -200,15 +200,16 @@ void give_hear(struct byzantine *b, uint32_t from, const struct message *m)
         return;
     struct gift *gift = gift_of(b, member);
     gift->asked_ns = now_ns(b);
-    if (m->count == STATE_HOLD) {
-        if (m->serial && m->serial != gift->height && !gift->page.busy && !gift->forming) {
+    if (m->pbft_state.step == STATE_HOLD) {
+        if (m->pbft_state.height && m->pbft_state.height != gift->height && !gift->page.busy &&
+            !gift->forming) {
             let_go(gift);
-            gift->height = m->serial;
+            gift->height = m->pbft_state.height;
             hold(gift);
         }
         say_held(gift);
-    } else if (gift->held && gift->height == m->serial) {
-        if (m->count == STATE_PAGE)
+    } else if (gift->held && gift->height == m->pbft_state.height) {
+        if (m->pbft_state.step == STATE_PAGE)
             give_page(gift, m);
         else
             give_forms(gift, m);

@@ -208,7 +208,7 @@ static void say_want(struct byzantine *b, uint32_t member)
 {
     uint8_t body[WANT_BYTES] = {0};
     struct cursor c = cursor_over(body, sizeof body);
-    struct message m = statement_new(b, BYZANTINE_WANT);
+    struct message m = statement_new(b, MESSAGE_PBFT_WANT);
     put_u64(&c, b->head.height);
     put_u8(&c, (uint8_t)(is_silent(b) | is_short(b) << 1));
     put_heard(b, &c);
@@ -338,7 +338,7 @@ void hear_want(struct byzantine *b, uint32_t from, const struct message *m)
     const struct past *past = height < b->head.height ? decided_find(b, height + 1) : NULL;
     uint8_t body[CERTIFICATE_BYTES] = {0};
     struct cursor out = cursor_over(body, sizeof body);
-    struct message answer = statement_new(b, BYZANTINE_DECIDED);
+    struct message answer = statement_new(b, MESSAGE_PBFT_DECIDED);
     if (!past) {
         if (height < b->head.height)
             give_refuse(b, member);

@@ -76,19 +76,21 @@ static struct bytes letter_text(struct signer *signer, const uint8_t volume[16],
     return (struct bytes){into, LETTER_TEXT};
 }
 
-struct bytes letter_write(struct signer *client, const struct pass *pass,
-                          const struct message *request, struct arena *arena)
+struct bytes letter_write(struct signer *client, const struct pass *pass, const struct message *m,
+                          struct arena *arena)
 {
-    struct bytes head = wire_encode(request, arena), payload = {NULL, 0};
+    struct message sent = *m;
+    sent.visit.noted = m->request.holds_locks; /* as letter_open reads it */
+    struct bytes head = wire_encode(&sent, arena), payload = {NULL, 0};
     uint8_t text[LETTER_TEXT], signature[SIGN_SIGNATURE];
-    if (request->op.code == FS_WRITE)
-        payload = request->op.value;
+    if (m->request.op.code == FS_WRITE)
+        payload = m->request.op.value;
     size_t len = head.len + payload.len;
     uint8_t *out = arena_alloc(arena, HEAD + len), *at = out + HEAD;
     struct bytes whole = {at, len};
     bytes_copy(&at, head);
     bytes_copy(&at, payload);
-    client->ops->sign(client, letter_text(client, request->volume, whole, text), signature);
+    client->ops->sign(client, letter_text(client, m->volume, whole, text), signature);
     struct cursor c = cursor_over(out, HEAD);
     put_bytes(&c, pass->key, SIGN_KEY);
     put_bytes(&c, pass->signature, SIGN_SIGNATURE);

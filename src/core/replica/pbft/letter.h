@@ -4,7 +4,7 @@
  * other, and what the client believes.
  *
  *   ASK     client -> every replica. serial: the client's number for this question, echoed (0: no
- *           answer is wanted); count: enum ask_how; whole: answer with the contents, not only with
+ *           answer is wanted); how: enum ask_how; whole: answer with the contents, not only with
  *           their digest; payload: a letter
  *   ANSWER  replica -> client. serial as it came; body: a testimony; payload: the contents, a
  *           message REPLY as wire_encode makes it with its payload behind, where they were asked
@@ -14,12 +14,12 @@
  * the charter. Its serial is the time at which it was written, in microseconds since 1970, and in
  * any case greater than the last one of its slot. A request whose serial is behind that, or too far
  * from the time of the replicas, has not been carried out and never will be: it is answered UNSURE,
- * with the last serial, or that time, in result.offset. 0 there: it is so old that nobody knows.
+ * with the last serial, or that time, in last_serial. 0 there: it is so old that nobody knows.
  *
  * A request for a lock says in visit.fence in which era of its locks the client is, and in
  * visit.noted whether it takes some for its own already.
  *
- * An ANSWER with serial 0 is none, and not signed: the client waits for a lock, `session` is the
+ * An ANSWER with serial 0 is none, and not signed: the client waits for a lock, `granted` is the
  * number of the wait, and it does well to ask again now.
  *
  * Law
@@ -41,17 +41,6 @@
 
 #include "core/replica/pbft/charter.h"
 #include "core/wire/message.h"
-
-enum byzantine_kind {
-    BYZANTINE_ASK = MESSAGE_ORDERED,
-    BYZANTINE_ANSWER,
-    BYZANTINE_PROPOSE, /* from here on among replicas: private.h */
-    BYZANTINE_VOTE,
-    BYZANTINE_CHANGE,
-    BYZANTINE_DECIDED,
-    BYZANTINE_WANT,
-    BYZANTINE_STATE,
-};
 
 enum ask_how {
     ASK_ORDERED, /* changes, and reads that could not be answered alike */

@@ -152,8 +152,8 @@ static void lie_about(struct liar *l, uint32_t to, struct message *m)
 {
     uint32_t lies = l->options.lies;
     bool odd = to % 2;
-    switch ((uint32_t)m->kind) {
-    case BYZANTINE_ANSWER:
+    switch (m->kind) {
+    case MESSAGE_PBFT_ANSWER:
         if (!m->serial) /* somebody has his lock, it says */
             break;
         if (lies & LIE_OLD)
@@ -163,16 +163,16 @@ static void lie_about(struct liar *l, uint32_t to, struct message *m)
         if (lies & LIE_ANSWERS)
             other_answer(l, m);
         break;
-    case BYZANTINE_PROPOSE:
+    case MESSAGE_PBFT_PROPOSE:
         if ((lies & LIE_PROPOSALS) && odd)
             other_proposal(l, m);
         break;
-    case BYZANTINE_VOTE:
+    case MESSAGE_PBFT_VOTE:
         if ((lies & LIE_VOTES) && odd)
             other_vote(l, m);
         break;
-    case BYZANTINE_STATE:
-        if ((lies & LIE_STATE) && m->count >= STATE_ANSWERS && m->payload.len)
+    case MESSAGE_PBFT_STATE:
+        if ((lies & LIE_STATE) && m->pbft_state.step >= STATE_ANSWERS && m->payload.len)
             other_bytes(l, &m->payload);
         break;
     default:

@@ -346,10 +346,10 @@ static void drop_silent(struct byzantine *b, struct workspace *ws)
 static enum err change(struct lock_table *table, uint64_t session, const struct fs_op *op)
 {
     const struct lock *lock = &op->lock;
-    if ((op->flags & FS_LOCK_WAIT) && op->offset && lock->type != LOCK_NONE)
-        return lock_wait(table, session, lock, op->offset);
-    if (op->offset)
-        lock_cancel(table, session, lock, op->offset);
+    if ((op->flags & FS_LOCK_WAIT) && op->wait && lock->type != LOCK_NONE)
+        return lock_wait(table, session, lock, op->wait);
+    if (op->wait)
+        lock_cancel(table, session, lock, op->wait);
     return lock_take(table, session, lock);
 }
 
@@ -373,9 +373,10 @@ static enum err admit(struct byzantine *b, const struct message *asked, struct h
     struct holder *holder = holder_find(h, asked->session);
     uint64_t era = asked->visit.fence;
     *out = holder;
-    if (holder ? era < holder->era : letter_renews(&asked->op) || asked->visit.noted)
+    if (holder ? era < holder->era
+               : letter_renews(&asked->request.op) || asked->request.holds_locks)
         return ERR_LOCK_LOST;
-    if (!holder && asked->op.lock.type == LOCK_NONE)
+    if (!holder && asked->request.op.lock.type == LOCK_NONE)
         return OK; /* there is nothing to give back */
     if (!holder)
         *out = holder = holder_add(h, asked->session);
@@ -394,8 +395,8 @@ enum err locks_change(struct byzantine *b, const struct message *asked, struct w
     lock_place(h->table, b->head.number + b->carrying.at);
     drop_silent(b, ws);
     enum err err = admit(b, asked, &holder);
-    if (!err && holder && !letter_renews(&asked->op))
-        err = change(h->table, asked->session, &asked->op);
+    if (!err && holder && !letter_renews(&asked->request.op))
+        err = change(h->table, asked->session, &asked->request.op);
     note_granted(h);
     for (uint32_t i = 0; i < h->count; i++)
         if (h->holders[i].touched)
@@ -420,15 +421,15 @@ void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
                 struct fs_result *result)
 {
     const struct holdings *h = b->holdings;
-    struct copying_locks live = {.table = lock_table_new(), .ino = asked->op.lock.ino};
+    struct copying_locks live = {.table = lock_table_new(), .ino = asked->request.op.lock.ino};
     uint64_t whose;
     for (uint32_t i = 0; i < h->count; i++) {
         live.session = h->holders[i].session;
         if (is_live(&h->holders[i], time))
             lock_each(h->table, live.session, copy_lock, &live);
     }
-    result->lock = (struct lock){.ino = asked->op.ino, .type = LOCK_NONE};
-    if (lock_test(live.table, asked->session, &asked->op.lock, &result->lock, &whose) &&
+    result->lock = (struct lock){.ino = asked->request.op.ino, .type = LOCK_NONE};
+    if (lock_test(live.table, asked->session, &asked->request.op.lock, &result->lock, &whose) &&
         whose != asked->session)
         result->lock.pid = 0; /* of another machine: here it would be somebody else's */
     lock_table_free(live.table);
@@ -438,9 +439,9 @@ void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
 void locks_tell(struct byzantine *b)
 {
     struct holdings *h = b->holdings;
-    struct message m = statement_new(b, BYZANTINE_ANSWER);
+    struct message m = statement_new(b, MESSAGE_PBFT_ANSWER);
     for (uint32_t i = 0; h && i < h->granted_count; i++) {
-        m.session = h->granted[i].number;
+        m.pbft_answer.granted = h->granted[i].number;
         uint32_t to = reader_of(b, h->granted[i].session);
         arena_reset(&b->arena);
         if (to)

@@ -32,8 +32,8 @@ static const uint8_t *key_of(const struct byzantine *b, uint64_t session)
 
 void answer(struct byzantine *b, const struct saying *saying)
 {
-    struct message reply = statement_new(b, (enum byzantine_kind)MESSAGE_REPLY);
-    struct message m = statement_new(b, BYZANTINE_ANSWER);
+    struct message reply = statement_new(b, MESSAGE_REPLY);
+    struct message m = statement_new(b, MESSAGE_PBFT_ANSWER);
     const struct message *asked = saying->asked;
     struct testimony t = {.node = b->options.net->self,
                           .letter = {asked->session, asked->serial, asked->slot},
@@ -47,11 +47,11 @@ void answer(struct byzantine *b, const struct saying *saying)
     reply.serial = asked->serial;
     reply.err = saying->err;
     if (saying->result)
-        reply.result = *saying->result;
+        reply.reply.result = *saying->result;
     struct bytes head = wire_encode(&reply, &b->arena);
     contents_digest(b->options.signer, head, saying->data, t.digest);
     m.serial = saying->question;
-    m.space = room_of_size(b);
+    m.pbft_answer.space = room_of_size(b);
     m.body = testimony_give(b->options.signer, b->volume, key_of(b, asked->session), &t, body);
     struct env_iov pieces[2] = {{(void *)(uintptr_t)head.data, head.len},
                                 {(void *)(uintptr_t)saying->data.data, saying->data.len}};
@@ -93,6 +93,8 @@ enum err letter_open(struct byzantine *b, struct bytes bytes, struct arena *aren
                  asked->session != letter_session(letter.pass.key) || asked->slot >= LETTER_SLOTS ||
                  !asked->serial))
         err = ERR_DECODE;
+    if (!err)
+        asked->request.holds_locks = asked->visit.noted != 0; /* as letter_write has put it */
     return err;
 }
 
@@ -101,8 +103,8 @@ size_t letter_weight(struct byzantine *b, struct bytes bytes)
     struct message asked;
     size_t weight = bytes.len;
     arena_reset(&b->arena);
-    if (letter_open(b, bytes, &b->arena, &asked) == OK && asked.op.code == FS_COPY)
-        weight += asked.op.length < FS_COPY_MAX ? asked.op.length : FS_COPY_MAX;
+    if (letter_open(b, bytes, &b->arena, &asked) == OK && asked.request.op.code == FS_COPY)
+        weight += asked.request.op.length < FS_COPY_MAX ? asked.request.op.length : FS_COPY_MAX;
     return weight;
 }
 
@@ -209,8 +211,8 @@ void pool_add_proof(struct byzantine *b, const struct vote *a, const struct vote
         pool_done(b, item);
         return;
     }
-    struct message m = statement_new(b, BYZANTINE_ASK);
-    m.count = ASK_PROOF;
+    struct message m = statement_new(b, MESSAGE_PBFT_ASK);
+    m.pbft_ask.how = ASK_PROOF;
     say_all(b, &m, (struct bytes){bytes, sizeof bytes});
     b->look_more = true;
 }
@@ -249,7 +251,7 @@ static void read_over(struct reading *reading)
     reading->saying.result = &request->result;
     if (!err && request->into)
         reading->saying.data = (struct bytes){request->into, request->result.length};
-    if (!err && reading->asked.op.code == FS_LOCK) {
+    if (!err && reading->asked.request.op.code == FS_LOCK) {
         own = locks_ready(b) != OK;
         if (!own)
             locks_test(b, &reading->asked, (int64_t)b->env->ops->wall_ns(b->env), &request->result);
@@ -316,7 +318,7 @@ enum err may_ask(const struct fs_op *op)
 void take_operation(struct request *request, const struct message *asked, struct arena *arena)
 {
     struct fs_op *op = &request->op;
-    *op = asked->op;
+    *op = asked->request.op;
     op->handle = (struct fs_handle){0};
     op->life = 0;
     fs_forget_atime(op);
@@ -370,8 +372,9 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
     enum err err =
         letter_open(b, (struct bytes){copy, m->payload.len}, &reading->arena, &reading->asked);
     request_begin(&reading->request);
-    reading->saying = (struct saying){.to = from, .question = m->serial, .whole = m->whole};
-    if (err || !letter_only_reads(&reading->asked.op) ||
+    reading->saying =
+        (struct saying){.to = from, .question = m->serial, .whole = m->pbft_ask.whole};
+    if (err || !letter_only_reads(&reading->asked.request.op) ||
         !may_read(b, from, &reading->asked, m->payload)) {
         reading->saying.to = 0;
         reading->request.err = ERR_DECODE;
@@ -381,7 +384,7 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
     take_operation(&reading->request, &reading->asked, &reading->arena);
     reading->request.op.now = b->head.time;
     reading->request.done = read_done;
-    reading->request.err = may_ask(&reading->asked.op);
+    reading->request.err = may_ask(&reading->asked.request.op);
     if (reading->request.err || replica_execute(b->replica, &reading->request))
         read_over(reading);
 }
@@ -404,14 +407,16 @@ void reads_abandon(struct byzantine *b)
 static bool answer_again(struct byzantine *b, uint32_t from, const struct message *m,
                          const struct message *asked, struct arena *arena)
 {
-    struct saying saying = {
-        .to = m->serial ? from : 0, .question = m->serial, .whole = m->whole, .asked = asked};
+    struct saying saying = {.to = m->serial ? from : 0,
+                            .question = m->serial,
+                            .whole = m->pbft_ask.whole,
+                            .asked = asked};
     struct kept_reply kept;
     if (kept_answer(b, asked, arena, &kept) != OK || kept.serial < asked->serial)
         return false;
     if (kept.serial > asked->serial) {
         kept.err = ERR_UNSURE;
-        kept.result = (struct fs_result){.offset = kept.serial};
+        kept.result = (struct fs_result){.last_serial = kept.serial};
     }
     b->repeated++;
     saying.err = kept.err;
@@ -439,7 +444,7 @@ static void note_asker(struct item *item, uint32_t from, const struct message *m
     uint32_t at = 0;
     while (at < ASKERS - 1 && item->askers[at].from && item->askers[at].from != from)
         at++;
-    item->askers[at] = (struct asker){from, m->serial, m->whole};
+    item->askers[at] = (struct asker){from, m->serial, m->pbft_ask.whole};
 }
 
 /* Whoever wants something asks again and again. */
@@ -458,9 +463,9 @@ void pool_tire(struct byzantine *b)
 /* BP4 */
 void pool_pass_on(struct byzantine *b)
 {
-    struct message m = statement_new(b, BYZANTINE_ASK);
+    struct message m = statement_new(b, MESSAGE_PBFT_ASK);
     uint32_t leader = leader_of(b, b->round), left = PASSED_ON;
-    m.count = ASK_ORDERED;
+    m.pbft_ask.how = ASK_ORDERED;
     for (const struct item *item = b->pool; item && left && leader != b->self; item = item->next) {
         if (waited_ns(b, item->since) < b->timing.suspect / 4 || MUTANT(request_held_back))
             return; /* and so are those behind it */
@@ -477,11 +482,11 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
     struct message asked;
     if (b->copying || b->stopped)
         return;
-    if (m->count == ASK_PROOF) {
+    if (m->pbft_ask.how == ASK_PROOF) {
         hear_proof(b, m->payload);
         return;
     }
-    if (m->count == ASK_NOW) {
+    if (m->pbft_ask.how == ASK_NOW) {
         read_now(b, from, m);
         return;
     }

@@ -198,7 +198,7 @@ static inline bool is_silent(const struct byzantine *b)
 
 __attribute__((format(printf, 2, 3))) void tell_node(const struct byzantine *b, const char *format,
                                                      ...);
-struct message statement_new(const struct byzantine *b, enum byzantine_kind kind);
+struct message statement_new(const struct byzantine *b, enum message_kind kind);
 void say_to(struct byzantine *b, uint32_t member, const struct message *m, struct bytes payload);
 void say_all(struct byzantine *b, const struct message *m, struct bytes payload);
 void give_up(struct byzantine *b, enum err err); /* the store failed */

@@ -53,7 +53,8 @@ static bool may_grow(struct byzantine *b, const struct batch *batch)
         arena_reset(&b->arena);
         if (batch->items[i].kind == ITEM_LETTER &&
             letter_open(b, batch->items[i].bytes, &b->arena, &asked) == OK &&
-            !letter_only_reads(&asked.op) && !gives_space(&asked.op) && asked.op.code != FS_SETATTR)
+            !letter_only_reads(&asked.request.op) && !gives_space(&asked.request.op) &&
+            asked.request.op.code != FS_SETATTR)
             return true;
     }
     return false;

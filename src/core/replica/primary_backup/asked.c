@@ -57,10 +57,10 @@ static bool has_room(const struct group *group)
 static void tell_room(struct group *group, struct message *m)
 {
     room_least(of(group), m);
-    struct env_space space = {m->space.total, m->space.left};
+    struct env_space space = {m->terms.space.total, m->terms.space.left};
     chunk_keeper_left(of(group)->chunks, &space);
-    m->space.total = space.total;
-    m->space.left = space.available;
+    m->terms.space.total = space.total;
+    m->terms.space.left = space.available;
 }
 
 static bool knows_limits(const struct group *group)

@@ -6,7 +6,7 @@
 #include "core/replica/clients/prepared.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/primary_backup/private.h"
-#include "core/wire/chunk.h"
+#include "core/wire/message.h"
 
 /* --- what the keeper asks --- */
 
@@ -141,7 +141,7 @@ bool chunks_busy(const struct primary *p)
 
 bool chunks_deliver(struct primary *p, uint32_t from, const struct message *m)
 {
-    uint32_t kind = (uint32_t)m->kind;
+    uint32_t kind = m->kind;
     if (p->chunks && kind == MESSAGE_CHUNK_ANSWER)
         chunk_keeper_answered(p->chunks, from, m);
     if (p->chunks && kind == MESSAGE_CHUNK_LOAN)

@@ -36,10 +36,10 @@ uint64_t detector_margin_for(const struct primary *p, const struct peer *peer)
     return told > own ? told : own; /* FD6 */
 }
 
-void detector_tell(const struct primary *p, struct message *heartbeat)
+void detector_tell(const struct primary *p, struct message *m)
 {
     if (!p->votes) /* there, a replica alone wins no election */
-        heartbeat->session = detector_margin(p);
+        m->heartbeat.margin_ns = detector_margin(p);
 }
 
 /* FD3. Between two ticks, less than a heartbeat's time is unread. */
@@ -69,7 +69,8 @@ void detector_received(struct primary *p, struct peer *peer, const struct messag
         return;
     peer->disconnected = false;
     if (m->kind == MESSAGE_HEARTBEAT && peer->node == p->group.view.primary)
-        d->primary_margin = m->session < DELAYS_MOST_NS ? m->session : DELAYS_MOST_NS;
+        d->primary_margin =
+            m->heartbeat.margin_ns < DELAYS_MOST_NS ? m->heartbeat.margin_ns : DELAYS_MOST_NS;
     if (m->kind == MESSAGE_HEARTBEAT || m->kind == MESSAGE_HEARD || peer->received)
         note_gap(p, peer, d->received);
 }

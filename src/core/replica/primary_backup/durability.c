@@ -66,17 +66,18 @@ void durability_begin(struct primary *p)
 /* M2. */
 bool durability_believes(struct primary *p, struct peer *peer, const struct message *m)
 {
-    bool heard = m->kind == MESSAGE_HEARD && m->serial > peer->life_at && m->serial <= now_ns(p);
-    if (m->life != peer->life && (heard || !peer->life || MUTANT(lives_mixed))) {
+    bool heard = m->kind == MESSAGE_HEARD && m->position.sent_ns > peer->life_at &&
+                 m->position.sent_ns <= now_ns(p);
+    if (m->position.life != peer->life && (heard || !peer->life || MUTANT(lives_mixed))) {
         MARK(later_life);
-        peer->life = m->life;
+        peer->life = m->position.life;
         peer->durable = peer->last = STAMP_ZERO;
         if (peer->stream->mode != STREAM_SNAPSHOT)
             stream_stop(peer);
     }
-    if (heard && m->life == peer->life)
-        peer->life_at = m->serial;
-    return m->life == peer->life;
+    if (heard && m->position.life == peer->life)
+        peer->life_at = m->position.sent_ns;
+    return m->position.life == peer->life;
 }
 
 struct stamp durability_held(const struct primary *p, const struct peer *peer)
@@ -99,25 +100,25 @@ struct stamp durability_held_here(const struct primary *p)
 
 /* --- having forgotten --- */
 
-void durability_told(struct primary *p, const struct message *heartbeat)
+void durability_told(struct primary *p, const struct message *m)
 {
     if (!p->durability.forgot || !p->group.whole || repair_copies(p->repair))
         return;
-    if (heartbeat->life != p->durability.life && !MUTANT(told_in_earlier_life))
+    if (m->heartbeat.life != p->durability.life && !MUTANT(told_in_earlier_life))
         return;
-    if (stamp_less(store_last_stamp(p->store), heartbeat->last))
+    if (stamp_less(store_last_stamp(p->store), m->heartbeat.last))
         return;
     MARK(memory_is_back);
     p->durability.forgot = false;
 }
 
-bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *flush)
+bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *m)
 {
     struct stamp last = store_last_stamp(p->store);
-    if (flush->forgot != p->durability.forgot)
+    if (m->flush.forgot != p->durability.forgot)
         return p->durability.forgot;
-    if (p->durability.forgot && !stamp_equal(flush->last, last))
-        return stamp_less(last, flush->last);
+    if (p->durability.forgot && !stamp_equal(m->flush.last, last))
+        return stamp_less(last, m->flush.last);
     return from < p->self;
 }
 
@@ -166,22 +167,23 @@ bool durability_wants_more(const struct primary *p)
 
 void durability_asked(struct primary *p, uint32_t from, const struct message *m)
 {
+    INVARIANT(m->kind == MESSAGE_SYNC || m->kind == MESSAGE_RECORD);
     if (p->part == PART_PRIMARY && !MUTANT(hurry_ignored))
         durability_hurry(p, store_last_stamp(p->store));
     else if (m->number == p->group.view.number && from == p->group.view.primary)
-        want(p, m->stamp);
+        want(p, m->kind == MESSAGE_SYNC ? m->sync.stamp : m->record.stamp);
 }
 
 /* What it holds counts at once, unless only what is on its disk does. */
-void durability_followed(struct primary *p, uint32_t from, const struct message *record)
+void durability_followed(struct primary *p, uint32_t from, const struct message *m)
 {
-    if (record->durable) {
-        durability_asked(p, from, record);
+    if (m->record.durable) {
+        durability_asked(p, from, m);
         return;
     }
     if (by_memory(p))
         follow_ack(p);
-    if (!record->end || p->durability.unsynced > AT_ONCE)
+    if (!m->record.later || p->durability.unsynced > AT_ONCE)
         durability_recorded(p);
 }
 
@@ -190,7 +192,7 @@ static void hurry_others(struct primary *p, struct stamp need)
 {
     struct message m = message_new(&p->group, MESSAGE_SYNC);
     const struct record *last = p->window.last;
-    m.stamp = need;
+    m.sync.stamp = need;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         bool sent = !last || peer->stream->next != last || !stamp_equal(last->stamp, need);

@@ -19,8 +19,8 @@ static struct stamp durable_stamp(const struct primary *p)
 
 static void say_what_is_here(const struct primary *p, struct message *m)
 {
-    m->stamp = durable_stamp(p);
-    m->last = store_last_stamp(p->store);
+    m->position.durable = durable_stamp(p);
+    m->position.last = store_last_stamp(p->store);
     if (p->agreement->says)
         p->agreement->says(p, m);
 }
@@ -48,7 +48,7 @@ void follow_ack(struct primary *p)
         return;
     struct message m = message_new(&p->group, MESSAGE_ACK);
     say_what_is_here(p, &m);
-    m.life = p->durability.life;
+    m.position.life = p->durability.life;
     room_say(p, &m);
     send_message(&p->group, p->group.view.primary, &m);
 }
@@ -56,21 +56,21 @@ void follow_ack(struct primary *p)
 static void tell_newer(struct primary *p, uint32_t to)
 {
     struct message m = message_new(&p->group, MESSAGE_MOVED);
-    m.view = p->group.view;
+    m.moved.view = p->group.view;
     send_message(&p->group, to, &m);
 }
 
 bool follow_knows(struct primary *p, uint32_t from, const struct message *m)
 {
-    if (!view_sound(&m->view) || m->view.primary != from)
+    if (!view_sound(&m->heartbeat.view) || m->heartbeat.view.primary != from)
         return false;
-    if (m->view.number < p->group.view.number) {
+    if (m->heartbeat.view.number < p->group.view.number) {
         MARK(heartbeat_of_old_view);
         tell_newer(p, from);
         return false;
     }
-    p->agreement->learn(p, &m->view, 0);
-    return m->view.number == p->group.view.number && p->part != PART_PRIMARY &&
+    p->agreement->learn(p, &m->heartbeat.view, 0);
+    return m->heartbeat.view.number == p->group.view.number && p->part != PART_PRIMARY &&
            p->part != PART_LOOKING;
 }
 
@@ -93,21 +93,21 @@ void follow_heartbeat(struct primary *p, uint32_t from, const struct message *m)
 void follow_answer(struct primary *p, uint32_t from, const struct message *m)
 {
     p->heard = now_ns(p);
-    committed_up_to(p, m->stamp);
+    committed_up_to(p, m->heartbeat.committed);
     clients_release(p->clients);
     durability_told(p, m);
     if (p->resigned || p->broken || p->group.stopping)
         return;
-    if (!m->serial) /* lease_tell */
+    if (!m->heartbeat.sent_ns) /* lease_tell */
         return;
     clients_inherit_leases(p->clients);
     struct message answer = message_new(&p->group, MESSAGE_HEARD);
     if (contract_reads_here(&p->contract)) {
         reader_promised(p, m);
-        answer.lease.epoch = now_ns(p);
+        answer.position.clock_ns = now_ns(p);
     }
-    answer.serial = m->serial;
-    answer.life = p->durability.life;
+    answer.position.sent_ns = m->heartbeat.sent_ns;
+    answer.position.life = p->durability.life;
     if (p->group.whole && !repair_copies(p->repair))
         say_what_is_here(p, &answer);
     room_say(p, &answer);
@@ -134,9 +134,9 @@ void follow_record(struct primary *p, uint32_t from, const struct message *m)
         return;
     if (from == p->group.view.primary) {
         p->heard = now_ns(p);
-        committed_up_to(p, m->last);
+        committed_up_to(p, m->record.committed);
     }
-    if (!stamp_equal(m->before, last) && !MUTANT(record_over_gap)) {
+    if (!stamp_equal(m->record.before, last) && !MUTANT(record_over_gap)) {
         uint64_t now = now_ns(p);
         MARK(record_gap);
         if (now - p->gap_told > p->timing.heartbeat / 8) {
@@ -145,7 +145,7 @@ void follow_record(struct primary *p, uint32_t from, const struct message *m)
         }
         return;
     }
-    struct store_shipped shipped = {.head = m->head, .payload = m->payload};
+    struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
     enum err err = store_commit_record(p->store, &shipped);
     if (err == ERR_FAILED || err == ERR_IO)
         broke(p, err);
@@ -177,8 +177,8 @@ static void ask_to_join(struct primary *p, uint64_t now)
     struct message m = message_new(&p->group, MESSAGE_JOIN);
     p->next_join = now + p->timing.retry;
     say_what_is_here(p, &m);
-    m.whole = p->group.whole && !repair_copies(p->repair) && !lacks_snapshots(p);
-    m.life = p->durability.life;
+    m.position.whole = p->group.whole && !repair_copies(p->repair) && !lacks_snapshots(p);
+    m.position.life = p->durability.life;
     send_message(&p->group, p->group.view.primary, &m);
 }
 

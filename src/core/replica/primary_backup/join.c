@@ -54,7 +54,7 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
     peer->heard = now_ns(p);
     peer->lost = 0;
     if (view_has(&p->group.view, from) && !p->agreement->stays) {
-        if (!m->whole) {
+        if (!m->position.whole) {
             MARK(member_lost_its_disk);
             peer->resigned = true;
         }
@@ -71,10 +71,11 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
         stream_pump(p, peer);
         return;
     }
-    if (m->whole && (peer->stream->mode == STREAM_WINDOW || peer->stream->mode == STREAM_LOG)) {
+    if (m->position.whole &&
+        (peer->stream->mode == STREAM_WINDOW || peer->stream->mode == STREAM_LOG)) {
         stream_told(p, peer, m);
-    } else if (m->whole && stream_start(p, peer, m->last)) {
-        peer->durable = m->stamp;
+    } else if (m->position.whole && stream_start(p, peer, m->position.last)) {
+        peer->durable = m->position.durable;
         repair_withdraw(p->repair, from);
     } else {
         offer_snapshot(p, peer);

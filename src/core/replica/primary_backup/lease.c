@@ -27,11 +27,11 @@ bool lease_serves(const struct primary *p)
 static struct message heartbeat(struct primary *p)
 {
     struct message m = message_new(&p->group, MESSAGE_HEARTBEAT);
-    m.view = p->group.view;
-    m.stamp = p->group.committed;
-    m.last = store_last_stamp(p->store);
-    m.count = p->answer_us;
-    m.end = p->quiet;
+    m.heartbeat.view = p->group.view;
+    m.heartbeat.committed = p->group.committed;
+    m.heartbeat.last = store_last_stamp(p->store);
+    m.heartbeat.answer_us = p->answer_us;
+    m.heartbeat.quiet = p->quiet;
     room_tell(p, &m);
     detector_tell(p, &m);
     return m;
@@ -41,14 +41,15 @@ void lease_heartbeat(struct primary *p)
 {
     uint64_t now = now_ns(p);
     struct message m = heartbeat(p);
-    m.serial = now;
+    m.heartbeat.sent_ns = now;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         if (follows_along(p, p->peers[i].node) && !p->peers[i].joining)
             continue;
-        m.life = p->peers[i].life;
+        m.heartbeat.life = p->peers[i].life;
         reader_promise(p, &p->peers[i], &m);
-        m.forgot = p->agreement->stays &&
-                   (p->peers[i].resigned || p->peers[i].stream->mode == STREAM_SNAPSHOT);
+        m.heartbeat.must_join =
+            p->agreement->stays &&
+            (p->peers[i].resigned || p->peers[i].stream->mode == STREAM_SNAPSHOT);
         send_message(&p->group, p->peers[i].node, &m);
     }
     p->next_heartbeat = now + p->timing.heartbeat;
@@ -59,7 +60,7 @@ void lease_tell(struct primary *p)
 {
     struct message m = heartbeat(p);
     for (uint32_t i = 0; i < p->peer_count; i++) {
-        m.life = p->peers[i].life;
+        m.heartbeat.life = p->peers[i].life;
         if (p->peers[i].member)
             send_message(&p->group, p->peers[i].node, &m);
     }
@@ -75,10 +76,11 @@ void lease_heard(struct primary *p, uint32_t from, const struct message *m)
     uint64_t now = now_ns(p);
     peer->heard = now;
     peer->lost = 0;
-    if (m->serial > peer->lease && m->serial >= p->reign_began && m->serial <= now)
-        peer->lease = m->serial;
-    if (m->lease.epoch) {
-        peer->clock = m->lease.epoch;
+    if (m->position.sent_ns > peer->lease && m->position.sent_ns >= p->reign_began &&
+        m->position.sent_ns <= now)
+        peer->lease = m->position.sent_ns;
+    if (m->position.clock_ns) {
+        peer->clock = m->position.clock_ns;
         peer->clock_at = now;
     }
     stream_told(p, peer, m);

@@ -81,10 +81,10 @@ void primary_status(const struct replica_manager *rm, struct rm_status *out)
     out->durable = p->durable;
     out->last = store_last_stamp(p->store);
     if (p->agreement->says) {
-        struct message here = {.last = out->last, .stamp = out->durable};
+        struct message here = {.position.last = out->last, .position.durable = out->durable};
         p->agreement->says(p, &here);
-        out->last = here.last;
-        out->durable = here.stamp;
+        out->last = here.position.last;
+        out->durable = here.position.durable;
     }
     if (!has_copy(p, p->self))
         out->part = "witness";

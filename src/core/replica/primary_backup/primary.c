@@ -297,11 +297,12 @@ static void tick(struct env_timer *timer)
 static void moved(struct primary *p, uint32_t from, const struct message *m)
 {
     (void)from;
-    if (view_sound(&m->view))
-        p->agreement->learn(p, &m->view, 0);
+    const struct view *view = m->kind == MESSAGE_MOVED ? &m->moved.view : &m->take_over.view;
+    if (view_sound(view))
+        p->agreement->learn(p, view, 0);
     /* Nothing is owed by whoever handed it over. */
-    if (m->kind == MESSAGE_TAKE_OVER && m->whole && p->part == PART_PRIMARY &&
-        p->group.reign_from == m->view.number)
+    if (m->kind == MESSAGE_TAKE_OVER && m->take_over.leases_ended && p->part == PART_PRIMARY &&
+        p->group.reign_from == m->take_over.view.number)
         clients_inherit_no_leases(p->clients);
 }
 
@@ -312,11 +313,11 @@ static void resigned(struct primary *p, uint32_t from, const struct message *m)
     if (from == p->group.view.primary && p->part == PART_BACKUP) {
         MARK(primary_resigned);
         p->primary_resigned = true;
-        clients_inherit_leases_for(p->clients, m->lease.left_ns);
+        clients_inherit_leases_for(p->clients, m->resign.leases_ns);
         p->heard = now_ns(p);
-        if (m->count && m->count != p->self) /* that one first */
+        if (m->resign.successor && m->resign.successor != p->self) /* that one first */
             p->stands_back_until = p->heard + 2 * p->timing.heartbeat;
-        else if (m->count && p->group.whole && !p->group.stopping && !p->broken)
+        else if (m->resign.successor && p->group.whole && !p->group.stopping && !p->broken)
             p->agreement->stand(p);
     } else if (p->part == PART_PRIMARY && peer_find(p, from)) {
         peer_find(p, from)->resigned = true;
@@ -351,7 +352,7 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
         reader_hears(p, from, m); /* else the registry has the first word */
         return;
     }
-    if (from > RECORD_NODE_LAST && message_kind_sender((uint32_t)m->kind) > SENDER_GUEST &&
+    if (from > RECORD_NODE_LAST && message_kind_sender(m->kind) > SENDER_GUEST &&
         !p->contract.apart && !p->group.exports)
         return;
     struct peer *peer = peer_find(p, from);

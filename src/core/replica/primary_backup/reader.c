@@ -39,18 +39,18 @@ static bool is_leaving(const struct primary *p, const struct peer *peer)
     return peer->leaves || (p->proposal.active && !view_has(&p->proposal.view, peer->node));
 }
 
-void reader_promise(struct primary *p, struct peer *peer, struct message *heartbeat)
+void reader_promise(struct primary *p, struct peer *peer, struct message *m)
 {
     uint64_t now = now_ns(p), left = 0;
-    heartbeat->lease = (struct message_lease){0};
+    m->heartbeat.reads_from_ns = m->heartbeat.reads_for_ns = 0;
     if (!contract_reads_here(&p->contract) || !peer->member || !peer->clock)
         return;
     if (lease_serves(p) && !p->group.yields && !is_leaving(p, peer))
         left = lease_left(p);
     if (left == 0)
         return;
-    heartbeat->lease.epoch = peer->clock;
-    heartbeat->lease.left_ns = now - peer->clock_at + left;
+    m->heartbeat.reads_from_ns = peer->clock;
+    m->heartbeat.reads_for_ns = now - peer->clock_at + left;
     if (now + left + left / 4 > peer->reads_until) /* clocks may differ */
         peer->reads_until = now + left + left / 4;
 }
@@ -63,12 +63,11 @@ bool reader_lasts(const struct primary *p, const struct peer *peer)
     return now_ns(p) < until && !MUTANT(reader_leaves_with_lease);
 }
 
-void reader_promised(struct primary *p, const struct message *heartbeat)
+void reader_promised(struct primary *p, const struct message *m)
 {
-    const struct message_lease *lease = &heartbeat->lease;
-    uint64_t until = lease->epoch + lease->left_ns;
-    if (lease->left_ns && lease->left_ns <= 2 * p->timing.lease && lease->epoch <= now_ns(p) &&
-        until > p->reads_until)
+    uint64_t from = m->heartbeat.reads_from_ns, span = m->heartbeat.reads_for_ns;
+    uint64_t until = from + span;
+    if (span && span <= 2 * p->timing.lease && from <= now_ns(p) && until > p->reads_until)
         p->reads_until = until;
 }
 

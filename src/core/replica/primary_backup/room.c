@@ -81,9 +81,9 @@ void room_received(struct primary *p, struct peer *peer, const struct message *m
     if (!peer || m->number != p->group.view.number)
         return;
     if (m->kind == MESSAGE_HEARTBEAT && peer->node == p->group.view.primary)
-        p->full_told = m->space.limits;
+        p->full_told = m->heartbeat.full_places;
     else if (m->kind == MESSAGE_HEARD && p->part == PART_PRIMARY && !peer->member)
-        note_space(p, peer, &m->space);
+        note_space(p, peer, &m->position.space);
 }
 
 static void handed_over(void *ctx, enum err err)
@@ -136,9 +136,9 @@ static uint64_t full_places(const struct primary *p)
     return bits;
 }
 
-void room_tell(const struct primary *p, struct message *heartbeat)
+void room_tell(const struct primary *p, struct message *m)
 {
-    heartbeat->space.limits = full_places(p);
+    m->heartbeat.full_places = full_places(p);
 }
 
 uint32_t room_full_nodes(const struct primary *p, uint32_t nodes[GROUP_MAX])
@@ -157,11 +157,12 @@ void room_say(struct primary *p, struct message *m)
 {
     struct env_space space;
     store_left(p->store, &space);
-    m->space = (struct message_space){.total = space.total,
-                                      .left = space.available,
-                                      .state = (uint32_t)store_space_told(p->store, UNACKED_BYTES),
-                                      .limits = 1};
-    p->short_said = m->space.state != SPACE_THERE;
+    m->position.space =
+        (struct message_space){.total = space.total,
+                               .left = space.available,
+                               .state = (uint32_t)store_space_told(p->store, UNACKED_BYTES),
+                               .counts_quotas = true};
+    p->short_said = m->position.space.state != SPACE_THERE;
 }
 
 bool room_came(struct primary *p)
@@ -192,7 +193,7 @@ enum store_space room_worst(const struct primary *p)
 void room_heard(struct primary *p, struct peer *peer, const struct message *m)
 {
     if (m->kind != MESSAGE_JOIN) /* which says nothing of it */
-        note_space(p, peer, &m->space);
+        note_space(p, peer, &m->position.space);
     room_judge(p);
 }
 
@@ -201,7 +202,7 @@ bool room_knows_limits(const struct primary *p)
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         bool knows =
-            peer->member ? peer->space.limits : wire_has(peer->version, WIRE_FEATURE_QUOTAS);
+            peer->member ? peer->space.counts_quotas : wire_has(peer->version, WIRE_FEATURE_QUOTAS);
         if ((peer->member || peer->joining) && !peer->witness && !knows)
             return false;
     }
@@ -212,12 +213,13 @@ void room_least(struct primary *p, struct message *m)
 {
     struct env_space here;
     store_left(p->store, &here);
-    m->space = (struct message_space){.total = here.total, .left = here.available};
+    m->terms.space = (struct message_space){.total = here.total, .left = here.available};
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         if (peer->full && p->agreement->space(p) != SPACE_NONE)
             continue; /* changes go on without it */
-        if (peer->member && peer->space.total && peer->space.left < m->space.left)
-            m->space = (struct message_space){.total = peer->space.total, .left = peer->space.left};
+        if (peer->member && peer->space.total && peer->space.left < m->terms.space.left)
+            m->terms.space =
+                (struct message_space){.total = peer->space.total, .left = peer->space.left};
     }
 }

@@ -121,10 +121,10 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
     struct message m = message_new(&p->group, MESSAGE_RECORD);
     if (stream->ended || !may_have(p, stream->node, record->stamp))
         return;
-    m.before = record->before;
-    m.stamp = record->stamp;
-    m.last = p->group.committed;
-    m.head = record->head;
+    m.record.before = record->before;
+    m.record.stamp = record->stamp;
+    m.record.committed = p->group.committed;
+    m.record.head = record->head;
     arena_reset(&p->group.arena);
     wire_send(p->group.net, stream->node, &m, record->payload, record->payload_count,
               &p->group.arena);
@@ -315,36 +315,37 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
 {
     struct stream *stream = peer->stream;
     uint64_t now = now_ns(p);
-    bool progress = stamp_less(peer->last, m->last);
+    bool progress = stamp_less(peer->last, m->position.last);
     if (!peer->member && !peer->joining)
         return;
     room_heard(p, peer, m);
-    peer->keeps = m->caches;
+    peer->keeps = m->position.keeps_data;
     if (stream->mode == STREAM_SNAPSHOT)
         return;
     if (peer->witness) {
-        if (stamp_less(peer->durable, m->stamp))
-            peer->durable = m->stamp;
+        if (stamp_less(peer->durable, m->position.durable))
+            peer->durable = m->position.durable;
         stream_pump(p, peer);
         stream_commit(p);
         return;
     }
     watch_oldest(p, peer);
-    peer->last = m->last;
-    if (stamp_less(peer->durable, m->stamp)) {
-        peer->durable = m->stamp;
+    peer->last = m->position.last;
+    if (stamp_less(peer->durable, m->position.durable)) {
+        peer->durable = m->position.durable;
         stream->progressed = now;
     }
-    if (MUTANT(received_is_durable) && stamp_less(peer->durable, m->last))
-        peer->durable = m->last;
+    if (MUTANT(received_is_durable) && stamp_less(peer->durable, m->position.last))
+        peer->durable = m->position.last;
     if (stream->mode == STREAM_NONE) {
-        if (!stream_start(p, peer, m->last))
+        if (!stream_start(p, peer, m->position.last))
             diverged(p, peer);
-    } else if (!progress && !stream->reading && !stamp_equal(m->last, sent_last(p, stream)) &&
+    } else if (!progress && !stream->reading &&
+               !stamp_equal(m->position.last, sent_last(p, stream)) &&
                now - stream->rewound > p->timing.heartbeat / 2 &&
                !transfer_pending(&stream->newest, p->group.net)) {
         MARK(stream_rewound);
-        if (!stream_start(p, peer, m->last))
+        if (!stream_start(p, peer, m->position.last))
             diverged(p, peer);
     } else if (progress) {
         stream->rewound = now;

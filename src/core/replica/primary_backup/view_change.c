@@ -330,8 +330,8 @@ void view_tick(struct primary *p)
 static void ask_flush(struct primary *p)
 {
     struct message m = message_new(&p->group, MESSAGE_FLUSH);
-    m.last = store_last_stamp(p->store);
-    m.forgot = p->durability.forgot;
+    m.flush.last = store_last_stamp(p->store);
+    m.flush.forgot = p->durability.forgot;
     for (uint32_t i = 0; i < p->group.view.count; i++) {
         uint32_t node = p->group.view.members[i];
         if (node != p->self && (node != p->group.view.primary || p->durability.forgot))
@@ -459,13 +459,13 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
         return;
     }
     /* Who has forgotten what this node cannot give it any more shall not be waited for. */
-    if (m->forgot && !p->durability.forgot && !window_find(p, m->last, &record))
+    if (m->flush.forgot && !p->durability.forgot && !window_find(p, m->flush.last, &record))
         return;
     p->frozen_until = now + p->timing.suspect;
     struct message answer = message_new(&p->group, MESSAGE_FLUSHED);
-    answer.forgot = p->durability.forgot;
-    send_behind(p, from, m->last, &answer.whole);
-    answer.last = store_last_stamp(p->store);
+    answer.flush.forgot = p->durability.forgot;
+    send_behind(p, from, m->flush.last, &answer.flush.gapless);
+    answer.flush.last = store_last_stamp(p->store);
     send_message(&p->group, from, &answer);
 }
 
@@ -474,13 +474,13 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
     struct peer *peer = peer_find(p, from);
     if (p->part != PART_CANDIDATE || m->number != p->group.view.number || !peer)
         return;
-    bool lacks = stamp_less(store_last_stamp(p->store), m->last);
-    if (!m->whole && lacks && generation_defers(p))
+    bool lacks = stamp_less(store_last_stamp(p->store), m->flush.last);
+    if (!m->flush.gapless && lacks && generation_defers(p))
         stand_back(p, "another member has more records");
-    if (!m->whole || (lacks && !MUTANT(candidate_takes_less)))
+    if (!m->flush.gapless || (lacks && !MUTANT(candidate_takes_less)))
         return; /* records were lost on the way: the next FLUSH asks again */
     peer->flushed = true;
-    peer->forgot = m->forgot;
+    peer->forgot = m->flush.forgot;
     candidate_tick(p);
 }
 
@@ -491,7 +491,7 @@ void resign(struct primary *p)
     struct message m = message_new(&p->group, MESSAGE_RESIGN);
     uint64_t now = now_ns(p);
     uint64_t until = clients_leased_until(p->clients);
-    m.lease.left_ns = until > now ? until - now : 0;
+    m.resign.leases_ns = until > now ? until - now : 0;
     for (uint32_t i = 0; i < p->peer_count; i++)
         send_message(&p->group, p->peers[i].node, &m);
     if (p->part == PART_PRIMARY) {
@@ -532,8 +532,8 @@ void hand_over_tick(struct primary *p)
         return;
     if (p->part != PART_PRIMARY && p->group.view.primary != p->self) {
         struct message m = message_new(&p->group, MESSAGE_TAKE_OVER);
-        m.view = p->group.view;
-        m.whole = now_ns(p) >= clients_leased_until(p->clients);
+        m.take_over.view = p->group.view;
+        m.take_over.leases_ended = now_ns(p) >= clients_leased_until(p->clients);
         send_message(&p->group, p->group.view.primary, &m);
         handed(p, OK);
         return;

@@ -157,12 +157,12 @@ void record_send(struct primary *p, uint32_t to, const struct record *record, ui
         payload.len = 0;
     }
     m.number = view;
-    m.before = record->before;
-    m.stamp = record->stamp;
-    m.last = p->group.committed;
-    m.head = (struct bytes){record->bytes, record->head_len};
-    m.durable = record->durable;
-    m.end = record->later;
+    m.record.before = record->before;
+    m.record.stamp = record->stamp;
+    m.record.committed = p->group.committed;
+    m.record.head = (struct bytes){record->bytes, record->head_len};
+    m.record.durable = record->durable;
+    m.record.later = record->later;
     p->status.records_sent++;
     arena_reset(&p->group.arena);
     wire_send(p->group.net, to, &m, &payload, payload.len ? 1 : 0, &p->group.arena);

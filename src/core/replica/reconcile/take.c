@@ -226,7 +226,7 @@ enum err take_changes(const struct apart *apart, const struct fs_op *op, struct 
         return err;
     uint64_t taken = machine.taken;
     if (is_no_news(apart, &batch, &machine)) {
-        result->offset = taken;
+        result->taken = taken;
         return OK;
     }
     uint8_t *fates = arena_zalloc(&apart->ws->arena, BATCH_MOST);
@@ -257,7 +257,7 @@ enum err take_changes(const struct apart *apart, const struct fs_op *op, struct 
     }
     machine.taken = taken;
     note_machine(apart, &batch, &machine);
-    result->offset = taken;
+    result->taken = taken;
     result->value = (struct bytes){fates, count};
     return OK;
 }
@@ -403,12 +403,11 @@ static enum err tell_version(const struct apart *apart, const struct fs_op *op,
                              struct fs_result *result)
 {
     struct trace trace;
-    *result = (struct fs_result){.offset = op->ino};
-    enum err err =
-        trace_get(apart->ws, op->ino, TRACE_REROUTED | (op->offset & UINT32_MAX), &trace);
-    if (err == OK && trace.order > op->offset2)
-        result->offset = trace.ino;
-    return err == OK ? version_shown(apart->ws, &result->offset) : err;
+    *result = (struct fs_result){.version_ino = op->ino};
+    enum err err = trace_get(apart->ws, op->ino, TRACE_REROUTED | op->version.node, &trace);
+    if (err == OK && trace.order > op->version.time)
+        result->version_ino = trace.ino;
+    return err == OK ? version_shown(apart->ws, &result->version_ino) : err;
 }
 
 enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct fs_result *result)

@@ -42,17 +42,12 @@ struct batch {
 struct bytes batch_encode(const struct batch *batch, struct arena *arena);
 enum err batch_decode(struct bytes bytes, struct arena *arena, struct batch *out);
 
-/* As fs_apply. An empty batch gives the machine its number. result.offset: the number of the last
- * change that was taken; result.value: what became of those in this batch, a byte for each, enum
- * apart_fate: NOTHING for what was taken before. The last may be APART_WHOLE, or APART_SET: it was
- * not taken, and
+/* As fs_apply. An empty batch gives the machine its number. result.value: what became of those
+ * in this batch, a byte for each, enum apart_fate: NOTHING for what was taken before. The last may
+ * be APART_WHOLE, or APART_SET: it was not taken, and
  * is wanted whole, from its first part on. INVAL: they are no changes; EXIST: another machine has
  * the number, or another copy of the same copy has been used. */
 enum err take_changes(const struct apart *apart, const struct fs_op *op, struct fs_result *result);
-
-/* Flags of FS_SEEK: ino, offset (a machine), offset2 (an order) -> offset: the inode that has what
- * the machine wrote to `ino` since. Release 0.2 answers INVAL. */
-#define FS_SEEK_VERSION 24u
 
 /* May the machine still refer to an inode without a name? The traces are TRACE_MACHINE, and
  * TRACE_GONE and TRACE_BORN of the inode. Such an inode is not reclaimed. */

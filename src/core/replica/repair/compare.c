@@ -30,25 +30,26 @@ static struct object_key key_after(struct object_key key)
 void compare_give_leaf(struct repair *r, uint32_t from, const struct message *m)
 {
     struct message answer = message_new(r->group, MESSAGE_LEAVES);
-    uint32_t most = m->count && m->count < LEAF_MOST ? m->count : LEAF_MOST;
+    uint32_t most = m->range.most && m->range.most < LEAF_MOST ? m->range.most : LEAF_MOST;
     if (!leads(r) || !r->group->whole || !view_has(&r->group->view, from))
         return;
     if (!r->ops->sent_all(r->group, from))
         return; /* O1: it has not been sent everything; it asks again */
-    struct store_digest digest = {.walk = {.from = m->from, .at = STAMP_MAX, .most = most},
+    struct store_digest digest = {.walk = {.from = m->range.from, .at = STAMP_MAX, .most = most},
                                   .contents = !MUTANT(compare_by_stamps),
                                   .to = last_key};
     pace_begin(r);
     if (store_digest(r->store, &digest) != OK)
         return;
-    answer.end = !digest.walk.more;
-    struct message_leaf leaf = {
-        .last = answer.end ? last_key : digest.last, .count = digest.count, .hash = digest.hash};
-    answer.last = store_last_stamp(r->store);
-    answer.to = m->from;
-    answer.from = leaf.last;
-    answer.leaves = &leaf;
-    answer.leaf_count = 1;
+    answer.leaves.end = !digest.walk.more;
+    struct message_leaf leaf = {.last = answer.leaves.end ? last_key : digest.last,
+                                .count = digest.count,
+                                .hash = digest.hash};
+    answer.leaves.last = store_last_stamp(r->store);
+    answer.leaves.from = m->range.from;
+    answer.leaves.next = leaf.last;
+    answer.leaves.items = &leaf;
+    answer.leaves.count = 1;
     send_message(r->group, from, &answer);
     pace_end(r, 0);
 }
@@ -59,9 +60,9 @@ static void ask(struct repair *r)
 {
     struct comparing *c = &r->comparing;
     struct message m = message_new(r->group, c->naming ? MESSAGE_KEYS : MESSAGE_DIGEST);
-    m.from = c->from;
-    m.to = c->to;
-    m.count = c->most;
+    m.range.from = c->from;
+    m.range.to = c->to;
+    m.range.most = c->most;
     c->asked = now_ns(r);
     send_message(r->group, r->group->view.primary, &m);
     c->transfer = transfer_begin(r->group->net, r->group->view.primary);
@@ -109,7 +110,7 @@ static void step_over(struct repair *r, struct object_key last, bool end_of_all)
 static bool as_of_same_record(struct repair *r, const struct message *m)
 {
     struct comparing *c = &r->comparing;
-    if (stamp_equal(m->last, store_last_stamp(r->store)))
+    if (stamp_equal(m->leaves.last, store_last_stamp(r->store)))
         return true;
     MARK(compare_again);
     c->tries++;
@@ -128,9 +129,10 @@ static bool expects(const struct repair *r, uint32_t from, bool naming,
 void compare_leaf(struct repair *r, uint32_t from, const struct message *m)
 {
     struct comparing *c = &r->comparing;
-    if (!expects(r, from, false, &m->to) || m->leaf_count != 1 || !as_of_same_record(r, m))
+    if (!expects(r, from, false, &m->leaves.from) || m->leaves.count != 1 ||
+        !as_of_same_record(r, m))
         return;
-    const struct message_leaf *leaf = &m->leaves[0];
+    const struct message_leaf *leaf = &m->leaves.items[0];
     struct store_digest digest = {.walk = {.from = c->from, .at = STAMP_MAX, .most = UINT32_MAX},
                                   .contents = !MUTANT(compare_by_stamps),
                                   .to = leaf->last};
@@ -140,7 +142,7 @@ void compare_leaf(struct repair *r, uint32_t from, const struct message *m)
     }
     if (digest.count == leaf->count && digest.hash == leaf->hash) {
         c->most = c->most < LEAF_MOST ? c->most * 2 : LEAF_MOST;
-        step_over(r, leaf->last, m->end);
+        step_over(r, leaf->last, m->leaves.end);
         return;
     }
     MARK(compare_differs);
@@ -161,19 +163,19 @@ static bool doubt_one(void *ctx, const struct object_key *key, const struct obje
 void compare_names(struct repair *r, uint32_t from, const struct message *m)
 {
     struct comparing *c = &r->comparing;
-    if (!expects(r, from, true, &m->from))
+    if (!expects(r, from, true, &m->names.from))
         return;
     struct store_walk walk = {.from = c->from, .at = STAMP_MAX, .most = DOUBTS_MOST / 4};
     bool room = r->doubts.count < DOUBTS_MOST / 2;
-    for (uint32_t i = 0; i < m->name_count && room; i++)
-        room = doubt_add(r, &m->names[i].key);
+    for (uint32_t i = 0; i < m->names.count && room; i++)
+        room = doubt_add(r, &m->names.items[i].key);
     if (!room)
         return; /* the tick asks again, when there is */
     if (store_walk(r->store, &walk, doubt_one, r) != OK) {
         end(r, ERR_CORRUPT);
         return;
     }
-    step_over(r, m->to, object_key_compare(&m->to, &last_key) >= 0);
+    step_over(r, m->names.to, object_key_compare(&m->names.to, &last_key) >= 0);
 }
 
 void compare_begin(struct repair *r, void (*done)(struct repair *r, enum err err))

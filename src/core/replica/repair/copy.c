@@ -62,7 +62,7 @@ static bool has_no_more(struct repair *r, const struct message *m)
 {
     uint64_t now = now_ns(r), declined = r->copy.declined;
     bool asked = store_snapshots_anew(r->store);
-    if (!r->group->whole || stamp_less(m->before, store_snapshots_lack(r->store)) ||
+    if (!r->group->whole || stamp_less(m->snapshot.left_out, store_snapshots_lack(r->store)) ||
         !(asked || (declined && now - declined < r->timing.failover)))
         return false;
     store_snapshots_leave(r->store);
@@ -76,18 +76,18 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     struct copy *copy = &r->copy;
     if (m->number != r->group->view.number || !r->ops->may_copy_from(r->group, from))
         return;
-    if ((copy->active && stamp_equal(copy->at, m->stamp) && copy->donor == from) ||
+    if ((copy->active && stamp_equal(copy->at, m->snapshot.at) && copy->donor == from) ||
         has_no_more(r, m) || !group_may_overwrite(r->group))
         return;
     repair_copy_stop(r);
     r->ops->set_whole(r->group, false);
     INVARIANT(!r->group->whole); /* K1 */
     copy->active = true;
-    copy->at = m->stamp;
+    copy->at = m->snapshot.at;
     copy->donor = from;
     copy->leaf_from = (struct object_key){0};
     copy->objects = copy->bytes = 0;
-    copy->left_out = copy->lacked = m->before;
+    copy->left_out = copy->lacked = m->snapshot.left_out;
     copy->began = now_ns(r);
     tell(r->group, "what is here is compared with a snapshot of node %u", from);
     pump(r);
@@ -147,9 +147,12 @@ static bool merge_own(void *ctx, const struct object_key *key, const struct obje
 static void merge_names(struct repair *r, const struct message *m)
 {
     struct store_walk walk = {
-        .from = m->from, .at = STAMP_MAX, .most = UINT32_MAX, .past = true, .more = true};
-    struct merge merge = {
-        .repair = r, .walk = &walk, .names = m->names, .count = m->name_count, .to = m->to};
+        .from = m->names.from, .at = STAMP_MAX, .most = UINT32_MAX, .past = true, .more = true};
+    struct merge merge = {.repair = r,
+                          .walk = &walk,
+                          .names = m->names.items,
+                          .count = m->names.count,
+                          .to = m->names.to};
     for (;;) {
         struct object_key last = {0};
         if (store_walk(r->store, &walk, merge_own, &merge) != OK) {
@@ -170,13 +173,13 @@ static void merge_names(struct repair *r, const struct message *m)
 void copy_names(struct repair *r, uint32_t from, const struct message *m)
 {
     struct copy *copy = &r->copy;
-    if (!copy->active || from != copy->donor || !stamp_equal(m->stamp, copy->at) ||
-        !copy->names_asked || !object_key_equal(&m->from, &copy->names_from))
+    if (!copy->active || from != copy->donor || !stamp_equal(m->names.at, copy->at) ||
+        !copy->names_asked || !object_key_equal(&m->names.from, &copy->names_from))
         return;
     copy->names_asked = false;
     merge_names(r, m);
-    if (object_key_compare(&m->to, &copy->names_to) < 0) {
-        copy->names_from = key_after(m->to);
+    if (object_key_compare(&m->names.to, &copy->names_to) < 0) {
+        copy->names_from = key_after(m->names.to);
         copy->names_asked = true;
         copy->asked = 0; /* at once */
     }
@@ -186,18 +189,18 @@ void copy_names(struct repair *r, uint32_t from, const struct message *m)
 void copy_leaves(struct repair *r, uint32_t from, const struct message *m)
 {
     struct copy *copy = &r->copy;
-    if (!copy->active || from != copy->donor || !stamp_equal(m->stamp, copy->at) ||
-        !copy->leaves_asked || !object_key_equal(&m->to, &copy->leaf_from))
+    if (!copy->active || from != copy->donor || !stamp_equal(m->leaves.at, copy->at) ||
+        !copy->leaves_asked || !object_key_equal(&m->leaves.from, &copy->leaf_from))
         return;
     copy->leaves_asked = false;
-    copy->leaves_done = m->end;
+    copy->leaves_done = m->leaves.end;
     copy->leaf_next = copy->leaf_count = 0;
-    for (uint32_t i = 0; i < m->leaf_count; i++) {
+    for (uint32_t i = 0; i < m->leaves.count; i++) {
         copy->leaves = grow(copy->leaves, copy->leaf_count, &copy->leaf_room, sizeof *copy->leaves);
-        copy->leaves[copy->leaf_count++] = m->leaves[i];
+        copy->leaves[copy->leaf_count++] = m->leaves.items[i];
     }
     copy->leaf_begin = copy->leaf_from;
-    copy->leaf_from = m->from;
+    copy->leaf_from = m->leaves.next;
     pump(r);
 }
 
@@ -212,8 +215,8 @@ static void ask_donor(struct repair *r, const struct message *m)
 static void ask_leaves(struct repair *r)
 {
     struct message m = message_new(r->group, MESSAGE_DIGEST);
-    m.stamp = r->copy.at;
-    m.from = r->copy.leaf_from;
+    m.range.at = r->copy.at;
+    m.range.from = r->copy.leaf_from;
     r->copy.leaves_asked = true;
     r->copy.asked = now_ns(r);
     ask_donor(r, &m);
@@ -222,9 +225,9 @@ static void ask_leaves(struct repair *r)
 static void ask_names(struct repair *r)
 {
     struct message m = message_new(r->group, MESSAGE_KEYS);
-    m.stamp = r->copy.at;
-    m.from = r->copy.names_from;
-    m.to = r->copy.names_to;
+    m.range.at = r->copy.at;
+    m.range.from = r->copy.names_from;
+    m.range.to = r->copy.names_to;
     r->copy.names_asked = true;
     r->copy.asked = now_ns(r);
     ask_donor(r, &m);
@@ -233,11 +236,11 @@ static void ask_names(struct repair *r)
 static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
 {
     struct message m = message_new(r->group, MESSAGE_FETCH);
-    m.stamp = r->copy.at;
+    m.fetch.at = r->copy.at;
     m.serial = fetch->serial;
-    m.names = fetch->names;
-    m.name_count = fetch->count;
-    m.end = fetch->bare;
+    m.fetch.names = fetch->names;
+    m.fetch.name_count = fetch->count;
+    m.fetch.bare = fetch->bare;
     fetch->asked = now_ns(r);
     ask_donor(r, &m);
 }
@@ -388,10 +391,11 @@ static void ask_less(struct repair *r, struct fetch_slot *fetch, uint32_t came)
  * started anew, and the donor has been slow. */
 static bool is_answer(const struct fetch_slot *fetch, const struct message *m)
 {
-    if (m->err != OK || m->count == 0 || m->count > fetch->count || m->name_count != m->count)
+    if (m->err != OK || m->objects.taken == 0 || m->objects.taken > fetch->count ||
+        m->objects.name_count != m->objects.taken)
         return false;
-    for (uint32_t i = 0; i < m->count && !MUTANT(fetch_by_serial); i++)
-        if (!object_key_equal(&m->names[i].key, &fetch->names[i].key)) {
+    for (uint32_t i = 0; i < m->objects.taken && !MUTANT(fetch_by_serial); i++)
+        if (!object_key_equal(&m->objects.names[i].key, &fetch->names[i].key)) {
             MARK(fetch_of_earlier_life);
             return false;
         }
@@ -402,34 +406,34 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
 {
     struct copy *copy = &r->copy;
     struct fetch_slot *fetch = NULL;
-    if (!copy->active || from != copy->donor || !stamp_equal(m->stamp, copy->at))
+    if (!copy->active || from != copy->donor || !stamp_equal(m->objects.at, copy->at))
         return;
     for (uint32_t i = 0; i < FETCHES; i++)
         if (copy->fetches[i].busy && copy->fetches[i].serial == m->serial)
             fetch = &copy->fetches[i];
     if (!fetch || !is_answer(fetch, m))
         return; /* it is asked again */
-    struct store_shipped shipped = {.head = m->head, .payload = m->payload};
+    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
     enum err err = store_adopt(r->store, &shipped);
     if (err == ERR_FAILED || err == ERR_IO)
         r->group->ops->broke(r->group, err);
     if (err == ERR_LIMIT && fetch->count > 1) {
-        ask_less(r, fetch, m->count);
+        ask_less(r, fetch, m->objects.taken);
         return;
     }
     if (err != OK) {
         r->ignored++;
         return;
     }
-    if (stamp_less(copy->left_out, m->before))
-        copy->left_out = m->before;
-    copy->objects += m->count;
-    copy->bytes += m->head.len + m->payload.len;
-    copy->unsynced += m->head.len + m->payload.len;
+    if (stamp_less(copy->left_out, m->objects.left_out))
+        copy->left_out = m->objects.left_out;
+    copy->objects += m->objects.taken;
+    copy->bytes += m->objects.head.len + m->payload.len;
+    copy->unsynced += m->objects.head.len + m->payload.len;
     if (copy->unsynced >= SYNC_BYTES)
         sync_some(r);
-    fetch->count -= m->count;
-    memmove(fetch->names, fetch->names + m->count, sizeof *fetch->names * fetch->count);
+    fetch->count -= m->objects.taken;
+    memmove(fetch->names, fetch->names + m->objects.taken, sizeof *fetch->names * fetch->count);
     fetch->busy = fetch->count > 0;
     if (fetch->busy) {
         fetch->serial = ++copy->serial;

@@ -81,8 +81,8 @@ bool repair_offer(struct repair *r, uint32_t node)
         return false;
     donor->used = now_ns(r);
     struct message m = message_new(r->group, MESSAGE_SNAPSHOT);
-    m.stamp = donor->pin.at;
-    m.before = store_snapshots_lack(r->store);
+    m.snapshot.at = donor->pin.at;
+    m.snapshot.left_out = store_snapshots_lack(r->store);
     send_message(r->group, node, &m);
     return true;
 }
@@ -156,37 +156,38 @@ void donor_digest(struct repair *r, uint32_t from, const struct message *m)
 {
     struct message_leaf leaves[LEAVES];
     struct message answer = message_new(r->group, MESSAGE_LEAVES);
-    struct object_key next = m->from;
-    if (stamp_equal(m->stamp, STAMP_ZERO)) {
+    struct object_key next = m->range.from;
+    if (stamp_equal(m->range.at, STAMP_ZERO)) {
         compare_give_leaf(r, from, m);
         return;
     }
-    struct donor *donor = donor_for(r, from, m->stamp);
+    struct donor *donor = donor_for(r, from, m->range.at);
     if (!donor)
         return;
-    if (object_key_equal(&m->from, &(struct object_key){0}))
+    if (object_key_equal(&m->range.from, &(struct object_key){0}))
         donor->seen_bytes = 0;
     note_progress(r, donor);
     uint64_t before = donor->seen_bytes;
-    answer.stamp = m->stamp;
-    answer.to = m->from; /* which question it answers */
+    answer.leaves.at = m->range.at;
+    answer.leaves.from = m->range.from; /* which question it answers */
     pace_begin(r);
-    while (answer.leaf_count < LEAVES && !answer.end && donor->seen_bytes - before < LEAVES_BYTES &&
-           (answer.leaf_count == 0 || now_ns(r) - r->pace.began < PACE_PIECE_NS)) {
-        struct store_digest digest = {.walk = {.from = next, .at = m->stamp, .most = LEAF_OBJECTS},
-                                      .to = last_key};
+    while (answer.leaves.count < LEAVES && !answer.leaves.end &&
+           donor->seen_bytes - before < LEAVES_BYTES &&
+           (answer.leaves.count == 0 || now_ns(r) - r->pace.began < PACE_PIECE_NS)) {
+        struct store_digest digest = {
+            .walk = {.from = next, .at = m->range.at, .most = LEAF_OBJECTS}, .to = last_key};
         if (store_digest(r->store, &digest) != OK)
             return;
-        answer.end = !digest.walk.more;
-        leaves[answer.leaf_count++] =
-            (struct message_leaf){.last = answer.end ? last_key : digest.last,
+        answer.leaves.end = !digest.walk.more;
+        leaves[answer.leaves.count++] =
+            (struct message_leaf){.last = answer.leaves.end ? last_key : digest.last,
                                   .count = digest.count,
                                   .hash = digest.hash};
         next = digest.walk.next;
         donor->seen_bytes += digest.bytes;
     }
-    answer.leaves = leaves;
-    answer.from = answer.end ? last_key : next;
+    answer.leaves.items = leaves;
+    answer.leaves.next = answer.leaves.end ? last_key : next;
     send_message(r->group, from, &answer);
     pace_end(r, 0);
 }
@@ -210,27 +211,30 @@ static bool name_one(void *ctx, const struct object_key *key, const struct objec
 
 void donor_keys(struct repair *r, uint32_t from, const struct message *m)
 {
-    bool now = stamp_equal(m->stamp, STAMP_ZERO);
-    if (m->name_count) {
+    bool now = stamp_equal(m->range.at, STAMP_ZERO);
+    if (m->range.name_count) {
         doubt_asked(r, from, m);
         return;
     }
-    if (now ? !gives(r) || !r->group->whole : !donor_for(r, from, m->stamp))
+    if (now ? !gives(r) || !r->group->whole : !donor_for(r, from, m->range.at))
         return;
-    struct store_walk walk = {
-        .from = m->from, .at = now ? STAMP_MAX : m->stamp, .most = WIRE_ENTRIES_MAX, .past = !now};
-    struct naming naming = {.walk = &walk, .to = m->to};
+    struct store_walk walk = {.from = m->range.from,
+                              .at = now ? STAMP_MAX : m->range.at,
+                              .most = WIRE_ENTRIES_MAX,
+                              .past = !now};
+    struct naming naming = {.walk = &walk, .to = m->range.to};
     struct message answer = message_new(r->group, MESSAGE_NAMES);
     naming.names = calloc(WIRE_ENTRIES_MAX, sizeof *naming.names);
     INVARIANT(naming.names != NULL);
     pace_begin(r);
     if (store_walk(r->store, &walk, name_one, &naming) == OK) {
-        answer.stamp = m->stamp;
-        answer.last = store_last_stamp(r->store);
-        answer.from = m->from;
-        answer.to = naming.count == WIRE_ENTRIES_MAX ? naming.names[naming.count - 1].key : m->to;
-        answer.names = naming.names;
-        answer.name_count = naming.count;
+        answer.names.at = m->range.at;
+        answer.names.last = store_last_stamp(r->store);
+        answer.names.from = m->range.from;
+        answer.names.to =
+            naming.count == WIRE_ENTRIES_MAX ? naming.names[naming.count - 1].key : m->range.to;
+        answer.names.items = naming.names;
+        answer.names.count = naming.count;
         send_message(r->group, from, &answer);
     }
     free(naming.names);
@@ -280,16 +284,16 @@ static void given(struct store_export *export)
     struct env_iov payload = {(void *)(uintptr_t) export->payload.data, export->payload.len};
     bool snapshot = !stamp_equal(giving->asked, STAMP_ZERO);
     pace_begin(r);
-    m.stamp = giving->asked;
+    m.objects.at = giving->asked;
     m.serial = giving->serial;
-    m.last = giving->pin.at;
+    m.objects.last = giving->pin.at;
     m.err = export->err;
     if (export->err == OK) {
-        m.count = export->taken;
-        m.head = export->head;
-        m.names = giving->names;
-        m.name_count = export->taken;
-        m.before = export->left_out;
+        m.objects.taken = export->taken;
+        m.objects.head = export->head;
+        m.objects.names = giving->names;
+        m.objects.name_count = export->taken;
+        m.objects.left_out = export->left_out;
         uint64_t bytes = export->head.len + export->payload.len;
         r->ops->gave(r->group, giving->node, bytes, export->taken);
         if (donor)
@@ -304,7 +308,7 @@ static void given(struct store_export *export)
     if (export->err == ERR_CORRUPT && snapshot)
         heal(r, giving);
     giving_free(giving);
-    pace_end(r, m.head.len + payload.len + (uint64_t)m.count * OBJECT_BYTES);
+    pace_end(r, m.objects.head.len + payload.len + (uint64_t)m.objects.taken * OBJECT_BYTES);
     pace_rest(r, rested);
 }
 
@@ -382,11 +386,11 @@ static bool allowed(struct repair *r)
 
 void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
 {
-    bool now = stamp_equal(m->stamp, STAMP_ZERO);
-    if (m->name_count == 0 || gives_enough(r, from, m->serial) || !r->group->whole ||
+    bool now = stamp_equal(m->fetch.at, STAMP_ZERO);
+    if (m->fetch.name_count == 0 || gives_enough(r, from, m->serial) || !r->group->whole ||
         r->copy.active)
         return;
-    if (now ? !takes_part(r) : !donor_for(r, from, m->stamp))
+    if (now ? !takes_part(r) : !donor_for(r, from, m->fetch.at))
         return;
     if (!now && !allowed(r))
         return; /* it is asked again */
@@ -395,20 +399,20 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     giving->repair = r;
     giving->node = from;
     giving->serial = m->serial;
-    giving->bare = m->end;
-    giving->asked = m->stamp;
-    giving->keys = calloc(m->name_count, sizeof *giving->keys);
-    giving->names = calloc(m->name_count, sizeof *giving->names);
+    giving->bare = m->fetch.bare;
+    giving->asked = m->fetch.at;
+    giving->keys = calloc(m->fetch.name_count, sizeof *giving->keys);
+    giving->names = calloc(m->fetch.name_count, sizeof *giving->names);
     INVARIANT(giving->keys != NULL && giving->names != NULL);
-    giving->name_count = m->name_count;
+    giving->name_count = m->fetch.name_count;
     giving->next = r->giving;
     giving->link = &r->giving;
     if (giving->next)
         giving->next->link = &giving->next;
     r->giving = giving;
-    store_pin(r->store, now ? store_last_stamp(r->store) : m->stamp, &giving->pin);
-    for (uint32_t i = 0; i < m->name_count; i++)
-        giving->keys[i] = giving->names[i].key = m->names[i].key;
+    store_pin(r->store, now ? store_last_stamp(r->store) : m->fetch.at, &giving->pin);
+    for (uint32_t i = 0; i < m->fetch.name_count; i++)
+        giving->keys[i] = giving->names[i].key = m->fetch.names[i].key;
     give_next(r);
 }
 

@@ -80,22 +80,22 @@ void doubt_asked(struct repair *r, uint32_t from, const struct message *m)
 {
     struct message_name names[VOTE_MOST];
     struct message answer = message_new(r->group, MESSAGE_NAMES);
-    if (!may_vote(r) || !view_has(&r->group->view, from) || m->name_count > VOTE_MOST)
+    if (!may_vote(r) || !view_has(&r->group->view, from) || m->range.name_count > VOTE_MOST)
         return;
-    for (uint32_t i = 0; i < m->name_count; i++) {
+    for (uint32_t i = 0; i < m->range.name_count; i++) {
         struct store_contents contents;
-        if (store_contents(r->store, &m->names[i].key, &contents) != OK)
+        if (store_contents(r->store, &m->range.names[i].key, &contents) != OK)
             return;
-        names[i] = (struct message_name){m->names[i].key, contents.stamp, contents.hash};
+        names[i] = (struct message_name){m->range.names[i].key, contents.stamp, contents.hash};
     }
     answer.serial = m->serial;
-    answer.last = store_last_stamp(r->store);
-    answer.names = names;
-    answer.name_count = m->name_count;
+    answer.names.last = store_last_stamp(r->store);
+    answer.names.items = names;
+    answer.names.count = m->range.name_count;
     send_message(r->group, from, &answer);
-    for (uint32_t i = 0; i < m->name_count && leads(r); i++)
+    for (uint32_t i = 0; i < m->range.name_count && leads(r); i++)
         if (!MUTANT(doubt_primary_never_errs))
-            (void)doubt_add(r, &m->names[i].key); /* V4 */
+            (void)doubt_add(r, &m->range.names[i].key); /* V4 */
 }
 
 static void ask(struct repair *r)
@@ -108,8 +108,8 @@ static void ask(struct repair *r)
     for (uint32_t i = 0; i < d->voted_count; i++)
         names[i] = (struct message_name){.key = d->voted[i]};
     m.serial = d->serial;
-    m.names = names;
-    m.name_count = d->voted_count;
+    m.range.names = names;
+    m.range.name_count = d->voted_count;
     for (uint32_t i = 0; i < d->ballot_count; i++) {
         struct ballot *ballot = &d->ballots[i];
         if (ballot->came)
@@ -276,15 +276,16 @@ void doubt_answered(struct repair *r, uint32_t from, const struct message *m)
 {
     struct doubts *d = &r->doubts;
     bool all = true;
-    if (!d->voted_count || m->serial != d->serial || m->name_count != d->voted_count)
+    if (!d->voted_count || m->serial != d->serial || m->names.count != d->voted_count)
         return;
     for (uint32_t i = 0; i < d->ballot_count; i++) {
         struct ballot *ballot = &d->ballots[i];
         if (ballot->node == from && !ballot->came) {
             ballot->came = true;
-            ballot->last = m->last;
-            for (uint32_t k = 0; k < m->name_count; k++)
-                ballot->votes[k] = (struct store_contents){m->names[k].stamp, m->names[k].hash};
+            ballot->last = m->names.last;
+            for (uint32_t k = 0; k < m->names.count; k++)
+                ballot->votes[k] =
+                    (struct store_contents){m->names.items[k].stamp, m->names.items[k].hash};
         }
         all = all && ballot->came;
     }

@@ -93,10 +93,10 @@ static void ask(struct repair *r)
         (r->ops->gives_log(r->group) && mending->asked - mending->since < r->timing.failover))
         return;
     m.serial = ++mending->serial;
-    m.name_count = mending->count < mending->batch ? mending->count : mending->batch;
-    for (uint32_t i = 0; i < m.name_count; i++)
+    m.fetch.name_count = mending->count < mending->batch ? mending->count : mending->batch;
+    for (uint32_t i = 0; i < m.fetch.name_count; i++)
         names[i].key = mending->keys[i];
-    m.names = names;
+    m.fetch.names = names;
     send_message(r->group, donor, &m);
     mending->transfer = transfer_begin(r->group->net, donor);
 }
@@ -119,7 +119,8 @@ static bool acceptable(struct repair *r, const struct message_name *name, struct
 static bool expected(const struct repair *r, uint32_t from, const struct message *m)
 {
     return r->mending.active && m->serial == r->mending.serial &&
-           stamp_equal(m->stamp, STAMP_ZERO) && view_has(&r->group->view, from) && !r->copy.active;
+           stamp_equal(m->objects.at, STAMP_ZERO) && view_has(&r->group->view, from) &&
+           !r->copy.active;
 }
 
 /* Of an object in doubt, whoever gives it has said so; a damaged one is the same here. */
@@ -137,11 +138,11 @@ static bool is_present(struct repair *r, const struct message_name *name)
  * message, or one is listed that was not, and what only that had may have been forgotten. */
 static struct stamp lost_with(struct repair *r, const struct message *m)
 {
-    struct stamp lost = m->before;
-    for (uint32_t i = 0; i < m->count; i++)
-        if (object_is_snapshot(&m->names[i].key) && stamp_less(lost, m->names[i].stamp) &&
-            is_present(r, &m->names[i]))
-            lost = m->names[i].stamp;
+    struct stamp lost = m->objects.left_out;
+    for (uint32_t i = 0; i < m->objects.taken; i++)
+        if (object_is_snapshot(&m->objects.names[i].key) &&
+            stamp_less(lost, m->objects.names[i].stamp) && is_present(r, &m->objects.names[i]))
+            lost = m->objects.names[i].stamp;
     return lost;
 }
 
@@ -167,34 +168,35 @@ void mend_objects(struct repair *r, uint32_t from, const struct message *m)
         ask(r);
         return;
     }
-    if (m->count == 0 || m->count != m->name_count || m->count > mending->count)
+    if (m->objects.taken == 0 || m->objects.taken != m->objects.name_count ||
+        m->objects.taken > mending->count)
         return;
-    for (uint32_t i = 0; i < m->count; i++)
-        if (!object_key_equal(&m->names[i].key, &mending->keys[i]) ||
-            !acceptable(r, &m->names[i], m->last)) {
+    for (uint32_t i = 0; i < m->objects.taken; i++)
+        if (!object_key_equal(&m->objects.names[i].key, &mending->keys[i]) ||
+            !acceptable(r, &m->objects.names[i], m->objects.last)) {
             MARK(mend_other_version);
             put_behind(r);
             return;
         }
     if (!store_snapshots_lost(r->store, lost_with(r, m)))
         return; /* it is asked for again */
-    struct store_shipped shipped = {.head = m->head, .payload = m->payload};
+    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
     enum err err = store_adopt(r->store, &shipped);
     if (err != OK) {
         mended(r, err);
         return;
     }
     bool lacks = false;
-    for (uint32_t i = 0; i < m->count; i++)
-        lacks |= store_snapshots_mended(r->store, &m->names[i].key);
-    r->mended += mending->from ? 0 : m->count;
+    for (uint32_t i = 0; i < m->objects.taken; i++)
+        lacks |= store_snapshots_mended(r->store, &m->objects.names[i].key);
+    r->mended += mending->from ? 0 : m->objects.taken;
     r->mended_from = from;
     mending->adopted = true;
     mending->batch = mending->batch < MEND_BATCH / 2 ? mending->batch * 2 : MEND_BATCH;
-    mending->count -= m->count;
+    mending->count -= m->objects.taken;
     mending->tries = 0;
     for (uint32_t i = 0; i < mending->count; i++)
-        mending->keys[i] = mending->keys[i + m->count];
+        mending->keys[i] = mending->keys[i + m->objects.taken];
     r->ops->adopted(r->group);
     if (mending->count == 0)
         mended(r, OK);

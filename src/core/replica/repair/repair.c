@@ -67,7 +67,7 @@ void repair_tick(struct repair *r)
 
 static void leaves_came(struct repair *r, uint32_t from, const struct message *m)
 {
-    if (stamp_equal(m->stamp, STAMP_ZERO))
+    if (stamp_equal(m->leaves.at, STAMP_ZERO))
         compare_leaf(r, from, m);
     else
         copy_leaves(r, from, m);
@@ -75,7 +75,7 @@ static void leaves_came(struct repair *r, uint32_t from, const struct message *m
 
 static void names_came(struct repair *r, uint32_t from, const struct message *m)
 {
-    if (!stamp_equal(m->stamp, STAMP_ZERO))
+    if (!stamp_equal(m->names.at, STAMP_ZERO))
         copy_names(r, from, m);
     else if (m->serial)
         doubt_answered(r, from, m);

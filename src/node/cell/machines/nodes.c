@@ -92,7 +92,7 @@ static void tell_client(void *ctx, uint32_t peer)
 {
     const struct notice *notice = ctx;
     cell_send(notice->cell, peer,
-              &(struct message){.kind = MESSAGE_CALL, .text = bytes_from(notice->text)});
+              &(struct message){.kind = MESSAGE_CALL, .call.text = bytes_from(notice->text)});
 }
 
 /* N4. Clients of older releases ignore it. */

@@ -210,7 +210,7 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
         return true; /* this node has not heard of the move yet */
     INVARIANT(move->departure != NULL);
     bool current = identity->serial == move->out.serial;
-    if ((uint32_t)message->kind != MESSAGE_MIGRATION) {
+    if (message->kind != MESSAGE_MIGRATION) {
         if (current && move->out.state == MIGRATION_COPYING)
             host_deliver(cell, from, message);
     } else if (migration_packet_decode(message->payload, &report) == OK &&

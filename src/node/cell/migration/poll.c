@@ -67,7 +67,7 @@ static void ask_client(void *ctx, uint32_t peer)
     cell_send(cell, peer,
               &(struct message){.kind = MESSAGE_CALL,
                                 .serial = poll->serial,
-                                .text = bytes_from(poll->question)});
+                                .call.text = bytes_from(poll->question)});
 }
 
 void request_migration_poll(struct ask *ask)

@@ -661,12 +661,11 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
 static void answer_where(struct cell *cell, uint32_t from, const struct message *message,
                          const struct cell_volume *volume)
 {
-    struct message moved = {.kind = MESSAGE_MOVED, .view = volume->view};
+    struct message moved = {.kind = MESSAGE_MOVED, .moved.view = volume->view};
     memcpy(moved.volume, message->volume, sizeof moved.volume);
     moved.number = volume->view.number;
-    moved.session = message->session;
-    moved.slot = message->slot;
-    moved.serial = message->serial;
+    message_echo(&moved, message);
+    moved.visit.asker = 0; /* a replica that relays is to learn the view itself */
     cell_send(cell, from, &moved);
 }
 

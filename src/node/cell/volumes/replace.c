@@ -44,14 +44,14 @@ static void key_answered(void *ctx, enum err err, json_t *answer)
     struct plan *plan = ctx;
     struct ask *ask = plan->ask;
     const char *key = json_get_string(answer, "key"), *name = name_of(ask->cell, plan->comes);
-    const json_t *has = json_object_get(answer, "has_replica");
+    struct store_error why;
     if (err != OK || !key)
         ask_fail(ask, ERR_UNREACHABLE, "Node %s does not say its key. Start it, or name another.",
                  name);
-    else if (!has)
-        ask_fail(ask, ERR_NOTSUP, "Node %s runs an older version of PactFS. Upgrade it first.",
-                 name);
-    else if (json_is_true(has)) /* RP2 */
+    else if (wire_require(versions_of(&ask->cell->versions, plan->comes), WIRE_FEATURE_AMENDMENTS,
+                          name, &why) != OK)
+        ask_fail(ask, ERR_NOTSUP, "%s", why.text);
+    else if (json_get_true(answer, "has_replica")) /* RP2 */
         ask_fail(ask, ERR_BUSY,
                  "Node %s still has an earlier replica of this volume, which it removes within %u "
                  "minutes. Ask again then.",
@@ -70,11 +70,13 @@ static void surveyed(struct survey *survey)
     char uuid[33];
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
         const char *name = name_of(survey->cell, row->node);
-        if (row->node == plan->goes || (row->state == COPY_WHOLE && row->recovers))
+        struct store_error why;
+        enum err old = wire_require(versions_of(&survey->cell->versions, row->node),
+                                    WIRE_FEATURE_AMENDMENTS, name, &why);
+        if (row->node == plan->goes || (row->state == COPY_WHOLE && !old))
             continue;
         if (row->state == COPY_WHOLE)
-            ask_fail(plan->ask, ERR_NOTSUP,
-                     "Node %s runs an older version of PactFS. Upgrade it first.", name);
+            ask_fail(plan->ask, old, "%s", why.text);
         else /* RP1 */
             ask_fail(plan->ask, ERR_NO_VIEW,
                      "The replica on %s is %s. All that stay have to be up to date before one is "

@@ -128,11 +128,10 @@ static enum err judge(struct rescue *rescue)
         return err_say(&rescue->why, ERR_NO_VIEW,
                        "No complete replica of '%s' is in reach. Start the nodes that have one.",
                        rescue->name);
-    if (rescue->votes && !rescue->chosen->recovers)
-        return err_say(&rescue->why, ERR_NOTSUP,
-                       "Node %s runs an older version of PactFS, which cannot go on without the "
-                       "votes of the others. Upgrade it first.",
-                       name_of(rescue, rescue->chosen->node));
+    if (rescue->votes)
+        return wire_require(versions_of(&rescue->survey.cell->versions, rescue->chosen->node),
+                            WIRE_FEATURE_VOTE_RESCUE, name_of(rescue, rescue->chosen->node),
+                            &rescue->why);
     return OK;
 }
 

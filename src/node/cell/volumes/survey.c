@@ -47,7 +47,6 @@ static void read_row(struct copy_row *row, const json_t *answer)
         row->serves = json_get_true(answer, "serves");
         row->writes = json_get_true(answer, "writes");
         row->joins = is_here(answer, "joining");
-        row->recovers = json_get_true(answer, "recovers");
         row->last = report_stamp_read(json_object_get(answer, "last"));
     } else if (is_here(answer, "none")) {
         row->state = COPY_TORN;

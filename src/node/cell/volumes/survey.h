@@ -26,7 +26,6 @@ struct copy_row {
     enum copy_state state;
     bool serves, writes, joins;
     bool witness;      /* also when it is away */
-    bool recovers;     /* its version can be rescued by votes, and takes amended charters */
     struct stamp last; /* when it is whole, or a witness */
     char trouble[160];
 };

@@ -88,7 +88,7 @@ void decide_load(struct lazy *l)
 static void say(struct council *c, uint32_t to, const struct council_message *said)
 {
     struct lazy *l = of(c);
-    struct message m = message_new(&l->group, (enum message_kind)LAZY_DECIDES);
+    struct message m = message_new(&l->group, MESSAGE_DECIDES);
     struct arena arena;
     arena_init(&arena);
     m.body = council_encode(said, &arena);
@@ -288,7 +288,7 @@ static void spread(struct lazy *l)
     struct bytes bytes = updates_pack(&updates, &arena);
     if (!l->take.busy)
         work_take(l, l->group.net->self, bytes);
-    struct message m = message_new(&l->group, (enum message_kind)LAZY_UPDATES);
+    struct message m = message_new(&l->group, MESSAGE_UPDATES);
     struct env_iov payload = {(void *)(uintptr_t)bytes.data, bytes.len};
     for (uint32_t i = 0; i < l->neighbour_count && now_ns(l) >= c->due_ns; i++) {
         arena_reset(&l->group.arena);

@@ -270,8 +270,9 @@ enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change 
         return err;
     struct bytes text = outcome.failed ? bytes_from(outcome.fault.text) : outcome.answer;
     text.data = arena_copy(&ws->arena, text.data, text.len);
-    *result = (struct fs_result){
-        .value = text, .offset = outcome.failed, .length = outcome.failed ? outcome.fault.line : 0};
+    *result = (struct fs_result){.value = text,
+                                 .rule_failed = outcome.failed,
+                                 .fault_line = outcome.failed ? outcome.fault.line : 0};
     request.told = text;
     if (!outcome.failed)
         change->op.value = rule_pack(&request, &ws->arena);

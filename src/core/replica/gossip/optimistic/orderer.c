@@ -82,7 +82,7 @@ static uint32_t self(const struct orderer *o)
 
 static void say(struct orderer *o, const struct companion *to)
 {
-    struct message m = message_new(&o->l->group, ORDERER_BEAT);
+    struct message m = message_new(&o->l->group, MESSAGE_ORDERER_BEAT);
     struct beat beat = {.reigns = o->reigns,
                         .leaves = o->leaves,
                         .follows = o->follows,

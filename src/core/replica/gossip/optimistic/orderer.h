@@ -11,8 +11,6 @@
 struct lazy;
 struct orderer;
 
-#define ORDERER_BEAT ((enum message_kind)(MESSAGE_APART + 6))
-
 struct orderer *orderer_new(struct lazy *l); /* never NULL; l outlives it */
 void orderer_free(struct orderer *o);
 void orderer_abandon(struct orderer *o); /* as if the process had died */

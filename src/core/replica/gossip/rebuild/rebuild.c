@@ -237,7 +237,7 @@ bool rebuild_deliver(struct lazy *l, uint32_t from, const struct message *m)
     if (m->kind != MESSAGE_REQUEST || !rebuild_is_frozen(l) || !l->serves ||
         !rebuild_keeps_clients(l))
         return false;
-    if (fs_only_reads(&m->op) && !l->orderer && !neighbour_find(l, from)) /* RB3 */
+    if (fs_only_reads(&m->request.op) && !l->orderer && !neighbour_find(l, from)) /* RB3 */
         return false;
     serve_refuse(l->clients, from, m, ERR_AGAIN);
     return true;

@@ -130,7 +130,7 @@ static void send_request(struct script *s)
     m.serial = opens ? s->session << 1 : s->serial;
     if (!opens) {
         m.session = s->session;
-        m.op = s->request;
+        m.request.op = s->request;
         m.visit.noted = UINT64_MAX; /* the journal detects duplicates, for ever: LZ6 */
         memcpy(m.visit.seal, s->seal, sizeof s->seal);
     }
@@ -156,13 +156,13 @@ static void take_reply(struct script *s, const struct message *m)
     if (err == ERR_AGAIN || err == ERR_MOVED || err == ERR_NO_VIEW || err == ERR_CONFLICT)
         return; /* the tick asks again */
     if (err == OK && s->request.code == FS_READ) {
-        if (m->payload.len != m->result.length || m->payload.len > s->request.length)
+        if (m->payload.len != m->reply.result.length || m->payload.len > s->request.length)
             err = ERR_DECODE;
         else if (m->payload.len)
             memcpy(s->data[SIDE_THEIRS], m->payload.data, m->payload.len);
     }
     s->asks = false;
-    record(s, err == ERR_NEED ? ERR_DECODE : err, &m->result);
+    record(s, err == ERR_NEED ? ERR_DECODE : err, &m->reply.result);
     resume(s);
 }
 

@@ -59,12 +59,12 @@ static void note(struct call *call, struct stamp last)
 
 static void add_to_reply(const struct call *call, struct message *answer)
 {
-    if (answer->err != OK || !stamp_equal(answer->stamp, call->request.stamp) ||
+    if (answer->err != OK || !stamp_equal(answer->reply.stamp, call->request.stamp) ||
         !stamp_less(STAMP_ZERO, call->before))
         return;
-    answer->before = call->before;
+    answer->reply.before = call->before;
     if (call->directory.ino)
-        answer->result.attr2 = call->directory;
+        answer->reply.result.attr2 = call->directory;
 }
 
 const struct cache_hint_ops aftermath_ops = {.note = note, .tell = add_to_reply};

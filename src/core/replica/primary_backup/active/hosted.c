@@ -45,8 +45,8 @@
 /* HO5 */
 struct transaction *hosted_find(const struct hosting *h, const struct message *m)
 {
-    struct transaction *t = m->life ? h->in.transactions->first : NULL;
-    while (t && (t->session != m->session || t->life != m->life))
+    struct transaction *t = m->visit.txn_life ? h->in.transactions->first : NULL;
+    while (t && (t->session != m->session || t->life != m->visit.txn_life))
         t = t->next;
     return t;
 }
@@ -74,10 +74,10 @@ static void numbers_asked(struct hosting *h, uint32_t from, const struct message
     if (!serves(h))
         return;
     struct message answer = message_new(h->in.group, MESSAGE_NUMBERED);
-    answer.serial = h->in.group->reign_from;
-    answer.behind.from = replica_new_ino(h->in.replica);
-    answer.behind.to = answer.behind.from + NUMBERS;
-    replica_keep_off(h->in.replica, answer.behind.to);
+    answer.numbered.term = h->in.group->reign_from;
+    answer.numbered.numbers.from = replica_new_ino(h->in.replica);
+    answer.numbered.numbers.to = answer.numbered.numbers.from + NUMBERS;
+    replica_keep_off(h->in.replica, answer.numbered.numbers.to);
     send_message(h->in.group, from, &answer);
 }
 
@@ -90,7 +90,8 @@ static void look_at_giver(struct hosting *h)
 
 static void numbers_given(struct hosting *h, uint32_t from, const struct message *m)
 {
-    const struct numbers given = {m->behind.from, m->behind.to, m->serial};
+    const struct numbers given = {m->numbered.numbers.from, m->numbered.numbers.to,
+                                  m->numbered.term};
     bool again = given.reign == h->last.reign && given.from < h->last.to;
     if (leads(h) || from != h->in.group->view.primary || again || given.reign < h->last.reign)
         return; /* what comes late, or twice, may be in use */
@@ -163,8 +164,8 @@ static void begun(struct hosting *h, struct call *call, struct transaction *t)
 
 static void begin(struct hosting *h, uint32_t from, const struct message *m)
 {
-    bool behind = stamp_less(store_last_stamp(h->in.store), m->last);
-    if (m->op.flags & FS_BEGIN_JOINT) {
+    bool behind = stamp_less(store_last_stamp(h->in.store), m->request.seen);
+    if (m->request.op.flags & FS_BEGIN_JOINT) {
         serve_refuse(h->in.clients, from, m, ERR_NOTSUP);
         return;
     }
@@ -205,7 +206,7 @@ static void operate(struct hosting *h, struct transaction *t, uint32_t from,
                     const struct message *m)
 {
     struct message mine = *m;
-    if (!t->slots || m->slot >= SLOTS_MAX || m->op.new_ino) {
+    if (!t->slots || m->slot >= SLOTS_MAX || m->request.op.new_ino) {
         serve_refuse(h->in.clients, from, m, t->slots ? ERR_PERM : ERR_SNAPSHOT_GONE);
         return;
     }
@@ -221,9 +222,9 @@ static void operate(struct hosting *h, struct transaction *t, uint32_t from,
         answer_again(t, from, m);
         return;
     }
-    if (fs_takes_number(&m->op)) {
+    if (fs_takes_number(&m->request.op)) {
         struct numbers taken = take_number(h);
-        mine.op.new_ino = taken.from;
+        mine.request.op.new_ino = taken.from;
         if (taken.from == 0)
             return; /* it comes again */
         bool behind = t->made_count && taken.from < t->made[t->made_count - 1];
@@ -253,7 +254,7 @@ static void hand_on(struct hosting *h, struct transaction *t, uint32_t from,
     t->closing = true;
     t->asked = (struct commit_asked){.slot = m->slot,
                                      .from = from,
-                                     .flags = m->op.flags,
+                                     .flags = m->request.op.flags,
                                      .serial = m->serial,
                                      .number = m->number,
                                      .noted = m->visit.noted};
@@ -283,7 +284,7 @@ static bool is_about_one(const struct fs_op *op)
 
 static bool takes(struct hosting *h, uint32_t from, const struct message *m)
 {
-    const struct fs_op *op = &m->op;
+    const struct fs_op *op = &m->request.op;
     if (!is_about_one(op) || (h->in.replay && !leads(h)))
         return false;
     if (op->code == FS_BEGIN) {

@@ -72,11 +72,11 @@ void work_tell(struct hosting *h, struct transaction *t, uint64_t at)
     struct env_iov piece = {(void *)(uintptr_t)(t->carried.data + at), left < most ? left : most};
     struct message m = message_new(h->in.group, MESSAGE_WORK);
     m.session = t->session;
-    m.life = t->life;
     m.slot = t->asked.slot;
     m.serial = t->asked.serial;
     m.number = t->asked.number; /* as its client said it: I3 of session.c */
-    m.visit = (struct message_visit){.noted = t->asked.noted, .asker = t->asked.from};
+    m.visit = (struct message_visit){
+        .noted = t->asked.noted, .asker = t->asked.from, .txn_life = t->life};
     m.body = put_head(&head, bytes);
     arena_reset(&h->in.group->arena);
     wire_send(h->in.group->net, h->in.group->view.primary, &m, &piece, 1, &h->in.group->arena);
@@ -97,14 +97,14 @@ void work_wanted(struct hosting *h, uint32_t from, const struct message *m)
 static struct work_coming **find(struct hosting *h, const struct message *m)
 {
     struct work_coming **at = &h->coming;
-    while (*at && ((*at)->session != m->session || (*at)->life != m->life))
+    while (*at && ((*at)->session != m->session || (*at)->life != m->visit.txn_life))
         at = &(*at)->next;
     return at;
 }
 
 bool work_comes(struct hosting *h, const struct message *m)
 {
-    return m->life && *find(h, m) != NULL;
+    return m->visit.txn_life && *find(h, m) != NULL;
 }
 
 /* Its bytes are the caller's then. */
@@ -125,7 +125,7 @@ static struct work_coming **expect(struct hosting *h, const struct message *m,
     struct work_coming *one = zalloc(sizeof *one);
     *one = (struct work_coming){.next = h->coming,
                                 .session = m->session,
-                                .life = m->life,
+                                .life = m->visit.txn_life,
                                 .bytes = allocated(malloc(head->total)),
                                 .total = head->total};
     h->coming = one;
@@ -153,7 +153,8 @@ static void commit(struct hosting *h, uint32_t from, const struct message *m,
 {
     struct message request = *m;
     request.kind = MESSAGE_REQUEST;
-    request.op = (struct fs_op){
+    request.request = (struct message_request){0};
+    request.request.op = (struct fs_op){
         .code = FS_COMMIT, .txn = head->txn, .flags = head->flags, .cred = {.checked = true}};
     request.body = request.payload = (struct bytes){NULL, 0};
     if (hosted_find(h, m)) { /* its commit is under way */
@@ -161,9 +162,9 @@ static void commit(struct hosting *h, uint32_t from, const struct message *m,
         serve_request(h->in.clients, from, &request);
         return;
     }
-    struct transaction *t = transaction_make(h->in.clients, m->session, &request.op);
+    struct transaction *t = transaction_make(h->in.clients, m->session, &request.request.op);
     t->heard_ns = now_ns(h);
-    t->life = m->life;
+    t->life = m->visit.txn_life;
     t->refs++;
     if (unpack(h, t, bytes))
         serve_request(h->in.clients, from, &request);
@@ -182,7 +183,7 @@ static void want_more(struct hosting *h, uint32_t from, const struct message *m,
     struct message wanted = message_new(h->in.group, MESSAGE_WANTED);
     wanted.session = m->session;
     wanted.serial = m->serial;
-    wanted.life = m->life;
+    wanted.visit.txn_life = m->visit.txn_life;
     wanted.body = put_head(&head, bytes);
     send_message(h->in.group, from, &wanted);
 }
@@ -190,7 +191,7 @@ static void want_more(struct hosting *h, uint32_t from, const struct message *m,
 void work_arrived(struct hosting *h, uint32_t from, const struct message *m)
 {
     struct work_head head;
-    if (!m->life || !get_head(m->body, &head) || m->payload.len == 0 ||
+    if (!m->visit.txn_life || !get_head(m->body, &head) || m->payload.len == 0 ||
         m->payload.len > head.total - head.at)
         return;
     if (!serves(h)) {

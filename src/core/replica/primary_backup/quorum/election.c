@@ -53,9 +53,9 @@ static void ask(struct primary *p)
     struct votes *v = p->votes;
     struct message m = message_new(&p->group, MESSAGE_FLUSH);
     m.number = v->stands_for;
-    m.serial = v->poll.view;
-    m.last = store_last_stamp(p->store);
-    m.end = !v->promised;
+    m.flush.newest_view = v->poll.view;
+    m.flush.last = store_last_stamp(p->store);
+    m.flush.pre_vote = !v->promised;
     for (uint32_t i = 0; i < p->peer_count; i++)
         if (p->peers[i].member && !p->peers[i].flushed)
             send_message(&p->group, p->peers[i].node, &m);
@@ -156,13 +156,13 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
 {
     struct votes *v = p->votes;
     struct peer *peer = peer_find(p, from);
-    if (m->serial > v->heard_of && m->err)
-        v->heard_of = m->serial;
-    if (!peer || p->part != PART_CANDIDATE || m->number != v->stands_for || m->end == v->promised ||
-        m->err)
+    if (m->flush.newest_view > v->heard_of && m->err)
+        v->heard_of = m->flush.newest_view;
+    if (!peer || p->part != PART_CANDIDATE || m->number != v->stands_for ||
+        m->flush.pre_vote == v->promised || m->err)
         return;
-    peer->life = m->life;
-    if (tip_compare((struct tip){m->serial, m->last}, tip_here(p)) > 0 &&
+    peer->life = m->flush.life;
+    if (tip_compare((struct tip){m->flush.newest_view, m->flush.last}, tip_here(p)) > 0 &&
         !MUTANT(elected_with_less))
         return; /* VE2: it is asked again when its records have come */
     peer->flushed = true;
@@ -205,14 +205,14 @@ static void answer(struct primary *p, uint32_t to, const struct message *asked)
     struct message m = message_new(&p->group, MESSAGE_FLUSHED);
     struct tip here = tip_here(p);
     m.number = asked->number;
-    m.end = asked->end;
-    m.serial = here.view;
-    m.last = here.last;
-    m.life = p->votes->life;
+    m.flush.pre_vote = asked->flush.pre_vote;
+    m.flush.newest_view = here.view;
+    m.flush.last = here.last;
+    m.flush.life = p->votes->life;
     inherit_tell(p, &m);
     /* Whoever has more than can be given stands itself. */
-    if (tip_compare(here, (struct tip){asked->serial, asked->last}) > 0 && may_stand(p) &&
-        !send_behind(p, to, asked->last, asked->number)) {
+    if (tip_compare(here, (struct tip){asked->flush.newest_view, asked->flush.last}) > 0 &&
+        may_stand(p) && !send_behind(p, to, asked->flush.last, asked->number)) {
         p->primary_resigned = true;
         p->stands_back_until = 0;
     }
@@ -223,7 +223,7 @@ static void refuse(struct primary *p, uint32_t to, const struct message *asked)
 {
     struct message m = message_new(&p->group, MESSAGE_FLUSHED);
     m.number = asked->number;
-    m.serial = p->votes->promise.view;
+    m.flush.newest_view = p->votes->promise.view;
     m.err = ERR_MOVED;
     send_message(&p->group, to, &m);
 }
@@ -242,7 +242,7 @@ static bool has_primary(struct primary *p, uint32_t from)
 /* Of two candidates for one view, the one with more, then the one with the smaller number. */
 static bool goes_first(const struct primary *p, uint32_t from, const struct message *m)
 {
-    int order = tip_compare((struct tip){m->serial, m->last}, tip_here(p));
+    int order = tip_compare((struct tip){m->flush.newest_view, m->flush.last}, tip_here(p));
     return order > 0 || (order == 0 && from < p->self);
 }
 
@@ -252,15 +252,16 @@ static bool goes_first(const struct primary *p, uint32_t from, const struct mess
 void election_asked(struct primary *p, uint32_t from, const struct message *m)
 {
     struct votes *v = p->votes;
-    if (p->broken || v->syncing || has_primary(p, from) || (!m->end && votes_held(p, from)))
+    if (p->broken || v->syncing || has_primary(p, from) ||
+        (!m->flush.pre_vote && votes_held(p, from)))
         return;
     if (p->part == PART_CANDIDATE && !v->promised && !goes_first(p, from, m))
         return;
-    if (m->end && m->number > v->promise.view) {
+    if (m->flush.pre_vote && m->number > v->promise.view) {
         answer(p, from, m);
         return;
     }
-    if (m->end || !promise_vote(&v->promise, m->number, from)) {
+    if (m->flush.pre_vote || !promise_vote(&v->promise, m->number, from)) {
         refuse(p, from, m);
         return;
     }

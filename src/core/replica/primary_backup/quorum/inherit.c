@@ -111,18 +111,18 @@ void inherit_begin(struct primary *p)
         extend(p, UINT64_MAX); /* VI2 */
 }
 
-bool inherit_may_answer(const struct primary *p, const struct message *heartbeat)
+bool inherit_may_answer(const struct primary *p, const struct message *m)
 {
-    return heartbeat->view.number >= p->votes->inherit.voted_in || MUTANT(answers_after_vote);
+    return m->heartbeat.view.number >= p->votes->inherit.voted_in || MUTANT(answers_after_vote);
 }
 
-void inherit_answers(struct primary *p, const struct message *heartbeat)
+void inherit_answers(struct primary *p, const struct message *m)
 {
     struct inherit *inherit = &p->votes->inherit;
-    INVARIANT(inherit_may_answer(p, heartbeat)); /* VI3 */
-    if (inherit->view != heartbeat->view.number || inherit->serial < heartbeat->serial)
-        inherit->serial = heartbeat->serial;
-    inherit->view = heartbeat->view.number;
+    INVARIANT(inherit_may_answer(p, m)); /* VI3 */
+    if (inherit->view != m->heartbeat.view.number || inherit->serial < m->heartbeat.sent_ns)
+        inherit->serial = m->heartbeat.sent_ns;
+    inherit->view = m->heartbeat.view.number;
     extend(p, UINT64_MAX); /* VI2 */
 }
 
@@ -130,21 +130,25 @@ void inherit_tell(const struct primary *p, struct message *m)
 {
     uint64_t now = now_ns(p), until = horizon(p);
     INVARIANT(m->kind == MESSAGE_FLUSHED || m->kind == MESSAGE_RESIGN);
-    m->lease.left_ns = until > now ? until - now : 0;
-    if (m->kind == MESSAGE_RESIGN && grants_leases(p))
-        m->serial = now;
+    uint64_t left = until > now ? until - now : 0;
+    if (m->kind == MESSAGE_FLUSHED) {
+        m->flush.leases_ns = left;
+    } else {
+        m->resign.leases_ns = left;
+        m->resign.sent_ns = grants_leases(p) ? now : 0;
+    }
 }
 
 /* VI2 */
-void inherit_resigned(struct primary *p, const struct message *resign)
+void inherit_resigned(struct primary *p, const struct message *m)
 {
     struct inherit *inherit = &p->votes->inherit;
     /* A candidate's horizon may be that of a voter, and of a later view. */
-    if (!resign->serial || resign->number != inherit->view || p->part == PART_CANDIDATE ||
-        (resign->serial < inherit->serial && !MUTANT(old_resignation_counts)))
+    if (!m->resign.sent_ns || m->number != inherit->view || p->part == PART_CANDIDATE ||
+        (m->resign.sent_ns < inherit->serial && !MUTANT(old_resignation_counts)))
         return;
     inherit->horizon = 0;
-    extend(p, resign->lease.left_ns);
+    extend(p, m->resign.leases_ns);
 }
 
 /* VI4 */
@@ -152,5 +156,5 @@ void inherit_vote_came(struct primary *p, const struct message *vote)
 {
     INVARIANT(p->part == PART_CANDIDATE);
     if (!MUTANT(vote_without_horizon))
-        extend(p, vote->lease.left_ns);
+        extend(p, vote->flush.leases_ns);
 }

@@ -85,7 +85,7 @@ void lead_pass(struct primary *p, uint32_t to)
 {
     struct message m = message_new(&p->group, MESSAGE_RESIGN);
     p->votes->passed_at = now_ns(p);
-    m.count = to;
+    m.resign.successor = to;
     inherit_tell(p, &m);
     for (uint32_t i = 0; i < p->peer_count; i++)
         send_message(&p->group, p->peers[i].node, &m);

@@ -155,7 +155,8 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
 {
     struct votes *v = p->votes;
     poll_load(p); /* the voters may be others by now */
-    if (m->view.number < v->promise.view && m->view.number >= p->group.view.number &&
+    if (m->heartbeat.view.number < v->promise.view &&
+        m->heartbeat.view.number >= p->group.view.number &&
         !(p->part == PART_CANDIDATE && v->promised && inherit_may_answer(p, m))) {
         /* It has promised more than that to somebody who was not elected: the primary needs a later
          * view. */
@@ -169,17 +170,17 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
         return;
     v->ballots = 0;
     p->primary_resigned = false; /* if it hands over, it says so again */
-    if (!view_equal(&m->view, &p->group.view)) {
-        p->group.view = m->view; /* the same, with others who vote */
+    if (!view_equal(&m->heartbeat.view, &p->group.view)) {
+        p->group.view = m->heartbeat.view; /* the same, with others who vote */
         view_members(p);
     }
-    p->quiet = m->end;
+    p->quiet = m->heartbeat.quiet;
     struct peer *primary = peer_find(p, from);
-    if (primary && m->count) {
-        primary->answer_us = m->count;
+    if (primary && m->heartbeat.answer_us) {
+        primary->answer_us = m->heartbeat.answer_us;
         primary->answer_at = now_ns(p);
     }
-    bool member = !m->forgot && view_has(&m->view, p->self);
+    bool member = !m->heartbeat.must_join && view_has(&m->heartbeat.view, p->self);
     if (!member && p->part != PART_JOINING) {
         p->part = PART_JOINING;
         p->next_join = 0;
@@ -256,8 +257,9 @@ static void says(const struct primary *p, struct message *m)
     const struct votes *v = p->votes;
     if (!v->witness)
         return;
-    m->last = v->seen.last;
-    m->stamp = counts(p) && !stamp_less(p->durable, v->noted) ? v->seen.last : STAMP_ZERO;
+    m->position.last = v->seen.last;
+    m->position.durable =
+        counts(p) && !stamp_less(p->durable, v->noted) ? v->seen.last : STAMP_ZERO;
 }
 
 static bool takes(const struct primary *p, uint32_t from, const struct message *m)
@@ -391,8 +393,8 @@ static void tick(struct primary *p)
 static void taken_over(struct primary *p, uint32_t from, const struct message *m)
 {
     (void)from;
-    if (view_sound(&m->view))
-        learn(p, &m->view, 0);
+    if (view_sound(&m->take_over.view))
+        learn(p, &m->take_over.view, 0);
 }
 
 static void (*const handlers[])(struct primary *p, uint32_t from, const struct message *m) = {
@@ -406,7 +408,7 @@ static void (*const handlers[])(struct primary *p, uint32_t from, const struct m
 
 static bool deliver(struct primary *p, uint32_t from, const struct message *m)
 {
-    if (m->kind == MESSAGE_VOTING) {
+    if (m->kind == MESSAGE_WITNESS) {
         witness_told(p, from, m);
         return true;
     }

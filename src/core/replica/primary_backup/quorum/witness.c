@@ -64,7 +64,7 @@ static enum err note(struct primary *p, struct tip tip, struct bytes poll)
 void witness_told(struct primary *p, uint32_t from, const struct message *m)
 {
     struct votes *v = p->votes;
-    struct tip tip = {m->number, m->stamp};
+    struct tip tip = {m->number, m->witness.last};
     struct poll poll;
     if (m->number != p->group.view.number || m->number < v->promise.view || p->broken ||
         from != p->group.view.primary || (p->part != PART_BACKUP && p->part != PART_JOINING) ||
@@ -79,8 +79,8 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
         poll_load(p);
         set_whole(p, true);
     }
-    if (stamp_less(p->group.committed, m->last))
-        p->group.committed = m->last;
+    if (stamp_less(p->group.committed, m->witness.committed))
+        p->group.committed = m->witness.committed;
     if (stamp_less(p->durable, v->noted))
         sync_kick(p); /* then it answers */
     else
@@ -131,10 +131,10 @@ void witness_tell(struct primary *p, struct peer *peer)
     if (under_way || !stamp_less(peer->durable, last) ||
         (spare && now - peer->told < p->timing.heartbeat))
         return;
-    struct message m = message_new(&p->group, MESSAGE_VOTING);
+    struct message m = message_new(&p->group, MESSAGE_WITNESS);
     uint8_t bytes[POLL_BYTES] = {0};
-    m.stamp = last;
-    m.last = p->group.committed;
+    m.witness.last = last;
+    m.witness.committed = p->group.committed;
     m.body = poll_encode(&p->votes->poll, bytes);
     peer->last = last;
     peer->told = now;

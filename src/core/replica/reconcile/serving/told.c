@@ -128,7 +128,7 @@ enum err told_list(struct store *store, const struct fs_volume *volume, const st
                         .uid = op->cred.uid,
                         .machines = op->flags & 1};
     uint64_t kind = l.machines ? TRACE_MACHINE : TRACE_TOLD;
-    struct object_key from = trace_key(0, op->offset2 > kind ? op->offset2 : kind);
+    struct object_key from = trace_key(0, op->from_sub > kind ? op->from_sub : kind);
     l.entries = ARENA_ARRAY(l.arena, struct fs_entry, MOST);
     l.askers = ARENA_ARRAY(l.arena, uint32_t, MOST);
     enum err err =
@@ -136,6 +136,6 @@ enum err told_list(struct store *store, const struct fs_volume *volume, const st
     if (!l.machines)
         leave_out(&l);
     *result = (struct fs_result){
-        .entries = l.entries, .entry_count = l.count, .length = l.next, .end = !l.more};
+        .entries = l.entries, .entry_count = l.count, .next_sub = l.next, .end = !l.more};
     return err;
 }
