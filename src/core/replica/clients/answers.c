@@ -107,7 +107,7 @@ void answers_free(struct clients *c)
         next = RB_NEXT(answer_tree, &answers->tree, answer);
         RB_REMOVE(answer_tree, &answers->tree, answer);
         if (answer->slot.call)
-            answer->slot.call->answer = NULL;
+            answer->slot.call->stateless.answer = NULL;
         free((void *)(uintptr_t)answer->slot.quiet.value.data);
         free(answer);
     }

@@ -26,11 +26,9 @@ bool backup_read_takes(struct clients *c, uint32_t from, const struct message *m
     struct message asked = *m;
     if (MUTANT(leased_read_any_version))
         asked.request.seen = STAMP_ZERO;
-    struct call *call = serve_near(c, from, &asked); /* BU1 */
-    if (!call)
-        return true;
-    call->leased = true;
-    call_execute(call);
+    struct call *call = near_call(c, CALL_LEASED, from, &asked); /* BU1 */
+    if (call)
+        call_execute(call);
     return true;
 }
 
@@ -45,9 +43,9 @@ static bool is_not_newer(void *ctx, const struct object_key *key, struct stamp s
 bool backup_read_confirm(struct call *call)
 {
     struct request *request = &call->request;
-    if (!call->leased)
+    if (call->kind != CALL_LEASED)
         return true;
-    INVARIANT(call->near && !call->caches); /* BU3 */
+    INVARIANT(!call->caches); /* BU3 */
     if (request->err != OK || !ws_each_read(&request->ws, is_not_newer, call))
         return false;
     request->seen = call->need; /* BU2 */

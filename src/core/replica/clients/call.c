@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT
  *
- * call.c: the life of a call: from the free list, through the lists that it waits in, back.
+ * call.c: see call.h.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/replica/clients/private.h"
 
-struct call *call_take(struct clients *c)
+static struct call *take(struct clients *c, enum call_kind kind,
+                         void (*finished)(struct call *call))
 {
     struct call *call = c->free_calls;
     if (call) {
@@ -21,6 +22,8 @@ struct call *call_take(struct clients *c)
     memset((uint8_t *)call + offsetof(struct call, clients), 0,
            sizeof *call - offsetof(struct call, clients));
     call->clients = c;
+    call->kind = kind;
+    call->finished = finished;
     call->reign = c->group->reign;
     call->passer.passes = true;
     call->began_ns = c->served ? now_ns(c) : 0;
@@ -29,12 +32,19 @@ struct call *call_take(struct clients *c)
         c->calls->prev = call;
     c->calls = call;
     c->call_count++;
+    c->guests.count += kind == CALL_GUEST;
+    call_enter(call, CALL_READY);
     return call;
 }
 
-struct call *call_of(struct clients *c, uint32_t from, const struct message *m)
+struct call *call_own(struct clients *c, void (*finished)(struct call *call))
 {
-    struct call *call = call_take(c);
+    return take(c, CALL_OWN, finished);
+}
+
+struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from, const struct message *m)
+{
+    struct call *call = take(c, kind, NULL);
     call->session = m->session;
     call->serial = m->serial;
     call->slot = m->slot;
@@ -44,14 +54,7 @@ struct call *call_of(struct clients *c, uint32_t from, const struct message *m)
     return call;
 }
 
-static enum wait_cause awaits(const struct clients *c, const struct call_list *list)
-{
-    if (list == &c->waiting)
-        return WAIT_REPLICAS;
-    if (list == &c->held)
-        return WAIT_BACKLOG;
-    return list == &c->parked ? WAIT_LEASES : WAIT_NONE;
-}
+/* --- lists --- */
 
 static void list_add(struct call_list *list, struct call *before, struct call *call)
 {
@@ -71,13 +74,29 @@ static void list_remove(struct call *call)
     call->list = NULL;
 }
 
-void call_enlist(struct call_list *list, struct call *before, struct call *call)
+static void enqueue(struct call *call)
 {
-    waited_begin(&call->request.waited, awaits(call->clients, list), now_ns(call->clients));
+    struct clients *c = call->clients;
+    struct call_list *list = &c->parked;
+    enum wait_cause metric = WAIT_LEASES;
+    if (call->phase == CALL_COMMITTING) {
+        list = &c->waiting;
+        metric = WAIT_REPLICAS;
+    } else if (call->reason == REASON_BACKLOG) {
+        list = &c->held;
+        metric = WAIT_BACKLOG;
+    } else if (call->reason == REASON_GUESTS || call->reason == REASON_PATH) {
+        list = call->reason == REASON_GUESTS ? &c->guests.waiting : &c->paths.searching;
+        metric = WAIT_NONE;
+    }
+    struct call *before = list->last;
+    while (list == &c->waiting && before && stamp_less(call->need, before->need))
+        before = before->wait_prev;
+    waited_begin(&call->request.waited, metric, now_ns(c));
     list_add(list, before, call);
 }
 
-void call_leave(struct call *call)
+static void dequeue(struct call *call)
 {
     if (!call->list)
         return;
@@ -92,28 +111,69 @@ static void move_to(struct call_list *list, struct call *call)
     list_add(list, list->last, call);
 }
 
-/* To be executed anew, as if for the first time. */
-static void call_renew(struct call *call)
+/* --- phases --- */
+
+void call_enter(struct call *call, enum call_phase phase)
 {
-    struct request *request = &call->request;
-    request_again(request);
-    request->op.now = call->now;
-    call->delayed = false;
-    call->lease = (struct message_lease){0};
-    call->ino_count = 0;
-    call->direct.references = (struct bytes){NULL, 0};
+    struct clients *c = call->clients;
+    const enum call_phase was = call->phase;
+    INVARIANT((call->list != NULL) == (was == CALL_BLOCKED || was == CALL_COMMITTING)); /* CA2 */
+    INVARIANT((call->finished != NULL) == (call->kind == CALL_OWN));
+    INVARIANT(!call_is_near(call) || (!call->caches && !call->sequence)); /* CA4 */
+    dequeue(call);
+    call->phase = phase;
+    switch (phase) {
+    case CALL_READY:
+        INVARIANT(was == CALL_FREE || was == CALL_BLOCKED);
+        call->reason = REASON_NONE;
+        break;
+    case CALL_BLOCKED:
+        INVARIANT((was == CALL_READY || was == CALL_EXECUTED) && call->reason); /* CA3 */
+        INVARIANT(call->reason != REASON_BACKLOG || call->change);
+        enqueue(call);
+        break;
+    case CALL_EXECUTING:
+        INVARIANT(was == CALL_READY && !call->reason);
+        c->executing++;
+        break;
+    case CALL_EXECUTED:
+        INVARIANT(was == CALL_EXECUTING && c->executing > 0);
+        c->executing--;
+        break;
+    case CALL_COMMITTING:
+        INVARIANT((was == CALL_READY || was == CALL_EXECUTED) && !call->reason); /* CA3 */
+        enqueue(call);
+        break;
+    case CALL_FREE:
+        INVARIANT(was != CALL_FREE && was != CALL_EXECUTING); /* CA1 */
+    }
 }
 
-void call_park(struct call *call)
+void call_block(struct call *call, enum call_reason reason)
 {
-    call_renew(call);
-    call_enlist(&call->clients->parked, call->clients->parked.last, call);
+    if (reason >= REASON_WRITE_BACK) { /* it may have been executed */
+        request_again(&call->request);
+        call->request.op.now = call->now;
+        call->lease = (struct message_lease){0};
+        call->ino_count = 0;
+        call->direct.references = (struct bytes){NULL, 0};
+    }
+    call->reason = reason;
+    call_enter(call, CALL_BLOCKED);
 }
 
-static bool is_blocked(const struct call *call)
+/* Another reason may have come while it waited. Only execution shows those that are not here. */
+static enum call_reason obstacle(const struct call *call)
 {
-    return write_back_waits(call) || schedule_blocks(call) || prepared_blocks(call) ||
-           client_leases_block(call) || delegated_blocks(call);
+    if (write_back_waits(call))
+        return REASON_WRITE_BACK;
+    if (schedule_blocks(call))
+        return REASON_ISOLATION;
+    if (prepared_blocks(call))
+        return REASON_PREPARED;
+    if (client_leases_block(call))
+        return REASON_LEASES;
+    return delegated_blocks(call) ? REASON_DELEGATION : REASON_NONE;
 }
 
 /* Executing one may end others, and park it again. */
@@ -125,18 +185,19 @@ void calls_go_on(struct clients *c)
     while ((call = c->parked.first))
         move_to(&c->resuming, call);
     while ((call = c->resuming.first)) {
-        if (is_blocked(call)) {
+        enum call_reason reason = obstacle(call);
+        if (reason) {
+            call->reason = reason;
             move_to(&c->parked, call);
             continue;
         }
-        call_leave(call);
         call_execute(call);
     }
 }
 
 struct slot *call_slot(const struct call *call)
 {
-    return call->finished ? NULL : call->clients->server->slot(call);
+    return call->kind == CALL_OWN ? NULL : call->clients->server->slot(call);
 }
 
 static void slot_leave(struct call *call)
@@ -149,7 +210,6 @@ static void slot_leave(struct call *call)
 static void call_unlink(struct call *call)
 {
     struct clients *c = call->clients;
-    call_leave(call);
     client_leases_unwant(call);
     schedule_leave(call);
     slot_leave(call);
@@ -160,17 +220,18 @@ static void call_unlink(struct call *call)
     if (call->next)
         call->next->prev = call->prev;
     c->call_count--;
-    c->guests.count -= call->guest;
+    c->guests.count -= call->kind == CALL_GUEST;
     shared_unref(call->payload);
     call->payload = NULL;
-    if (call->pinned && !c->transactions.abandoned)
-        store_unpin(c->store, &call->pin);
+    if (call->near.pinned && !c->transactions.abandoned)
+        store_unpin(c->store, &call->near.pin);
     transaction_leave(call);
 }
 
 void call_free(struct call *call)
 {
     struct clients *c = call->clients;
+    call_enter(call, CALL_FREE);
     call_unlink(call);
     request_end(&call->request);
     arena_reset(&call->reply);
@@ -195,6 +256,7 @@ void calls_abandon(struct clients *c)
 {
     while (c->calls) {
         struct call *call = c->calls;
+        dequeue(call);
         call_unlink(call);
         request_abandon(&call->request);
         call_destroy(call);

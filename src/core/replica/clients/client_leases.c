@@ -56,6 +56,7 @@ static void send_recall(struct clients *c, struct session *session, uint64_t num
     for (; grant && grant->number >= number && m.recall.ino_count < RECALL_MAX;
          grant = grant->older)
         inos[m.recall.ino_count++] = grant->inode->ino;
+    INVARIANT(number > 0); /* 0 marks a lease that is not recalled */
     m.session = session->id;
     m.serial = c->leases.recalls;
     m.recall.epoch = session->epoch;
@@ -108,6 +109,7 @@ void client_leases_asked(struct clients *c)
     while (c->leases.due) {
         struct session *session = c->leases.due;
         c->leases.due = session->due_next;
+        INVARIANT(session->due && session->recalled_grants.oldest);
         session->due = false;
         if (session->recalled_grants.oldest->number >= number) {
             session->reminded = 0;
@@ -146,7 +148,8 @@ struct writing {
 static void want(struct call *call, struct granted *inode)
 {
     if (call->want_count == CALL_WANTS)
-        return; /* the next attempt finds the others */
+        return;                      /* the next attempt finds the others */
+    INVARIANT(inode->first != NULL); /* H1: it waits for a lease */
     inode->wanted++;
     call->wants[call->want_count++] = inode;
 }
@@ -155,6 +158,7 @@ void client_leases_unwant(struct call *call)
 {
     while (call->want_count) {
         struct granted *inode = call->wants[--call->want_count];
+        INVARIANT(inode->wanted > 0); /* H5 */
         inode->wanted--;
         grants_leave(&call->clients->leases.grants, inode);
     }
@@ -178,7 +182,8 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
 /* lessees.c, LE6 */
 static bool is_unforeseen(const struct call *call, const struct session *session)
 {
-    return call->irregular || (call->clients->lessees.soft && call->moves < session->moves);
+    return call->stateless.irregular ||
+           (call->clients->lessees.soft && call->stateless.moves < session->moves);
 }
 
 /* What a transaction changes, the kernel of its session's other mounts does not know. */
@@ -201,7 +206,7 @@ static bool write_of(void *ctx, const struct ws_found *object)
     for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
         if (is_own(w->call, grant)) {
             /* It cannot return the lease before this change is made. */
-            if (w->call->sequence && w->call->irregular && !grant->number)
+            if (w->call->sequence && w->call->stateless.irregular && !grant->number)
                 ask_back(c, grant);
             continue;
         }
@@ -342,11 +347,24 @@ static bool is_inherited(const struct call *call)
     return !call->sequence && now_ns(call->clients) < call->clients->leases.inherited_until;
 }
 
+/* H1 and H4, for an object of a change that is about to be committed. */
+static bool check_written(void *ctx, const struct ws_found *object)
+{
+    const struct call *call = ctx;
+    if (object->key.kind == OBJECT_SESSION || object->key.ino == 0)
+        return true;
+    const struct granted *inode = grants_find(&call->clients->leases.grants, object->key.ino);
+    for (const struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next)
+        INVARIANT(is_own(call, grant) || (grant->number && grant->session->passed_over &&
+                                          now_ns(call->clients) >= grant->session->promised_until));
+    return true;
+}
+
 bool client_leases_delay(struct call *call)
 {
     struct writing w = {.call = call};
     struct transaction *t = call->request.op.code == FS_PREPARE ? call->transaction : NULL;
-    w.asks = call->change || call->finished;
+    w.asks = call->change || call->kind == CALL_OWN;
     client_leases_unwant(call);
     if (!call->request.ws.writes || (t && t->recalled) || MUTANT(leases_not_looked_at))
         return false;
@@ -355,16 +373,20 @@ bool client_leases_delay(struct call *call)
         return true;
     }
     look_at_others(&w, true);
-    if (w.waits)
+    if (w.waits) {
         MARK(change_parked);
-    else if (t)
+        return !MUTANT(recall_not_waited_for);
+    }
+    ws_each_object(work_of(call), true, check_written, call);
+    if (t)
         t->recalled = true;
-    return w.waits && !MUTANT(recall_not_waited_for);
+    return false;
 }
 
 bool client_leases_block(const struct call *call)
 {
     const struct clients *c = call->clients;
+    INVARIANT(call->phase == CALL_BLOCKED);
     if (is_inherited(call) && call->change)
         return true;
     for (uint32_t i = 0; i < call->want_count; i++)
@@ -396,6 +418,8 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
         left = most; /* so that nobody waits for more than F/2 */
     if (is_late(c, session) && !MUTANT(promise_while_recalled))
         left = 0;
+    INVARIANT(left <= c->timing.lease || MUTANT(promise_outlasts_lease));        /* H2 */
+    INVARIANT(!left || !session->passed_over || MUTANT(promise_while_recalled)); /* H4 */
     lease->left_ns = left;
     c->leases.extended += now < session->promised_until;
     if (left && now + left + left / 4 > session->promised_until)
@@ -411,6 +435,7 @@ void clients_inherit_leases(struct clients *c)
     uint64_t longest = c->contract.lease_ns + c->contract.lease_ns / 4; /* HL1 */
     if (longest < c->timing.suspect || MUTANT(long_lease_not_inherited))
         longest = c->timing.suspect;
+    INVARIANT(longest >= c->contract.lease_ns || MUTANT(long_lease_not_inherited)); /* H3, HL1 */
     c->leases.inherited_until = now_ns(c) + longest;
 }
 
@@ -463,6 +488,7 @@ uint64_t clients_leases_extended(const struct clients *c)
 static void forget(struct clients *c, struct session *session)
 {
     grants_drop_all(&c->leases.grants, session);
+    INVARIANT(now_ns(c) >= session->promised_until); /* H1: nobody will wait for it */
     session->epoch++;
     session->crowded = false;
 }

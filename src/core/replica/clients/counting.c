@@ -45,10 +45,9 @@ static void step(struct clients *c)
     case QUOTA_INHERITS:
         break;
     }
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, inherited);
     call->request.op.code = FS_INHERIT;
     call->request.op.cred.checked = true;
-    call->finished = inherited;
     c->counting.busy_until = now_ns(c) + 4 * c->timing.failover; /* or it was dropped */
     call_execute(call);
 }

@@ -125,7 +125,7 @@ static void recall(struct clients *c, struct delegated_file *file)
 bool delegated_blocks(const struct call *call)
 {
     const struct clients *c = call->clients;
-    return call->request.op.code == FS_LOCK && !call->near && !c->group->yields &&
+    return call->request.op.code == FS_LOCK && !call_is_near(call) && !c->group->yields &&
            find(c, call->request.op.ino) && !MUTANT(delegation_not_recalled);
 }
 

@@ -37,7 +37,7 @@ struct clients_context {
     const struct timing *timing;
     const struct replay_ops *replay; /* or NULL */
     struct transactions *transactions;
-    const struct call_list *parked; /* see call_park */
+    const struct call_list *parked; /* see call_block */
     uint32_t record_bytes;          /* as in rm_options */
     uint64_t transaction_bytes;
 };

@@ -37,12 +37,6 @@ static uint32_t waiting_of(const struct clients *c, uint32_t from)
     return count;
 }
 
-static void execute(struct call *call)
-{
-    call->clients->guests.executing++;
-    call_execute(call);
-}
-
 void guests_executed(struct clients *c)
 {
     INVARIANT(c->guests.executing > 0);
@@ -52,9 +46,8 @@ void guests_executed(struct clients *c)
 void guests_go_on(struct clients *c)
 {
     while (c->guests.waiting.first && c->guests.executing < GUESTS_AT_ONCE) {
-        struct call *call = c->guests.waiting.first;
-        call_leave(call);
-        execute(call);
+        c->guests.executing++;
+        call_execute(c->guests.waiting.first);
     }
 }
 
@@ -78,13 +71,11 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     if (c->call_count >= CALLS_MAX || c->guests.count >= GUESTS_WAITING + GUESTS_AT_ONCE ||
         waiting_of(c, from) >= GUESTS_OF_ONE)
         return; /* GR4 */
-    struct call *call = serve_near(c, from, m);
+    struct call *call = near_call(c, CALL_GUEST, from, m);
     if (!call)
         return;
     call->durable = false;
-    call->guest = true;
-    c->guests.count++;
-    call_enlist(&c->guests.waiting, c->guests.waiting.last, call);
+    call_block(call, REASON_GUESTS);
     guests_go_on(c);
 }
 

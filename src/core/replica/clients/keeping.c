@@ -82,14 +82,13 @@ static void ended(struct call *call)
 static void ask(struct clients *c, enum fs_code code, const char *name)
 {
     struct keeping *keeping = &c->keeping;
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, ended);
     memmove(keeping->name, name, strlen(name) + 1);
     call->request.op = (struct fs_op){.code = code,
                                       .ino = FS_SNAPSHOTS_INO,
                                       .name = bytes_from(keeping->name),
                                       .cred = {.checked = true},
                                       .flags = code == FS_MKDIR ? FS_SNAPSHOT_SCHEDULED : 0};
-    call->finished = ended;
     keeping->next = now_ns(c) + FAILED_NS; /* should it end with the reign */
     call_execute(call);
 }

@@ -60,7 +60,8 @@ static bool lease(struct clients *c, struct session *session, uint64_t ino, bool
     count_leases(c, session);
     bool may = must || may_grant(c, inode, session);
     if (may) {
-        INVARIANT(!prepared_bars(c, ino, false)); /* Q2 */
+        INVARIANT(!prepared_bars(c, ino, false));                             /* Q2 */
+        INVARIANT(must || !inode->wanted || MUTANT(lease_on_what_is_wanted)); /* H5 */
         grant = grant_new(&c->leases.grants, inode, session);
         grant->since = now_ns(c);
         c->leases.made++;
@@ -290,11 +291,12 @@ static void supply(struct supply *s, bool committed)
 /* It has answered the change, and so has all that this wrote: write_back.c, J1. */
 static bool is_known_there(const struct supply *s)
 {
-    return s->call->sequence && s->ino_count == 0 && !s->others && !s->call->irregular;
+    return s->call->sequence && s->ino_count == 0 && !s->others && !s->call->stateless.irregular;
 }
 
 void client_leases_supply(struct call *call, struct session *session)
 {
+    INVARIANT(call->phase == CALL_EXECUTING && !call->reason); /* H6 */
     struct clients *c = call->clients;
     struct request *request = &call->request;
     struct arena *arena = &request->ws.arena;

@@ -83,7 +83,7 @@ static void drop(struct clients *c, struct session *lessee)
 {
     for (struct call *call = c->parked.first, *next; call; call = next) {
         next = call->wait_next;
-        if (!call->finished && call->session == lessee->id)
+        if (call->kind != CALL_OWN && call->session == lessee->id)
             call_free(call);
     }
     client_leases_forget(c, lessee);
@@ -171,8 +171,8 @@ void lessees_begin_call(struct call *call, const struct message *m)
     if (!lessee || !m->request.caches)
         return;
     call->caches = true; /* every answer names the epoch: LE1 */
-    call->moves = m->visit.moves;
-    call->irregular = !m->request.op.cred.checked || m->request.op.txn;
+    call->stateless.moves = m->visit.moves;
+    call->stateless.irregular = !m->request.op.cred.checked || m->request.op.txn;
     call->able = m->request.behind.able && lessee->write_back.able;
     if (!call->able)
         return;

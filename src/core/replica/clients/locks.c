@@ -233,9 +233,8 @@ void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
         tell_granted(c);
         return;
     }
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, ended);
     call->session = id;
-    call->finished = ended;
     call_wait(call, MUTANT(lock_freed_early) ? STAMP_ZERO : record);
 }
 

@@ -117,11 +117,10 @@ static void reclaim(struct clients *c)
     while (o->next < o->count && started < RECLAIMS && c->call_count < CALLS_MAX / 2 &&
            store_has_room(c->store)) {
         uint64_t ino = o->inos[o->next++];
-        struct call *call = call_take(c);
+        struct call *call = call_own(c, reclaimed);
         call->request.op.code = FS_RECLAIM;
         call->request.op.ino = ino;
         call->request.op.cred.checked = true;
-        call->finished = reclaimed;
         call->dropped = true;
         call_execute(call);
         started++;

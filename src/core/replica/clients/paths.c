@@ -310,8 +310,7 @@ static void next_step(struct env_timer *timer)
     struct call *call = c->paths.searching.first;
     if (!call)
         return;
-    call_leave(call);
-    if (call->dropped || (!call->near && !leads(c)))
+    if (call->dropped || (!call_is_near(call) && !leads(c)))
         call_free(call); /* C3 of serve.c */
     else
         call_execute(call);
@@ -340,7 +339,7 @@ bool paths_takes(struct call *call)
         c->paths.timer.fire = next_step;
         c->env->ops->timer_start(c->env, &c->paths.timer, 1);
     }
-    call_enlist(&c->paths.searching, c->paths.searching.last, call);
+    call_block(call, REASON_PATH);
     return true;
 }
 

@@ -365,13 +365,12 @@ static void decided(struct call *call)
 static void decide(struct prepared *one, enum decision decision)
 {
     struct clients *c = one->clients;
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, decided);
     one->deciding = true;
     call->request.op.code = FS_DECIDE;
     call->request.op.txn = one->txn;
     call->request.op.flags = (uint32_t)decision;
     call->request.op.cred.checked = true;
-    call->finished = decided;
     call_execute(call);
 }
 
@@ -402,7 +401,7 @@ void prepared_asked(struct clients *c, uint32_t from, const struct message *m)
 {
     if (!serves(c) || m->inquiry.sender.len != sizeof m->volume || c->call_count >= CALLS_MAX)
         return;
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, inform);
     struct fs_op *op = &call->request.op;
     op->value =
         (struct bytes){arena_copy(&call->reply, m->inquiry.sender.data, m->inquiry.sender.len),
@@ -410,7 +409,6 @@ void prepared_asked(struct clients *c, uint32_t from, const struct message *m)
     op->flags = (uint32_t)state_here(c, m->inquiry.txn);
     call->from = from;
     call->serial = m->inquiry.txn;
-    call->finished = inform;
     call_wait(call, MUTANT(deposed_primary_informs) ? STAMP_ZERO : c->group->committed);
 }
 

@@ -2,7 +2,7 @@
  *
  * private.h: what the files of the clients' part share.
  *
- *   requests           serve.c: one in its five phases; call.c: what it waits for
+ *   requests           serve.c: one in its five phases; call.h: its states; near.c: at any replica
  *   who asks           session.c; server.h: what is remembered, by stateful.c or by stateless.c
  *                      with answers.c and relay.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
@@ -99,6 +99,20 @@ void keeping_tick(struct clients *c); /* keeping.c: snapshots that the contract 
 bool trash_takes(struct call *call);
 /* closed_list.c: likewise, for what a file held before. */
 bool closed_list_takes(struct call *call);
+
+/* extension.c */
+bool conflicts_takes(struct call *call);  /* likewise, for the list of conflicts */
+void extension_commit(struct call *call); /* its change is about to be committed */
+void extension_reply(const struct call *call, struct message *m);
+
+/* near.c */
+bool near_takes(struct clients *c, uint32_t from, const struct message *m); /* else: the leader */
+/* A read that is READY. NULL: this replica lags, as the client is told. */
+struct call *near_call(struct clients *c, enum call_kind kind, uint32_t from,
+                       const struct message *m);
+bool near_counts(const struct call *call); /* this replica may still answer it */
+bool near_executed(struct call *call);     /* likewise, with the result that it has now */
+struct stamp near_need(struct call *call); /* what has to be committed before the answer */
 
 static inline uint64_t now_ns(const struct clients *c)
 {

@@ -16,10 +16,8 @@
 
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
-#include "core/replica/clients/backup_reads.h"
 #include "core/replica/clients/direct.h"
 #include "core/replica/clients/private.h"
-#include "core/replica/reconcile/serving/told.h"
 
 /* --- response: when what it rests on cannot be lost any more --- */
 
@@ -39,16 +37,14 @@ static void call_moved(struct call *call)
                             .slot = call->slot,
                             .serial = call->serial,
                             .visit = {.asker = call->asker}};
-    clients_moved(call->clients, call->from, &about);
+    if (!call->dropped && call->kind != CALL_OWN)
+        clients_moved(call->clients, call->from, &about);
 }
 
-/* Others may have come meanwhile with what does not fit together with the change. */
-static bool may_be_undone(const struct call *call)
+void call_redirect(struct call *call)
 {
-    const struct group *group = call->clients->group;
-    if (!call->change || !group->ops->parted)
-        return false;
-    return group->ops->parted(group) || group->ops->undone(group) != call->undone;
+    call_moved(call);
+    call_free(call);
 }
 
 bool serve_tells(const struct call *call)
@@ -67,20 +63,11 @@ static void response(struct call *call)
     m.serial = call->serial;
     m.err = request->err;
     m.reply.stamp = call->need;
-    m.visit = (struct message_visit){.noted = c->answers.last, .asker = call->asker};
     if (m.err == OK)
         c->server->give_handle(call);
-    if (call->near && contract_reads_alone(&c->contract))
-        m.reply.before = call->state; /* see core/client/cache/memo.c */
-    if (call->near && call->transaction)
-        m.visit.txn_life = call->transaction->life; /* hosted.c, HO5 */
     if (serve_tells(call))
         m.reply.result = request->result;
-    if (call->change && c->cache_hints)
-        c->cache_hints->tell(call, &m);
-    if (c->group->ops->past)
-        m.body = c->group->ops->past(c->group);
-    m.reply.parted = may_be_undone(call);
+    extension_reply(call, &m);
     struct session *session = call->caches ? lessee_find(c, call->session) : NULL;
     if (session) {
         m.reply.lease = call->lease;
@@ -99,23 +86,12 @@ static void response(struct call *call)
     wire_send(c->group->net, call->from, &m, &payload, payload.len ? 1 : 0, &c->group->arena);
 }
 
-/* C4 */
-static bool near_counts(const struct call *call)
-{
-    const struct clients *c = call->clients;
-    if (call->guest)
-        return guests_may_read(c);
-    if (call->request.op.code == FS_BEGIN ? leads(c) && serves(c) : call->transaction != NULL)
-        return true; /* of a transaction that this replica hosts */
-    return !contract_reads_here(&c->contract) || c->group->ops->answers_reads(c->group);
-}
-
 static bool may_answer(const struct call *call)
 {
     const struct clients *c = call->clients;
     if (stamp_less(c->group->committed, call->need) && !MUTANT(answer_before_committed))
         return false;
-    if (call->near)
+    if (call_is_near(call))
         return near_counts(call);
     if ((call->durable || (call->change && c->group->waits_for_copies)) &&
         stamp_less(c->group->stable, call->need) && !MUTANT(sync_not_waited_for))
@@ -148,7 +124,7 @@ static void tell_served(struct call *call)
 static void call_answer(struct call *call)
 {
     if (!call->dropped) {
-        if (call->finished) {
+        if (call->kind == CALL_OWN) {
             call->finished(call);
         } else {
             response(call);
@@ -165,9 +141,8 @@ void clients_release(struct clients *c)
         struct call *next = call->wait_next;
         if (call->dropped || may_answer(call)) {
             call_answer(call);
-        } else if (call->near) {
-            call_moved(call);
-            call_free(call);
+        } else if (call_is_near(call)) {
+            call_redirect(call);
         }
         call = next;
     }
@@ -179,30 +154,12 @@ void clients_release(struct clients *c)
 void call_wait(struct call *call, struct stamp need)
 {
     struct clients *c = call->clients;
-    struct call *before = c->waiting.last;
     call->need = need;
     /* What commits a record of its own in this reign has shown that nobody else could. */
     call->read_at = stamp_equal(need, call->request.stamp) ? 0 : now_ns(c);
-    while (before && stamp_less(need, before->need))
-        before = before->wait_prev;
-    call_enlist(&c->waiting, before, call);
+    call_enter(call, CALL_COMMITTING);
     c->group->ops->awaits(c->group, need, call->durable, call->sequence != 0);
     clients_release(c);
-}
-
-/* What such a read rests on may never be committed while nobody is heard. */
-void clients_tire(struct clients *c)
-{
-    uint64_t patience = 2 * c->timing.retry;
-    for (struct call *call = c->waiting.first, *next; call; call = next) {
-        next = call->wait_next;
-        if (!call->near || now_ns(c) - call->read_at <= patience)
-            continue;
-        MARK(near_in_vain);
-        if (!call->dropped)
-            call_moved(call);
-        call_free(call);
-    }
 }
 
 void clients_turn_away(struct clients *c)
@@ -210,8 +167,7 @@ void clients_turn_away(struct clients *c)
     struct call *call = c->calls;
     while (call) {
         struct call *next = call->next;
-        if (!call->finished && !call->dropped)
-            call_moved(call);
+        call_moved(call);
         call->dropped = true;
         if (call->list)
             call_free(call);
@@ -248,7 +204,7 @@ static enum before answered_before(struct clients *c, struct slot *slot,
                                    const struct object_version *kept, uint32_t from,
                                    const struct message *m)
 {
-    struct call *call = call_of(c, from, m);
+    struct call *call = call_of(c, CALL_LEADER, from, m);
     uint64_t serial = 0;
     if (wire_kept_reply(kept->value, &call->reply, &serial, &call->request.err,
                         &call->request.result) != OK ||
@@ -314,8 +270,7 @@ static void payload_release(struct shared *shared)
     free(shared);
 }
 
-/* The message's memory goes when deliver returns. */
-static void take_over(struct call *call, const struct fs_op *from)
+void call_adopt(struct call *call, const struct fs_op *from)
 {
     struct fs_op *op = &call->request.op;
     bool big = from->code == FS_WRITE;
@@ -388,35 +343,36 @@ static enum err record(struct request *request)
     struct call *call = request->ctx;
     struct clients *c = call->clients;
     c->author.node = 0;
-    if (call->near || !leads(c) || c->group->yielded ||
+    if (call_is_near(call) || !leads(c) || c->group->yielded ||
         (call->reign != c->group->reign && !MUTANT(commit_of_old_reign)))
         return ERR_MOVED;
-    bool reads = !call->finished && serve_only_reads(&request->op);
+    bool reads = call->kind != CALL_OWN && serve_only_reads(&request->op);
     if (prepared_delays(call)) {
         bool decides = request->op.code == FS_COMMIT && request->op.value.len;
-        call->delayed = !decides;
+        call->reason = decides ? REASON_NONE : REASON_PREPARED;
         if (decides)
             transaction_abort(call->transaction);
         return decides ? ERR_ABORTED : ERR_BUSY; /* prepared.c, Q3 */
     }
-    call->delayed = schedule_delays(call, !reads) || client_leases_delay(call);
-    if (call->delayed && reads) {
+    if (schedule_delays(call, !reads))
+        call->reason = REASON_ISOLATION;
+    else
+        call->reason = client_leases_delay(call) ? REASON_LEASES : REASON_NONE;
+    if (call->reason && reads) {
         ws_rollback(&request->ws, 0); /* only the time of access */
-        call->delayed = false;
+        call->reason = REASON_NONE;
     }
-    if (call->delayed)
+    if (call->reason)
         return ERR_BUSY;
-    enum err err = call->fence ? visitor_may(call) : OK;
+    enum err err = call->stateless.fence ? visitor_may(call) : OK;
     if (err != OK)
         return err;
     call->stepped |= request->result.again;
     request->answered = call->sequence != 0;
-    if (call->finished || reads || request->result.again || MUTANT(reply_not_kept))
+    if (call->kind == CALL_OWN || reads || request->result.again || MUTANT(reply_not_kept))
         return OK;
     name_author(call);
-    if (c->cache_hints)
-        c->cache_hints->note(call, store_last_stamp(c->store));
-    call->undone = c->group->ops->undone ? c->group->ops->undone(c->group) : 0;
+    extension_commit(call);
     arena_reset(&c->replies);
     return c->server->keep(call);
 }
@@ -427,15 +383,19 @@ static void agreed(struct request *request)
     struct call *call = request->ctx;
     struct clients *c = call->clients;
     c->author.node = 0;
-    if (call->near || call->reign != c->group->reign || call->delayed)
+    if (call_is_near(call) || call->reign != c->group->reign || call->reason)
         return;
     /* What wrote something was looked at before; what failed has read all the same. */
     bool wrote = stamp_less(STAMP_ZERO, request->stamp);
-    call->delayed = !wrote && !call->finished && !call->transaction &&
-                    (prepared_delays(call) || client_leases_delay_read(call));
+    if (!wrote && call->kind == CALL_LEADER && !call->transaction) {
+        if (prepared_delays(call))
+            call->reason = REASON_PREPARED;
+        else if (client_leases_delay_read(call))
+            call->reason = REASON_LEASES;
+    }
     struct session *session = lessee_find(c, call->session);
-    if (!call->delayed && call->caches && session && !call->stepped &&
-        (!call->irregular || call->sequence))
+    if (!call->reason && call->caches && session && !call->stepped &&
+        (!call->stateless.irregular || call->sequence))
         client_leases_supply(call, session);
 }
 
@@ -443,12 +403,7 @@ static void agreed(struct request *request)
 static bool cannot_read(struct call *call)
 {
     enum err err = call->request.err;
-    bool hosted = call->near && call->transaction; /* nobody else has it: it begins anew */
-    if (hosted && (err == ERR_IO || err == ERR_CORRUPT)) {
-        call->request.err = ERR_SNAPSHOT_GONE;
-        return false;
-    }
-    if ((err != ERR_IO && err != ERR_CORRUPT) || call->finished || call->dropped ||
+    if ((err != ERR_IO && err != ERR_CORRUPT) || call->kind == CALL_OWN || call->dropped ||
         call->clients->group->view.count == 1)
         return false;
     MARK(replica_cannot_read);
@@ -480,24 +435,38 @@ static void add_size(struct request *request, const struct store *store)
         request->result.attr.size = store_snapshot_bytes(store);
 }
 
+/* What has to be committed before the answer. */
+static struct stamp leader_need(struct call *call)
+{
+    struct clients *c = call->clients;
+    struct stamp need = call->request.seen;
+    if (stamp_less(need, call->recorded))
+        need = call->recorded;
+    if (call->durable && !call->change) /* a sync */
+        need = store_last_stamp(c->store);
+    if (MUTANT(read_not_waiting) && !call->change)
+        need = STAMP_ZERO;
+    if (call->request.op.code != FS_LOCK || call->request.err != OK)
+        return need;
+    /* What others did before they gave it back is to be seen, whichever copy answers then. */
+    if (contract_reads_any(&c->contract) && !contract_reads_here(&c->contract))
+        need = store_last_stamp(c->store);
+    return locks_execute(call, need);
+}
+
 void call_executed(struct call *call)
 {
     struct clients *c = call->clients;
     enum err err = call->request.err;
-    INVARIANT(c->executing > 0);
-    c->executing--;
-    if (call->guest)
-        guests_executed(c);
-    bool near = call->near;
-    bool ours = near ? near_counts(call) : call->reign == c->group->reign && leads(c);
-    if (!ours || err == ERR_MOVED || !backup_read_confirm(call)) {
-        if (!call->dropped && !call->finished)
-            call_moved(call);
-        call_free(call);
+    call_enter(call, CALL_EXECUTED);
+    bool near = call_is_near(call);
+    bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
+    if (!ours || err == ERR_MOVED) {
+        call_redirect(call);
         return;
     }
-    if (call->delayed || delegated_delays(call)) {
-        call_park(call);
+    if (call->reason || delegated_delays(call)) {
+        call_block(call, call->reason ? call->reason : REASON_DELEGATION);
         return;
     }
     if (direct_call_refused(call))
@@ -505,35 +474,16 @@ void call_executed(struct call *call)
     if (err == ERR_FAILED)
         c->group->ops->broke(c->group, err);
     if (cannot_read(call)) {
-        call_moved(call);
-        call_free(call);
+        call_redirect(call);
         if (!near)
             c->group->ops->resign(c->group);
         return;
     }
-    if (call->change && !call->finished)
+    if (call->change && call->kind != CALL_OWN)
         keep_in_memory(call);
     add_size(&call->request, c->store);
     paths_executed(call);
-    struct stamp need = call->request.seen;
-    if (call->pinned && stamp_less(call->state, need)) /* what is not there left no trace */
-        need = call->state;
-    if (stamp_less(call->state, need))
-        call->state = need;
-    if (stamp_less(need, call->recorded))
-        need = call->recorded;
-    if (call->durable && !call->change) /* a sync */
-        need = store_last_stamp(c->store);
-    if (call->near && !stamp_less(call->need, need))
-        need = STAMP_ZERO; /* its client has seen all that before: it is committed */
-    if (MUTANT(read_not_waiting) && !call->change)
-        need = STAMP_ZERO;
-    if (call->request.op.code == FS_LOCK && err == OK && !near) {
-        /* What others did before they gave it back is to be seen, whichever copy answers then. */
-        if (contract_reads_any(&c->contract) && !contract_reads_here(&c->contract))
-            need = store_last_stamp(c->store);
-        need = locks_execute(call, need);
-    }
+    struct stamp need = near ? near_need(call) : leader_need(call);
     uint64_t sequence = call->sequence, id = call->session;
     struct session *session = sequence ? lessee_find(c, id) : NULL;
     if (session)
@@ -547,7 +497,7 @@ void call_executed(struct call *call)
 void call_answer_now(struct call *call, enum err err)
 {
     call->request.err = err;
-    call->clients->executing++;
+    call_enter(call, CALL_EXECUTING);
     call_executed(call);
 }
 
@@ -555,41 +505,27 @@ static void execution_done(struct request *request)
 {
     struct call *call = (struct call *)(void *)request;
     struct clients *c = call->clients;
-    bool guest = call->guest;
+    bool guest = call->kind == CALL_GUEST;
     call_executed(call);
     if (guest)
         guests_go_on(c);
-}
-
-static bool conflicts_takes(struct call *call)
-{
-    struct clients *c = call->clients;
-    struct request *request = &call->request;
-    if (request->op.ino != FS_TOLD_INO || request->op.code != FS_READDIR)
-        return false;
-    enum err err = ERR_NOTSUP;
-    if (!call->guest && (c->contract.apart || contract_is_lazy(&c->contract))) {
-        err = told_list(c->store, replica_volume(c->replica), &request->op, &request->ws.arena,
-                        &request->result);
-        request->seen = store_last_stamp(c->store);
-    }
-    call_answer_now(call, err);
-    return true;
 }
 
 void call_execute(struct call *call)
 {
     struct clients *c = call->clients;
     struct request *request = &call->request;
+    if (call->phase == CALL_BLOCKED)
+        call_enter(call, CALL_READY);
     enum err refused = write_back_refuses(call);
-    INVARIANT(call->near || leads(c)); /* C1 */
+    INVARIANT(call_is_near(call) || leads(c)); /* C1 */
     if (refused != OK) {
         call_answer_now(call, refused);
         return;
     }
     if (paths_takes(call))
         return;
-    if (call->near)
+    if (call_is_near(call))
         make_room(call); /* it may have waited: guests.c */
     request->record = record;
     request->agreed = agreed;
@@ -603,7 +539,7 @@ void call_execute(struct call *call)
     bool committed = request->op.txn == FS_TXN_COMMITTED && contract_is_lazy(&c->contract);
     if (request->op.txn && !committed && (snapshot_read_takes(call) || c->server->transact(call)))
         return;
-    c->executing++;
+    call_enter(call, CALL_EXECUTING);
     if (replica_execute(c->replica, request))
         call_executed(call);
 }
@@ -642,54 +578,16 @@ static void hold(struct call *call)
 {
     struct clients *c = call->clients;
     MARK(change_held);
-    call_enlist(&c->held, c->held.last, call);
+    call_block(call, REASON_BACKLOG);
     ask_room(c);
 }
 
 void clients_go_on(struct clients *c)
 {
-    while (c->held.first && has_room(c) && !transactions_hold(c, 0)) {
-        struct call *call = c->held.first;
-        call_leave(call);
-        call_execute(call);
-    }
+    while (c->held.first && has_room(c) && !transactions_hold(c, 0))
+        call_execute(c->held.first);
     if (c->held.first)
         ask_room(c);
-}
-
-/* Behind what is committed are records of which nobody knows what will become: the state before
- * them, unless the client has seen more. */
-static void read_held(struct call *call)
-{
-    struct clients *c = call->clients;
-    struct stamp held = c->group->held;
-    if (!stamp_less(STAMP_ZERO, held) || stamp_less(held, call->need) ||
-        stamp_equal(held, store_last_stamp(c->store)))
-        return;
-    call->request.at = call->state = held;
-    store_pin(c->store, held, &call->pin);
-    call->pinned = true;
-}
-
-struct call *serve_near(struct clients *c, uint32_t from, const struct message *m)
-{
-    struct call *call = call_of(c, from, m);
-    call->near = true;
-    call->need = m->request.seen;
-    /* Its client was answered that: it is committed. */
-    call->state =
-        stamp_less(c->group->committed, m->request.seen) ? m->request.seen : c->group->committed;
-    read_held(call);
-    take_over(call, &m->request.op);
-    fs_forget_atime(&call->request.op);
-    /* What the client has seen before has to be here, too. */
-    if (stamp_less(store_last_stamp(c->store), m->request.seen) || prepared_hides(c)) {
-        MARK(near_behind);
-        call_moved(call);
-        call_free(call);
-        return NULL;
-    }
-    return call;
 }
 
 void serve_new(struct call *call, struct slot *slot, const struct message *m)
@@ -703,7 +601,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
         slot->quiet.present = false;
         slot->call = call;
     }
-    take_over(call, &m->request.op);
+    call_adopt(call, &m->request.op);
     if (!direct_call_begin(call, m))
         return;
     if (!has_least(c) || m->request.op.txn)
@@ -712,20 +610,11 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
     if (fs_takes_number(&m->request.op) && !m->request.op.new_ino)
         call->request.op.new_ino = replica_new_ino(c->replica);
     if (write_back_waits(call))
-        call_park(call);
+        call_block(call, REASON_WRITE_BACK);
     else if (call->change && must_wait(c, m->request.op.txn))
         hold(call);
     else
         call_execute(call);
-}
-
-/* May any copy answer it? Where machines hold tokens, one that is to keep what it is told, or has
- * answered changes that it has to see, asks the primary: core/client/cache/tokens.c, TK4. */
-static bool may_be_near(const struct clients *c, const struct message *m)
-{
-    return contract_reads_any(&c->contract) && serve_only_reads(&m->request.op) &&
-           !m->request.op.txn && !m->request.durable && m->request.op.code != FS_LOCK &&
-           !(m->request.caches && contract_has_tokens(&c->contract));
 }
 
 void serve_request(struct clients *c, uint32_t from, const struct message *m)
@@ -740,7 +629,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
-    if ((c->host && c->host->takes(c->hosting, from, m)) || backup_read_takes(c, from, m))
+    if (near_takes(c, from, m))
         return;
     enum err kept = OK;
     if (m->request.op.code == FS_MKDIR && m->request.op.ino == FS_SNAPSHOTS_INO && leads(c))
@@ -748,12 +637,6 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
     if (kept != OK) {
         c->refused++;
         serve_refuse(c, from, m, kept);
-        return;
-    }
-    if (may_be_near(c, m) && c->group->ops->answers_reads(c->group)) {
-        struct call *call = serve_near(c, from, m);
-        if (call)
-            call_execute(call);
         return;
     }
     bool stale = m->number > c->group->view.number ||

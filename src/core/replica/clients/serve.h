@@ -8,7 +8,7 @@
 
 #include <bsd/sys/tree.h>
 
-#include "core/chunk/direct.h"
+#include "core/replica/clients/call.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/write_back.h"
@@ -22,10 +22,6 @@
 #define LOCKS_MARK   UINT64_C(0xfffffffe) /* the slot that says that it may hold locks */
 #define ANSWERS_SESSION \
     0u /* no client's: its slots are those of answers.c, its mark the key of seals */
-
-struct clients;
-struct call;
-struct transaction;
 
 struct slot {
     uint64_t serial;   /* of the newest request begun in this reign */
@@ -62,78 +58,6 @@ struct session {
     struct write_back write_back;
 };
 RB_HEAD(sessions, session);
-
-struct answer;
-
-/* Calls that wait for the same kind of thing. Each is in one list at most. */
-struct call_list {
-    struct call *first, *last;
-};
-
-/* paths.c: how far the search for a name of an inode has come. */
-struct path_search {
-    uint64_t ino; /* 0: there is none */
-    struct stamp at;
-    struct object_key next;
-    enum err refusal; /* the answer if it finds no other name */
-};
-
-struct call {
-    /* What a call that has ended leaves to the next: memory, and what it holds. */
-    struct request request; /* comes first; request_begin clears it */
-    struct arena reply;     /* memory of a kept answer */
-    uint8_t *bytes, *into;
-    size_t bytes_room, into_room;
-    /* All else, from `clients` on, is zero when a call begins: see call_take. */
-    struct clients *clients;
-    struct call *next, *prev;           /* of all calls */
-    struct call_list *list;             /* that it waits in, or NULL */
-    struct call *wait_next, *wait_prev; /* of these */
-    uint64_t reign, session, serial;
-    uint64_t began_ns; /* when somebody wants to know how long it took */
-    uint32_t slot, from;
-    struct stamp need;    /* what the answer rests on */
-    uint64_t read_at;     /* what it rests on was read then; 0: it is committed by itself */
-    struct stamp state;   /* near: all that is committed up to there was there when it was read */
-    struct store_pin pin; /* near: of the state that it reads, */
-    bool pinned;          /* if that is not the newest */
-    bool change;          /* an operation that alters the volume */
-    bool near;            /* a read that any copy may answer */
-    bool guest;           /* guests.c: one that is carried out, or waits for that */
-    bool leased;          /* near, under its sender's lease: backup_reads.c */
-    bool dropped;         /* nobody wants the answer any more */
-    bool caches;          /* its sender keeps what it is supplied with */
-    bool delayed;         /* the commit was refused: see client_leases.c */
-    bool stepped;         /* a part of it is committed */
-    int64_t now;          /* op.now as it came */
-    struct granted *wants[CALL_WANTS];
-    uint32_t want_count, ino_count;
-    struct message_lease lease; /* what goes with the answer */
-    uint64_t sequence, after;   /* write_back.c */
-    uint64_t first;             /* likewise: what the agent waited for when it sent it */
-    bool able;
-    bool durable;          /* answered when what it rests on is stable: group.h */
-    struct stamp recorded; /* what the answer rests on besides */
-    uint64_t *inos;
-    void (*finished)(struct call *call); /* of the replica manager's own; NULL: of a client */
-    uint64_t ticket, ticket_since;       /* BEGIN: its place in the queue, or 0 */
-    struct two_phase_owner passer;       /* waits for transactions: schedule.c */
-    uint64_t passes_since, passes_ino;   /* timestamp: what it waits for; or 0 */
-    uint64_t barred_ino, doubt_since;    /* prepared.c: what it waits for; BEGIN: since when */
-    bool barred_writes;
-    struct transaction *transaction; /* that it is an operation of; or NULL */
-    struct answer *answer;           /* answers.c: who asked, or NULL */
-    uint64_t fence;                  /* stateless.c */
-    uint64_t moves;                  /* lessees.c, LE6: of its client, when that sent it */
-    bool irregular;                  /* likewise */
-    uint32_t asker;                  /* relay.c */
-    struct stamp before;             /* cache hints: the record before its own, */
-    struct fs_attr directory;        /* and where it has made or removed a name */
-    uint64_t undone;                 /* group_ops.undone, before its change was made */
-    struct shared *payload;
-    struct path_search search;
-    struct chunk_direct direct; /* direct.c */
-};
 
 enum orphan_step { ORPHANS_REST, ORPHANS_SEEN, ORPHANS_ASKED, ORPHANS_RECLAIM };
 
@@ -172,9 +96,6 @@ enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes
 
 /* serve.c */
 void serve_request(struct clients *c, uint32_t from, const struct message *message);
-/* A read that any copy may answer, ready to be executed. NULL: not by this one now, as its client
- * is told. */
-struct call *serve_near(struct clients *c, uint32_t from, const struct message *message);
 /* What happens in a transaction changes nothing, until it commits. */
 bool serve_only_reads(const struct fs_op *op);
 enum before { BEFORE_NEVER, BEFORE_DONE, BEFORE_UNDER_WAY };
@@ -190,24 +111,14 @@ bool serve_tells(const struct call *call);
 void serve_refuse(struct clients *c, uint32_t to, const struct message *about, enum err err);
 /* One that was never asked before, by whoever has this slot (NULL: it is not remembered). */
 void serve_new(struct call *call, struct slot *slot, const struct message *message);
-struct call *call_take(struct clients *c); /* the replica manager's own */
-/* For a request: who asked, and what the answer has to wait for. */
-struct call *call_of(struct clients *c, uint32_t from, const struct message *request);
+/* Tells the client to ask another replica, and frees the call. */
+void call_redirect(struct call *call);
+/* Copies the operation into the call: the message's memory goes when it has been delivered. */
+void call_adopt(struct call *call, const struct fs_op *from);
 void call_execute(struct call *call);
 void call_executed(struct call *call);                 /* its request has err, result and seen */
 void call_answer_now(struct call *call, enum err err); /* without being executed */
 void call_wait(struct call *call, struct stamp need);  /* then it is answered */
-void call_free(struct call *call);
-/* What is remembered of whoever asked; NULL: nothing. */
-struct slot *call_slot(const struct call *call);
-/* Into a list, behind `before`; NULL: as the first. */
-void call_enlist(struct call_list *list, struct call *before, struct call *call);
-void call_leave(struct call *call); /* the list that it is in, if any */
-/* Something is in its way: it is executed anew when that is gone. */
-void call_park(struct call *call);
-void calls_go_on(struct clients *c);   /* those that are parked, as far as their way is free */
-void calls_abandon(struct clients *c); /* also those under way: the process dies */
-
 /* orphans.c */
 void orphans_tick(struct clients *c);
 /* During a round: a session is asked what it has open. */

@@ -259,7 +259,7 @@ bool snapshot_read_takes(struct call *call)
         return true;
     }
     request->at = MUTANT(past_reads_newest) ? STAMP_ZERO : at;
-    c->executing++;
+    call_enter(call, CALL_EXECUTING);
     if (replica_execute(c->replica, request))
         call_executed(call);
     return true;

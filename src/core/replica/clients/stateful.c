@@ -49,14 +49,13 @@ static void answer_open(struct call *call)
 static void answer_when_committed(struct clients *c, uint32_t from, uint64_t id,
                                   const struct message *m)
 {
-    struct call *call = call_take(c);
+    struct call *call = call_own(c, answer_open);
     session_heard(c, session_find(c, id), from, m);
     call->session = id;
     call->serial = m->serial;
     call->from = from;
     call->asker = m->visit.asker;
     call->change = call->durable = true;
-    call->finished = answer_open;
     call_wait(call, store_last_stamp(c->store));
 }
 
@@ -200,7 +199,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
-    struct call *call = call_of(c, from, m);
+    struct call *call = call_of(c, CALL_LEADER, from, m);
     /* Others' kernels are not trusted with more; a transaction sees another state; and what a
      * machine that was apart has changed is too much to be named. */
     call->caches = m->request.caches && m->request.op.cred.checked && !m->request.op.txn &&

@@ -235,7 +235,7 @@ static struct session *visitor_heard(struct clients *c, uint32_t from, const str
 static struct session *locker(struct call *call)
 {
     const struct message m = {.session = call->session,
-                              .visit = {.fence = call->fence, .asker = call->asker}};
+                              .visit = {.fence = call->stateless.fence, .asker = call->asker}};
     return visitor_heard(call->clients, call->from, &m, true);
 }
 
@@ -260,9 +260,10 @@ static void take_back(struct clients *c)
 enum err visitor_may(const struct call *call)
 {
     const struct session *visitor = session_find(call->clients, call->session);
-    if (!call->fence || MUTANT(change_without_lock))
+    if (!call->stateless.fence || MUTANT(change_without_lock))
         return OK;
-    return visitor && visitor->claimed && visitor->era == call->fence ? OK : ERR_LOCK_LOST;
+    return visitor && visitor->claimed && visitor->era == call->stateless.fence ? OK
+                                                                                : ERR_LOCK_LOST;
 }
 
 /* It may say in a moment that it has its locks. */
@@ -351,9 +352,9 @@ static bool hears(struct clients *c, uint32_t from, const struct message *m)
 
 static struct slot *slot_of(const struct call *call)
 {
-    const struct transaction *t = call->near ? call->transaction : NULL;
-    if (call->answer)
-        return &call->answer->slot;
+    const struct transaction *t = call_is_near(call) ? call->transaction : NULL;
+    if (call->stateless.answer)
+        return &call->stateless.answer->slot;
     return t && t->slots ? &t->slots[call->slot] : NULL;
 }
 
@@ -361,11 +362,11 @@ static struct slot *slot_of(const struct call *call)
 static enum err keep(struct call *call)
 {
     struct clients *c = call->clients;
-    INVARIANT(call->answer != NULL); /* Z2 */
+    INVARIANT(call->stateless.answer != NULL); /* Z2 */
     give_handle(call);
     struct bytes reply = wire_keep_reply(call->serial, OK, &call->request.result, &c->replies);
-    ws_put(&call->request.ws, answers_key(call->answer),
-           answers_wrap(c, call->answer, reply, &c->replies));
+    ws_put(&call->request.ws, answers_key(call->stateless.answer),
+           answers_wrap(c, call->stateless.answer, reply, &c->replies));
     return OK;
 }
 
@@ -411,10 +412,10 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_AGAIN);
         return;
     }
-    struct call *call = call_of(c, from, m);
+    struct call *call = call_of(c, CALL_LEADER, from, m);
     lessees_begin_call(call, m);
-    call->fence = m->visit.fence;
-    call->answer = once ? answers_take(c, m) : NULL;
+    call->stateless.fence = m->visit.fence;
+    call->stateless.answer = once ? answers_take(c, m) : NULL;
     call->transaction = fs_settles(m->request.op.code) ? hosted(c, m) : NULL;
     if (call->transaction)
         call->transaction->refs++;

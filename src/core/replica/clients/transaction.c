@@ -136,7 +136,8 @@ void transaction_leave(struct call *call)
     enum err err = call->request.err;
     uint64_t id = call->request.op.txn;
     leave_queue(call);
-    if (!t && call->request.op.code == FS_DECIDE && !call->finished && !c->transactions.abandoned)
+    if (!t && call->request.op.code == FS_DECIDE && call->kind != CALL_OWN &&
+        !c->transactions.abandoned)
         prepared_look(c, id);
     if (!t)
         return;
@@ -613,7 +614,7 @@ static bool close_takes(struct transaction *t, struct call *call)
     if (request->err == OK)
         return false;
     if (request->err == ERR_BUSY) {
-        call_park(call);
+        call_block(call, REASON_TRANSACTION);
         return true;
     }
     call_answer_now(call, request->err);
@@ -636,7 +637,7 @@ bool transaction_takes(struct call *call)
     enum fs_code code = request->op.code;
     struct transaction *t = NULL;
     if (begins_later(call)) {
-        call_park(call);
+        call_block(call, REASON_TRANSACTION);
         return true;
     }
     if (code == FS_DECIDE)
@@ -652,14 +653,14 @@ bool transaction_takes(struct call *call)
     bool closes = fs_settles(code) || code == FS_ROLLBACK;
     /* Whoever ends it has waited for its answers: what is left are requests that came twice. */
     if (t && closes && t->first) {
-        call_park(call);
+        call_block(call, REASON_TRANSACTION);
         return true;
     }
     if (t && closes)
         request->err = code == FS_ROLLBACK ? OK : fate(t);
     if (t && fs_settles(code) && request->err == OK)
         return close_takes(t, call);
-    c->executing++;
+    call_enter(call, CALL_EXECUTING);
     if (t && !closes) {
         if (request->op.now == 0)
             request->op.now = (int64_t)c->env->ops->wall_ns(c->env);

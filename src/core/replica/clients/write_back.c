@@ -131,7 +131,7 @@ bool write_back_waits(const struct call *call)
     struct clients *c = call->clients;
     if (c->away_count && !call->sequence && !MUTANT(reign_waits_for_nobody))
         return true;
-    const struct session *session = call->finished ? NULL : lessee_find(c, call->session);
+    const struct session *session = call->kind == CALL_OWN ? NULL : lessee_find(c, call->session);
     return session && session->write_back.able && call->after >= session->write_back.turn &&
            !MUTANT(changes_out_of_turn);
 }

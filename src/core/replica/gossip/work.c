@@ -21,7 +21,7 @@
 static struct update_call call_id(const struct request *request)
 {
     const struct call *call = request->ctx;
-    if (!call || call->finished) /* nobody's */
+    if (!call || call->kind == CALL_OWN) /* nobody's */
         return (struct update_call){0};
     return (struct update_call){call->session, call->serial, call->slot};
 }
@@ -44,10 +44,10 @@ static enum err apply_asked(struct lazy *l, struct request *request)
         op.new_ino = 0; /* the journal draws one */
     enum err err = journal_apply(l->journal, &request->ws, &op, &id, &request->result);
     if (id.session && call->caches)
-        call->irregular |= journal_deviated(l->journal);
+        call->stateless.irregular |= journal_deviated(l->journal);
     if (err != ERR_BUSY || !journal_waits(l->journal) || !id.session)
         return err;
-    call->delayed = true;
+    call->reason = REASON_SCHEME;
     decide_want(l, journal_waits(l->journal));
     return err;
 }

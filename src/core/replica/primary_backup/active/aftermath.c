@@ -46,25 +46,25 @@ static void note(struct call *call, struct stamp last)
     uint64_t directory = directory_of(&request->op);
     struct object_version version;
     struct inode inode;
-    call->before = STAMP_ZERO;
-    call->directory.ino = 0;
+    call->extension.before = STAMP_ZERO;
+    call->extension.directory.ino = 0;
     if (request->op.txn || call->stepped || !ws_each_object(&request->ws, true, is_named, request))
         return;
-    call->before = last;
+    call->extension.before = last;
     if (directory &&
         ws_get(&request->ws, (struct object_key){OBJECT_INODE, directory, 0}, &version) == OK &&
         version.present && inode_decode(&request->ws.arena, directory, version.value, &inode) == OK)
-        call->directory = inode_attr(&inode);
+        call->extension.directory = inode_attr(&inode);
 }
 
 static void add_to_reply(const struct call *call, struct message *answer)
 {
     if (answer->err != OK || !stamp_equal(answer->reply.stamp, call->request.stamp) ||
-        !stamp_less(STAMP_ZERO, call->before))
+        !stamp_less(STAMP_ZERO, call->extension.before))
         return;
-    answer->reply.before = call->before;
-    if (call->directory.ino)
-        answer->reply.result.attr2 = call->directory;
+    answer->reply.before = call->extension.before;
+    if (call->extension.directory.ino)
+        answer->reply.result.attr2 = call->extension.directory;
 }
 
 const struct cache_hint_ops aftermath_ops = {.note = note, .tell = add_to_reply};

@@ -138,12 +138,13 @@ static bool may_begin(const struct hosting *h)
 /* The first that runs here finds out, too, whether who leads knows of all this. */
 static bool waits(struct hosting *h, struct call *call)
 {
-    if (!call->near || leads(h))
+    if (!call_is_near(call) || leads(h))
         return false;
     look_at_giver(h);
     if (has_numbers(h))
         return false;
-    call->read_at = call->read_at ? call->read_at : now_ns(h);
+    if (!call->extension.numbers_since)
+        call->extension.numbers_since = now_ns(h);
     ask_numbers(h);
     return true;
 }
@@ -173,8 +174,7 @@ static void begin(struct hosting *h, uint32_t from, const struct message *m)
         clients_moved(h->in.clients, from, m);
         return;
     }
-    struct call *call = call_of(h->in.clients, from, m);
-    call->near = true;
+    struct call *call = call_of(h->in.clients, CALL_HOSTED, from, m);
     serve_new(call, NULL, m);
 }
 
@@ -182,8 +182,7 @@ static void begin(struct hosting *h, uint32_t from, const struct message *m)
 
 static struct call *call_in(struct transaction *t, uint32_t from, const struct message *m)
 {
-    struct call *call = call_of(t->clients, from, m);
-    call->near = true;
+    struct call *call = call_of(t->clients, CALL_HOSTED, from, m);
     call->transaction = t;
     t->refs++;
     return call;
@@ -316,7 +315,8 @@ static void tire(struct hosting *h)
 {
     for (struct call *call = h->in.parked->first, *next; call; call = next) {
         next = call->wait_next;
-        if (!call->near || !call->read_at || now_ns(h) - call->read_at < h->in.timing->failover)
+        if (!call->extension.numbers_since ||
+            now_ns(h) - call->extension.numbers_since < h->in.timing->failover)
             continue;
         call->dropped = true; /* its client has asked somebody else by now */
         call_free(call);
