@@ -43,8 +43,9 @@ _pactfs() {
     salvage) options='--volume --rebuild-index --json --help' ;;
     leave | ring) options='--dry-run --home --json --help' ;;
     quarantine) options='--yes --dry-run --home --json --help' ;;
-    disk | trash | agree | apply) options='--home --json --help' ;;
-    s3) options='--endpoint --bucket --prefix --region --keys --force --home --json --help' ;;
+    trash | agree | apply) options='--home --json --help' ;;
+    disk) options='--dry-run --home --json --help' ;;
+    s3) options='--endpoint --bucket --prefix --region --keys --force --dry-run --home --json --help' ;;
     cache) options='--clear --recover --discard --force --home --json --dry-run --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --dry-run --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;

@@ -63,6 +63,9 @@ static void print_cold(const json_t *chunks)
     if (coded || in_s3)
         printf("cold      %s erasure coded, %s in S3\n", print_bytes(coded, first, sizeof first),
                print_bytes(in_s3, second, sizeof second));
+    if (answer_number(chunks, "lost_objects"))
+        printf("LOST      %llu of the objects in S3; each is used again when it is put back\n",
+               answer_number(chunks, "lost_objects"));
     if (json_object_get(chunks, "s3_failure"))
         printf("FAILING   %s\n", answer_text(chunks, "s3_failure"));
     if (json_object_get(chunks, "cold_obstacle"))
@@ -87,14 +90,14 @@ void chunks_print(const json_t *volume)
            answer_number(chunks, "fullest_percent"),
            json_get_true(chunks, "rebalancing") ? "; rebalancing" : "");
     print_cold(chunks);
+    print_unreadable(chunks);
+    if (answer_number(chunks, "unreadable"))
+        say_hint("          To list all by path: pactfs scrub %s --files\n",
+                 answer_text(volume, "name"));
     if (!chunks_lack(volume))
         return;
     chunks_outlook(volume, &outlook);
     printf("copies    %llu missing, %llu to be moved; %s\n", answer_number(chunks, "missing"),
            answer_number(chunks, "misplaced"), text_string(&outlook));
     text_free(&outlook);
-    print_unreadable(chunks);
-    if (answer_number(chunks, "unreadable"))
-        say_hint("          To list all by path: pactfs scrub %s --files\n",
-                 answer_text(volume, "name"));
 }

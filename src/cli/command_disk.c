@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/progress.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -85,6 +86,10 @@ static int add(const struct arguments *arguments, const struct cell_home *home, 
     json_t *answer = ask_node(home, cell_request("disk-add", "path", path));
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
+    if (answer_number(answer, "adopted_from"))
+        printf("adopted from node %llu, with its chunks\n", answer_number(answer, "adopted_from"));
+    if (json_get_true(answer, "accepted"))
+        printf("the disk was ahead of this home; deletions on it are final again\n");
     json_decref(answer);
     printf("%s is a disk of this node; volumes with data = chunks use it\n", path);
     return EXIT_DONE;
@@ -106,9 +111,30 @@ static int drain(const struct arguments *arguments, const struct cell_home *home
     }
     if (json || !answer_ok(answer))
         return print_answer(answer);
+    if (json_get_true(answer, "keeps_data"))
+        printf("%s is removed, and can be unmounted. It keeps chunks that no volume lists; adding "
+               "it again brings them back\n",
+               path);
+    else
+        printf("%s is removed: its chunks are elsewhere, and it can be unmounted\n", path);
     json_decref(answer);
-    printf("%s is removed: its chunks are elsewhere, and it can be unmounted\n", path);
     return EXIT_DONE;
+}
+
+static int try_removal(const struct arguments *arguments, const struct cell_home *home,
+                       const char *path)
+{
+    char bytes[32];
+    json_t *answer = cell_ask(
+        home, dry_run_request(arguments, cell_request("disk-remove", "path", path)), CELL_ASK_MS);
+    if (!json_get_true(answer, "present"))
+        return dry_run_report(
+            arguments, answer,
+            "replace the chunks of the unavailable disk %s from their other copies, and remove it",
+            path);
+    return dry_run_report(arguments, answer,
+                          "move up to %s of chunks to other disks, and remove %s",
+                          print_bytes(answer_number(answer, "used"), bytes, sizeof bytes), path);
 }
 
 static int change(const struct arguments *arguments, const struct cell_home *home)
@@ -127,6 +153,8 @@ static int change(const struct arguments *arguments, const struct cell_home *hom
     if (!text)
         return complain("the name %s is not UTF-8; mount the disk elsewhere", path);
     json_decref(text);
+    if (dry_run(arguments))
+        return try_removal(arguments, home, path);
     return adds ? add(arguments, home, path) : drain(arguments, home, path);
 }
 
@@ -141,6 +169,8 @@ int command_disk(const struct arguments *arguments)
         complain("usage: pactfs disk list, pactfs disk add DIR, or pactfs disk remove DIR");
         return EXIT_USAGE;
     }
+    if (dry_run(arguments) && strcmp(verb, "remove") != 0)
+        return dry_run_unsupported(lists ? "disk list" : "disk add");
     struct cell_home *home = cell_home_find(arguments, NULL);
     int code = !home ? EXIT_FAILED : lists ? list(arguments, home) : change(arguments, home);
     free(home);

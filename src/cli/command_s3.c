@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "admin/cell_client.h"
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
 #include "core/base/assert.h"
@@ -39,8 +40,10 @@ static int check_usage(const struct arguments *arguments, enum verb verb)
         wrong = "needs something to change, such as --keys FILE";
     if (verb > SET && defines)
         wrong = "takes no part of a definition; add and set do";
-    if (verb != REMOVE && option_given(arguments, "--force"))
-        wrong = "does not take --force; remove does";
+    if (verb != REMOVE && verb != SET && dry_run(arguments))
+        return dry_run_unsupported(verb == ADD ? "s3 add" : "s3 list");
+    if (verb != REMOVE && verb != SET && option_given(arguments, "--force"))
+        wrong = "does not take --force; set and remove do";
     if ((verb == LIST) == (arguments->word_count == 2))
         wrong = verb == LIST ? "takes no name" : "needs the name of a store";
     if (wrong)
@@ -144,7 +147,14 @@ static int ask(const struct arguments *arguments, const struct cell_home *home, 
         json_decref(request);
         return code;
     }
-    json_t *answer = cell_ask(home, request, verb == LIST ? CELL_ASK_MS : CHANGE_MS);
+    json_t *answer =
+        cell_ask(home, dry_run_request(arguments, request), verb == LIST ? CELL_ASK_MS : CHANGE_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "%s s3(%s)%s", verb == SET ? "change" : "remove",
+                              arguments->words[1],
+                              option_given(arguments, "--force")
+                                  ? " without a check, so files may become unreadable"
+                                  : "; every file stays readable");
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     print_result(verb, answer);

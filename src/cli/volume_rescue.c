@@ -128,8 +128,8 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
     }
     snprintf(
         question, sizeof question,
-        "Delete the chunks that the rescued '%.64s' does not use? They hold the data that only "
-        "the lost replicas knew of.",
+        "Give up the chunks that the rescued '%.64s' does not use? They hold the data that only "
+        "the lost replicas knew of, and stay in quarantine for a week.",
         name);
     if (!dry_run(arguments) && !volume_confirmed(arguments, "releasing", question))
         return EXIT_FAILED;
@@ -141,7 +141,8 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);
-    printf("'%s' deletes the chunks that it does not use, and frees space again\n", name);
+    printf("'%s' moves the chunks that it does not know into quarantine, and frees space again\n",
+           name);
     return EXIT_DONE;
 }
 

@@ -8,6 +8,7 @@ recovery_tests += 'addresses'
 recovery_tests += 'autonomy'
 recovery_tests += 'generations'
 recovery_tests += 'doctor'
+recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
 
 foreach name : recovery_tests

@@ -23,11 +23,13 @@ static const struct option for_agent[] = {HOME_OPTION,
                                           SLOW,
                                           HELP,
                                           END};
+static const struct option for_disk[] = {{"--dry-run", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_s3[] = {{"--endpoint", "https://s3.example.org"},
                                        {"--bucket", "archive"},
                                        {"--prefix", "pactfs"},
                                        {"--region", "eu-central-1"},
                                        {"--keys", "./credentials"},
+                                       {"--dry-run", NULL},
                                        FORCE,
                                        HOME_OPTION,
                                        JSON,
@@ -218,16 +220,17 @@ const struct command cell_commands[] = {
     {"disk",
      "disk [list] [--home HOME] [--json]\n"
      "       disk add DIR\n"
-     "       disk remove DIR",
+     "       disk remove DIR [--dry-run]",
      "list, add and remove the disks that hold chunks",
      "list: the disks of all nodes. add: this node also stores chunks (data = chunks) in DIR, a\n"
-     "directory on a file system of its own. remove: moves the chunks elsewhere first, also those\n"
-     "of a disk that has failed. That goes on if the command is interrupted; add stops "
-     "it.\n" CELL_HOME "\n"
+     "directory on a file system of its own. It adopts the disk of a lost node with its chunks,\n"
+     "and accepts a disk that is ahead of a restored home. remove: moves the chunks elsewhere\n"
+     "first, also those of a disk that has failed. That goes on if the command is interrupted;\n"
+     "add stops it.\n" CELL_HOME "\n"
      "\n"
      "  pactfs disk add /mnt/disk2\n"
      "  pactfs disk list",
-     for_cell, 0, 2, command_disk},
+     for_disk, 0, 2, command_disk},
     {"volume",
      "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...\n"
      "       volume list [--where SELECTOR] [--ldif [--map DN]]\n"
@@ -275,14 +278,15 @@ const struct command cell_commands[] = {
     {"s3",
      "s3 add|set NAME --endpoint URL --bucket BUCKET --keys FILE|-\n"
      "              [--prefix FOLDER] [--region REGION] [--home HOME] [--json]\n"
-     "       s3 list|remove NAME [--force]",
+     "       s3 list|remove NAME [--force] [--dry-run]",
      "define S3 stores for cold chunks",
      "A volume with data = chunks and cold = s3(NAME) moves its old chunks to the store NAME.\n"
      "add: tries the store, and defines it for all nodes. The bucket must exist. FILE has the\n"
      "lines aws_access_key_id = ... and aws_secret_access_key = ...; - is standard input. Only\n"
      "nodes get the keys, and no command shows them. REGION is us-east-1 by default.\n"
-     "set: changes the parts that are given, such as the keys, if the objects are found with\n"
-     "them. remove: refuses a store that has chunks; --force does not look.\n" CELL_HOME "\n"
+     "set: changes the parts that are given, such as the keys, if all objects are found with\n"
+     "them. remove: refuses a store that has chunks. With both, --force does not look, and\n"
+     "--dry-run changes nothing.\n" CELL_HOME "\n"
      "\n"
      "  pactfs s3 add archive --endpoint https://s3.example.org --bucket lab --keys credentials\n"
      "  pactfs s3 set archive --keys new-credentials\n"

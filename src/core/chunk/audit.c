@@ -84,6 +84,34 @@ static void commit_marks(struct chunk_keeper *k)
     }
 }
 
+/* Nothing is doomed: the old place and the new one are the same file. */
+static bool move_to_node(struct chunk_keeper *k, const struct chunk_record *record, uint32_t i,
+                         uint32_t node)
+{
+    struct chunk_writes writes = keeper_writes(k);
+    struct chunk_record after = *record;
+    INVARIANT(record->copies[i].disk && record->copies[i].node != node);
+    after.copies[i].node = node;
+    chunk_writes_record(&writes, record, &after);
+    census_again(k, true);
+    return k->options.owner->commit(k->options.ctx, &writes.set) == OK;
+}
+
+bool audit_follows_disk(struct chunk_keeper *k, const struct chunk_record *record,
+                        const struct chunk_copy *found)
+{
+    for (uint32_t i = 0; found->disk && i < record->copy_count; i++) {
+        const struct chunk_copy *listed = &record->copies[i];
+        if (listed->disk != found->disk || listed->id != found->id)
+            continue;
+        if (keeper_disk(k, listed)->reach == DISK_UP || keeper_uses(k, record->id) ||
+            !move_to_node(k, record, i, found->node))
+            keeper_disk(k, found)->inventory_ns = keeper_now(k) + k->options.failover_ns;
+        return true;
+    }
+    return false;
+}
+
 /* After a rescue the records may be older than the moves of their copies. */
 bool audit_adopts(struct chunk_keeper *k, const struct chunk_record *record,
                   const struct chunk_copy *stray)

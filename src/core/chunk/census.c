@@ -50,7 +50,7 @@ static bool is_uneven(const struct chunk_keeper *k)
     uint64_t least = UINT64_MAX, most = 0;
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         const struct chunk_peer *peer = &k->client.peers[i];
-        if (!peer->eligible || peer->reach != DISK_UP)
+        if (!peer->eligible || peer->reach != DISK_UP || peer->condition.read_only)
             continue;
         uint64_t fullness = disk_fullness(peer, 0);
         least = fullness < least ? fullness : least;
@@ -76,7 +76,7 @@ static void begin(struct chunk_keeper *k)
     c->scan = (struct record_scan){.runs = true};
     c->hurries = c->urgent;
     c->due = c->urgent = false;
-    c->balances = is_uneven(k) || (c->balances && !k->holds);
+    c->balances = (is_uneven(k) || (c->balances && !k->holds)) && !placement_is_behind(k);
     c->began_ns = keeper_now(k);
     c->changes = changes(k);
     c->counting = (struct chunk_counts){0};
@@ -133,6 +133,11 @@ static bool count(struct chunk_keeper *k, const struct chunk_record *record, voi
     n->s3_bytes += record->encoding == CHUNK_IN_S3 ? record->length : 0;
     if (health_judges(record))
         count_health(k, record);
+    if (record->encoding == CHUNK_IN_S3)
+        cold_note_store(k->cold, record->store);
+    n->lost_objects += record->object_lost;
+    if (record->object_lost)
+        count_unreadable(n, record->ino);
     return true;
 }
 
@@ -173,6 +178,12 @@ static void finish(struct chunk_keeper *k)
     c->balances = c->found[RANK_BALANCE].count > 0;
     bool found = hand_over_queues(k);
     tell(k, &c->counted, &c->counting);
+    if (!c->counting.unreadable)
+        search_end(k);
+    else if (c->hurries || c->counting.unreadable > c->counted.unreadable)
+        search_again(k);
+    if (!c->counting.missing && !c->counting.unreadable)
+        collect_spared(k);
     c->counted = c->counting;
     store_set_chunk_bytes(k->options.store, c->counted.bytes);
     c->current = !c->urgent;
@@ -253,6 +264,7 @@ bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *
                                    .clones = k->repair.running + cold_rebuilds(k->cold),
                                    .balances = c->balances,
                                    .holds = k->holds,
+                                   .searches = search_is_pending(k),
                                    .rate = k->repair.rate,
                                    .wait_ns = wait_for_disks(k),
                                    .disks = k->client.peers,

@@ -104,6 +104,7 @@ void chunk_client_answered(struct chunk_client *client, uint32_t from,
     peer->answers = true;
     peer->heard_ns = chunk_client_now(client);
     peer->state = answer.disk_state;
+    peer->condition = answer.condition;
     peer->incarnation = answer.incarnation;
     if (answer.total) {
         peer->total = answer.total;

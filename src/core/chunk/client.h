@@ -27,6 +27,7 @@ struct chunk_peer {
     uint64_t heard_ns;         /* when it last answered; 0: never */
     uint64_t total, available; /* as of the last answer that had them */
     uint32_t state;            /* enum chunk_disk_state */
+    struct chunk_disk_condition condition;
     uint64_t incarnation;
     uint64_t avoid_ns; /* it has failed: it gets no copy, or no read of a client, before */
     uint32_t strikes;  /* for a client: such failures in a row */
@@ -42,6 +43,7 @@ struct chunk_peer {
     uint64_t last_lent;      /* the chunk of its newest loan */
     uint64_t inventory_ns;   /* when its copies are listed again */
     uint64_t inventoried;    /* the incarnation whose copies were listed last */
+    uint32_t spared;         /* strays that stay until their chunks are whole */
     bool check_due, checked; /* the next pass of the audit looks for its copies; this one does */
     uint32_t pulls, gives, sheds; /* clones that write to it; read from it; move a copy away */
     uint64_t incoming;            /* bytes that those have yet to write */

@@ -12,19 +12,46 @@
 #include "core/store/snapshots.h"
 #include "core/store/versions.h"
 
-#define STEP         128u  /* marks of one tick */
-#define DOOMED_AMPLE 4096u /* with so many waiting, no more are looked for */
-#define LATE_FOR     12u   /* failover times */
-#define DELETE_MOST  1024u /* copies of one request */
+#define STEP          128u  /* marks of one tick */
+#define DOOMED_AMPLE  4096u /* with so many waiting, no more are looked for */
+#define LATE_FOR      12u   /* failover times */
+#define READ_ONLY_FOR 15u   /* failover times until such a disk is listed again */
+#define DELETE_MOST   1024u /* copies of one request */
 
-void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
+static void doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk,
+                 enum chunk_op op)
 {
     struct collector *c = &k->collector;
     if (k->holds) /* K7; it stays as a stray */
         return;
     c->doomed = grow(c->doomed, c->count, &c->room, sizeof *c->doomed);
     c->doomed[c->count++] = (struct doomed){
-        copy->node, copy->disk, {chunk, copy->id}, store_last_stamp(k->options.store)};
+        copy->node, copy->disk, {chunk, copy->id}, store_last_stamp(k->options.store), op};
+}
+
+void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk)
+{
+    doom(k, copy, chunk, CHUNK_DELETE);
+}
+
+void collect_reprieve(struct chunk_keeper *k, uint64_t chunk)
+{
+    struct collector *c = &k->collector;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < c->count; i++) {
+        if (c->doomed[i].name.chunk == chunk)
+            chunk_peer(&k->client, c->doomed[i].node, c->doomed[i].disk)->spared++;
+        else
+            c->doomed[kept++] = c->doomed[i];
+    }
+    c->count = kept;
+}
+
+void collect_spared(struct chunk_keeper *k)
+{
+    for (uint32_t i = 0; i < k->client.peer_count; i++)
+        if (k->client.peers[i].spared)
+            k->client.peers[i].inventory_ns = 0;
 }
 
 bool collect_frees(const struct chunk_keeper *k, const struct chunk_peer *peer)
@@ -96,9 +123,16 @@ static bool is_needed(struct chunk_keeper *k, const struct chunk_record *record,
     if (record->live || keeper_uses(k, record->id) || chunk_reader_uses(&k->reader, record->id))
         return true;
     if (!record->length)
-        return may_be_made_late(k, record);
+        return may_be_made_late(k, record) ||
+               (!k->collector.surveyed && (!k->first_id || record->id < k->first_id));
     return !MUTANT(chunk_ignores_snapshots) &&
            store_keeps(k->options.store, key_extent(0, 0).kind, born(record), died);
+}
+
+/* K8. Another history may have filled a chunk that this one has only seen allocated. */
+static enum chunk_op fate_of(const struct chunk_keeper *k, const struct chunk_record *dead)
+{
+    return !dead->length && dead->id < k->collector.foreign ? CHUNK_QUARANTINE : CHUNK_DELETE;
 }
 
 static void collect_dead(struct chunk_keeper *k)
@@ -120,8 +154,10 @@ static void collect_dead(struct chunk_keeper *k)
             continue;
         chunk_writes_delete(&writes, chunk_key(CHUNK_RECORD_INO, record.id));
         chunk_writes_delete(&writes, chunk_key(CHUNK_TOMBSTONE_INO, record.id));
+        if (record.length)
+            issued_claim(k, &writes, &record);
         for (uint32_t i = 0; i < record.copy_count; i++)
-            collect_doom(k, &record.copies[i], record.id);
+            doom(k, &record.copies[i], record.id, fate_of(k, &record));
         if (record.encoding == CHUNK_IN_S3)
             in_s3[objects++] = record;
         removed[dead].chunk = record.id;
@@ -176,7 +212,7 @@ static void deleted(struct chunk_call *call, enum err err, const struct chunk_pa
 {
     struct chunk_keeper *k = OWNER(call, struct chunk_keeper, collector.deletion);
     (void)answer;
-    if (err != OK)
+    if (err != OK && err != ERR_NOTSUP)
         keeper_callee(k, call)->inventory_ns = keeper_now(k) + k->options.failover_ns;
     delete_next(k);
 }
@@ -195,7 +231,7 @@ static uint32_t take_doomed(struct chunk_keeper *k, struct chunk_name names[DELE
     for (uint32_t i = 0; i < c->count; i++) {
         const struct doomed *one = &c->doomed[i];
         if (count < DELETE_MOST && one->node == first.node && one->disk == first.disk &&
-            may_delete(k, one))
+            one->op == first.op && may_delete(k, one))
             names[count++] = one->name;
         else
             c->doomed[kept++] = *one;
@@ -213,11 +249,12 @@ static void delete_next(struct chunk_keeper *k)
         c->count = 0;
     while (!c->deletion.active && c->count && keeper_acts(k) && may_delete(k, c->doomed)) {
         struct chunk_packet request = {
-            .op = CHUNK_DELETE, .disk = c->doomed[0].disk, .names = names};
+            .op = c->doomed[0].op, .disk = c->doomed[0].disk, .names = names};
         struct chunk_peer *peer = chunk_peer(&k->client, c->doomed[0].node, c->doomed[0].disk);
         request.name_count = take_doomed(k, names);
-        if (!peer->answers) { /* it would hold the others up */
-            peer->inventory_ns = 0;
+        if (!peer->answers || peer->condition.read_only) { /* it would hold the others up */
+            peer->inventory_ns =
+                peer->answers ? keeper_now(k) + READ_ONLY_FOR * k->options.failover_ns : 0;
             continue;
         }
         c->deletion = (struct chunk_call){
@@ -227,6 +264,12 @@ static void delete_next(struct chunk_keeper *k)
 }
 
 /* --- the inventory --- */
+
+static bool is_cold_and_short(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    return record->object_lost || (record->encoding == CHUNK_CODED &&
+                                   bits_in(health_of(k, record, 0).readable) < record->copy_count);
+}
 
 /* K6. A later id may be that of a primary that has replaced this one. */
 static void judge_copy(struct chunk_keeper *k, uint64_t chunk, const struct chunk_copy *copy)
@@ -238,9 +281,18 @@ static void judge_copy(struct chunk_keeper *k, uint64_t chunk, const struct chun
     if (cold_writes(k->cold, (struct chunk_name){chunk, copy->id}))
         return;
     enum err err = chunk_record_get(k->options.store, chunk, &record);
-    if (err == OK ? health_bit(&record, copy) || audit_adopts(k, &record, copy) : err != ERR_NOENT)
+    if (err == OK ? health_bit(&record, copy) || audit_follows_disk(k, &record, copy) ||
+                        audit_adopts(k, &record, copy)
+                  : err != ERR_NOENT)
         return;
-    collect_doom(k, copy, chunk);
+    if (err == OK && is_cold_and_short(k, &record)) { /* K9 */
+        keeper_disk(k, copy)->spared++;
+        return;
+    }
+    bool own = issued_here(k, copy->id);
+    if (!own && err == ERR_NOENT && chunk > k->collector.foreign)
+        k->collector.foreign = chunk;
+    doom(k, copy, chunk, own ? CHUNK_DELETE : CHUNK_QUARANTINE); /* K8 */
     k->status.strays++;
 }
 
@@ -281,10 +333,12 @@ static void list_next(struct chunk_keeper *k)
     if (c->listing.active)
         return;
     struct chunk_peer *peer = c->shard ? keeper_callee(k, &c->listing) : most_due(k);
+    c->surveyed |= !c->shard && (!peer || peer->inventory_ns) && keeper_now(k) >= k->probed_ns;
     if (peer && !c->shard) {
         peer->inventory_ns = keeper_now(k) + k->options.site.limits.inventory_ns;
         peer->inventoried = peer->incarnation;
         peer->check_due = true;
+        peer->spared = 0;
     }
     if (!peer)
         return;

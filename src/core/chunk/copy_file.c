@@ -131,7 +131,7 @@ static void make_header(const struct copy_files *files, const struct chunk_packe
     put_u64(&c, request->name.chunk);
     put_u64(&c, request->name.copy);
     put_u64(&c, request->ino);
-    put_u32(&c, 0);
+    put_u32(&c, request->form.pages << 16 | request->form.data << 8 | request->form.fragment);
     put_u64(&c, checksum64(out, COPY_HEADER - 8, 0));
     INVARIANT(!c.bad && cursor_left(&c) == 0);
 }
@@ -240,6 +240,91 @@ enum err copy_delete(const struct copy_files *files, struct chunk_name name)
     copy_path(files, name, path);
     enum err err = files->env->ops->file_remove(files->env, path);
     return err == ERR_NOENT ? OK : err;
+}
+
+enum err copy_move(const struct copy_files *from, const struct copy_files *to,
+                   struct chunk_name name)
+{
+    char source[COPY_PATH_MAX], target[COPY_PATH_MAX];
+    copy_path(from, name, source);
+    copy_path(to, name, target);
+    INVARIANT(strcmp(source, target) != 0);
+    enum err err = opens(from->env, source);
+    if (err != OK)
+        return err;
+    if (make_directories(to, shard_of(name.chunk)) != OK ||
+        sync_directories(to, shard_of(name.chunk)) != OK ||
+        to->env->ops->file_rename(to->env, source, target) != OK)
+        return ERR_IO;
+    return sync_directories(to, shard_of(name.chunk));
+}
+
+/* A copy with a damaged header can still prove to be a replica. */
+static struct chunk_form form_in_header(struct env *env, struct env_file *file)
+{
+    uint8_t header[COPY_HEADER] = {0};
+    size_t got = 0;
+    enum err err = env->ops->file_read(file, 0, header, sizeof header, &got);
+    struct cursor c = cursor_over(header + COPY_HEADER - 12, 12);
+    uint32_t word = get_u32(&c);
+    struct chunk_form form = {word >> 16, word >> 8 & 0xff, word & 0xff};
+    bool intact = err == OK && get_u64(&c) == checksum64(header, COPY_HEADER - 8, 0);
+    return intact && chunk_form_is_sound(form) ? form : (struct chunk_form){0};
+}
+
+static uint32_t good_pages(struct env *env, struct env_file *file, struct chunk_place place)
+{
+    uint8_t frame[CHUNK_FRAME];
+    uint32_t count = 0;
+    INVARIANT(place.page % CHUNK_PAGES_MAX == 0);
+    for (size_t got = 0; count < CHUNK_PAGES_MAX; count++, place.page++)
+        if (env->ops->file_read(file, offset_of(count), frame, sizeof frame, &got) != OK ||
+            got != sizeof frame || !chunk_frames_verify(&place, (struct bytes){frame, got}))
+            break;
+    return count;
+}
+
+enum err copy_identify(const struct copy_files *files, struct chunk_name name,
+                       struct chunk_form *out)
+{
+    char path[COPY_PATH_MAX];
+    struct env_file *file;
+    copy_path(files, name, path);
+    enum err err = files->env->ops->file_open(files->env, path, ENV_READ, &file);
+    if (err != OK)
+        return err;
+    *out = form_in_header(files->env, file);
+    uint32_t base = out->data ? (out->fragment + 1) * CHUNK_PAGES_MAX : 0;
+    uint32_t good =
+        good_pages(files->env, file, (struct chunk_place){files->volume, name.chunk, base});
+    files->env->ops->file_close(file);
+    if (!out->data)
+        out->pages = good;
+    return good && (!out->data || good * out->data >= out->pages) ? OK : ERR_CORRUPT;
+}
+
+struct successor {
+    struct chunk_name after;
+    uint64_t least;
+};
+
+static bool note_successor(void *ctx, const char *text)
+{
+    struct successor *s = ctx;
+    struct chunk_name name;
+    if (copy_name_parse(text, &name) && name.chunk == s->after.chunk && name.copy > s->after.copy &&
+        name.copy < s->least)
+        s->least = name.copy;
+    return true;
+}
+
+uint64_t copy_next(const struct copy_files *files, struct chunk_name after)
+{
+    struct successor s = {after, UINT64_MAX};
+    char path[COPY_PATH_MAX];
+    directory(files, DEPTH_SHARD, shard_of(after.chunk), path);
+    (void)files->env->ops->dir_list(files->env, path, note_successor, &s);
+    return s.least;
 }
 
 static bool note_shard(void *ctx, const char *name)

@@ -4,8 +4,9 @@
  *
  * A copy is the file ROOT/VOLUME/SHARD/CHUNK-COPY, all in hexadecimal. It has a header of
  * COPY_HEADER bytes, then the frames of packet.h. The header is for people and tools that salvage
- * data; it is little endian: "PFSCHUNK", version 4, volume 16, chunk 8, copy 8, inode 8, zeros 4,
- * and a checksum of all that 8.
+ * data; it is little endian: "PFSCHUNK", version 4, volume 16, chunk 8, copy 8, inode 8, the
+ * chunk_form of a fragment 4 (pages << 16 | data << 8 | fragment), and a checksum of all that 8.
+ * Replicas, and the fragments of release 0.3, have zeros for the form.
  */
 #ifndef PACTFS_CHUNK_COPY_FILE_H
 #define PACTFS_CHUNK_COPY_FILE_H
@@ -48,6 +49,16 @@ enum err copy_read(const struct copy_files *files, const struct chunk_packet *re
 /* OK, NOENT, IO. */
 enum err copy_exists(const struct copy_files *files, struct chunk_name name);
 enum err copy_delete(const struct copy_files *files, struct chunk_name name);
+
+/* Durably renames a copy to another directory of its file system. NOENT. */
+enum err copy_move(const struct copy_files *from, const struct copy_files *to,
+                   struct chunk_name name);
+/* Reads and verifies a whole copy. A replica counts up to its first bad page. CORRUPT: it has no
+ * good page, or is a fragment that is incomplete or does not name its code. NOENT, IO. */
+enum err copy_identify(const struct copy_files *files, struct chunk_name name,
+                       struct chunk_form *out);
+/* The least id of a copy of that chunk above `after`. UINT64_MAX: none can be found. */
+uint64_t copy_next(const struct copy_files *files, struct chunk_name after);
 
 struct copy_list {
     struct chunk_name *names; /* the caller frees it */

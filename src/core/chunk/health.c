@@ -91,6 +91,13 @@ struct health health_of(struct chunk_keeper *k, const struct chunk_record *recor
     return health;
 }
 
+bool health_is_unreadable(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    if (!health_judges(record))
+        return record->object_lost;
+    return bits_in(health_of(k, record, 0).readable) < health_needed(record);
+}
+
 uint64_t disk_fullness(const struct chunk_peer *peer, int64_t more)
 {
     int64_t used = (int64_t)((peer->total - peer->available) / PAGE_BYTES) +

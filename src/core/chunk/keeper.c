@@ -73,6 +73,7 @@ enum err keeper_commit_new(struct chunk_keeper *k, struct chunk_record *record)
     for (uint32_t i = 0; i < record->copy_count; i++)
         record->copies[i].id = record->id;
     chunk_writes_record(&writes, NULL, record);
+    issued_note(k, &writes, record->id);
     if (store_get(k->options.store, head, STAMP_MAX, &there) != OK || !there.present)
         chunk_writes_put(&writes, head, bytes_from(""));
     return k->options.owner->commit(k->options.ctx, &writes.set);
@@ -83,6 +84,11 @@ enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record 
 {
     struct chunk_writes writes = keeper_writes(k);
     chunk_writes_record(&writes, before, after);
+    if (before->encoding != after->encoding || before->object != after->object)
+        issued_claim(k, &writes, before);
+    for (uint32_t i = 0; i < after->copy_count; i++)
+        if (after->copies[i].pending && !health_bit(before, &after->copies[i])) /* Q1, Q6 */
+            issued_note(k, &writes, after->copies[i].id);
     enum err err = k->options.owner->commit(k->options.ctx, &writes.set);
     for (uint32_t i = 0; err == OK && i < before->copy_count; i++)
         if (!health_bit(after, &before->copies[i]))
@@ -116,6 +122,7 @@ void keeper_follow_reign(struct chunk_keeper *k)
     placement_end(k);
     queue_clear(&k->queue);
     k->reign = reign;
+    k->first_id = 0;
 }
 
 static void advance(struct env_timer *timer)
@@ -269,6 +276,13 @@ static void store_failed(void *ctx, uint64_t chunk, const char *why)
         cold_store_failed(k->cold, record.store, why);
 }
 
+static void object_failed(void *ctx, struct chunk_name name)
+{
+    struct chunk_keeper *k = ctx;
+    if (k->reign)
+        cold_object_lost(k->cold, name);
+}
+
 struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options)
 {
     const struct chunk_limits *limits = &options->site.limits;
@@ -289,6 +303,7 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
                                       .say = say,
                                       .report = report,
                                       .store_failed = store_failed,
+                                      .object_failed = object_failed,
                                       .ctx = k};
     store_set_chunk_reader(options->store, &k->reader);
     return k;

@@ -8,6 +8,7 @@
  *   stable   of a commit: on the disk of every member of the view, so every later view has it
  *   backlog  pages that clients have added to the log in this reign, and that wait for migration
  *   stray    a copy on a disk that the record of its chunk does not list
+ *   foreign  of an id: this history of the volume has no proof that it issued it (issued.c)
  *
  * Invariants
  *   K1  A chunk's id is stable before its first byte is written, and is never used again.
@@ -22,6 +23,8 @@
  *   K6  A copy is deleted only by its id, and only when a stable state has issued that id and does
  *       not list the copy. An error never counts as absence.
  *   K7  While the volume is held, after a rescue, no copy is deleted.
+ *   K8  A stray with a foreign id is never deleted. It goes into quarantine.
+ *   K9  A stray of a chunk that lacks copies is not deleted either.
  */
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H
@@ -33,6 +36,7 @@
 
 struct buckets;
 struct chunk_keeper;
+struct chunk_name;
 
 struct chunk_limits {
     uint32_t chunk_pages;   /* BLOCK_PAGES to CHUNK_PAGES_MAX */
@@ -65,6 +69,10 @@ struct chunk_site {
     void *ctx;
     struct chunk_limits limits;
     struct buckets *buckets; /* outlives the keeper */
+    /* These objects are in quarantine: they stay in their store until chunk_keeper_discard. Each
+     * listing names them again. May be NULL. */
+    void (*quarantine)(void *ctx, const char *store, const struct chunk_name *names,
+                       uint32_t count);
 };
 
 /* What the replica manager contributes. */

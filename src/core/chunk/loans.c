@@ -134,7 +134,7 @@ static bool may_last(struct chunk_keeper *k, const struct loan *loan)
 {
     for (uint32_t i = 0; i < loan->copy_count; i++) {
         const struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
-        if (!peer->eligible || peer->reach == DISK_LOST)
+        if (!peer->eligible || peer->reach == DISK_LOST || peer->condition.read_only)
             return false;
     }
     return keeper_now(k) < loan->until_ns && loan->copy_count == k->copies;

@@ -15,9 +15,10 @@ struct chunk_counts {
     uint64_t coded_bytes, s3_bytes; /* of those: erasure coded; in S3 stores */
     uint64_t missing; /* copies that the contract wants, and that cannot be read now */
     uint64_t missing_bytes;
-    uint64_t damaged;    /* copies that are marked so */
-    uint64_t unreadable; /* chunks without a readable copy */
-    uint64_t misplaced;  /* copies that have to move: their disk drains, or shares a domain */
+    uint64_t damaged;      /* copies that are marked so */
+    uint64_t unreadable;   /* chunks without a readable copy */
+    uint64_t lost_objects; /* those of them that are in S3 */
+    uint64_t misplaced;    /* copies that have to move: their disk drains, or shares a domain */
     uint64_t misplaced_bytes;
     uint64_t unplaceable; /* chunks that need a new copy, for which no disk qualifies */
     uint32_t file_count;
@@ -30,6 +31,7 @@ struct chunk_overview {
     struct chunk_counts counts;
     uint32_t clones; /* under way */
     bool balances, holds;
+    bool searches;    /* unreadable chunks are being looked for */
     uint64_t rate;    /* bytes a second, of the last clones; 0: not known */
     uint64_t wait_ns; /* until the last disk that is away counts as lost; UINT64_MAX: never */
     uint64_t left_ns; /* until no copy is missing or misplaced; UINT64_MAX: not known */
@@ -50,5 +52,19 @@ struct chunk_scrub {
 /* Begins to verify every copy, unless that is under way. As for the overview. */
 bool chunk_keeper_scrub(struct chunk_keeper *keeper);
 struct chunk_scrub chunk_keeper_scrubbed(const struct chunk_keeper *keeper);
+
+#define CHUNK_OBJECTS_PAGE 512u
+
+struct chunk_objects {
+    const char *store;
+    uint64_t from; /* in: the first chunk; out: the next, 0 when that was all */
+    uint32_t count;
+    struct chunk_name names[CHUNK_OBJECTS_PAGE];
+};
+/* The next objects that records list in that store, without lost ones. False: ask again later. */
+bool chunk_keeper_objects(struct chunk_keeper *keeper, struct chunk_objects *page);
+/* Their quarantine is over: deletes those that no record lists. False: likewise, for example
+ * because one may be the last copy of a chunk. */
+bool chunk_keeper_discard(struct chunk_keeper *keeper, const struct chunk_objects *page);
 
 #endif

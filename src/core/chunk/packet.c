@@ -68,6 +68,11 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     m.chain = pack_copies(packet->chain, packet->chain_count, arena);
     m.n_chain = packet->chain_count;
     m.capacity = packet->capacity;
+    m.disk_read_only = packet->condition.read_only;
+    m.disk_ahead = packet->condition.ahead;
+    m.chunk_pages = packet->form.pages;
+    m.data_fragments = packet->form.data;
+    m.fragment = packet->form.fragment;
     m.ids = arena_alloc(arena, sizeof *m.ids * 2 * packet->name_count);
     for (uint32_t i = 0; i < packet->name_count; i++) {
         m.ids[m.n_ids++] = packet->names[i].chunk;
@@ -77,13 +82,18 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     return (struct bytes){out, pactfs__chunk__packet__pack(&m, out)};
 }
 
+static struct chunk_form form_of(const Pactfs__Chunk__Packet *m)
+{
+    return (struct chunk_form){m->chunk_pages, m->data_fragments, m->fragment};
+}
+
 static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
 {
     return m->pages <= CHUNK_IO_PAGES && m->page % CHUNK_PAGES_MAX <= CHUNK_PAGES_MAX - m->pages &&
            m->page / CHUNK_PAGES_MAX <= CHUNK_COPIES_MAX && m->shard < CHUNK_SHARDS &&
            m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
            m->n_disks <= CHUNK_DISKS_MAX && m->n_chain <= CHUNK_COPIES_MAX &&
-           m->capacity <= CHUNK_PAGES_MAX &&
+           m->capacity <= CHUNK_PAGES_MAX && chunk_form_is_sound(form_of(m)) &&
            (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
 }
 
@@ -97,27 +107,30 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
     struct chunk_name *names = arena_alloc(arena, sizeof *names * (m->n_ids / 2));
     for (size_t i = 0; i < m->n_ids / 2; i++)
         names[i] = (struct chunk_name){m->ids[2 * i], m->ids[2 * i + 1]};
-    *out = (struct chunk_packet){.op = m->op,
-                                 .disk = m->disk,
-                                 .name = {m->chunk, m->copy},
-                                 .ino = m->ino,
-                                 .page = m->page,
-                                 .pages = m->pages,
-                                 .shard = m->shard,
-                                 .names = names,
-                                 .name_count = (uint32_t)(m->n_ids / 2),
-                                 .total = m->total,
-                                 .available = m->available,
-                                 .wait_ms = m->wait_ms,
-                                 .source_failed = m->source_failed != 0,
-                                 .disk_state = m->disk_state,
-                                 .incarnation = m->incarnation,
-                                 .disks = m->disks,
-                                 .disk_count = (uint32_t)m->n_disks,
-                                 .chain = unpack_copies(m->chain, m->n_chain, arena),
-                                 .chain_count = (uint32_t)m->n_chain,
-                                 .capacity = m->capacity,
-                                 .payload = payload};
+    *out = (struct chunk_packet){
+        .op = m->op,
+        .disk = m->disk,
+        .name = {m->chunk, m->copy},
+        .ino = m->ino,
+        .page = m->page,
+        .pages = m->pages,
+        .shard = m->shard,
+        .names = names,
+        .name_count = (uint32_t)(m->n_ids / 2),
+        .total = m->total,
+        .available = m->available,
+        .wait_ms = m->wait_ms,
+        .source_failed = m->source_failed != 0,
+        .disk_state = m->disk_state,
+        .incarnation = m->incarnation,
+        .disks = m->disks,
+        .disk_count = (uint32_t)m->n_disks,
+        .chain = unpack_copies(m->chain, m->n_chain, arena),
+        .chain_count = (uint32_t)m->n_chain,
+        .capacity = m->capacity,
+        .condition = {.read_only = m->disk_read_only != 0, .ahead = m->disk_ahead != 0},
+        .form = form_of(m),
+        .payload = payload};
     if (m->source)
         out->source = (struct chunk_copy){
             .id = m->source->id, .node = m->source->node, .disk = m->source->disk};

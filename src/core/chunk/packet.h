@@ -32,6 +32,9 @@ enum chunk_op {
     CHUNK_LEND,   /* ino; source: a node that has failed -> chunk, capacity, chain */
     CHUNK_RETURN, /* chunk: the client writes no more to it. No answer */
     CHUNK_REPORT, /* chunk, source: that copy has given the message's error. No answer */
+    /* servers of release 0.3 answer NOTSUP */
+    CHUNK_QUARANTINE, /* as DELETE, but a READ, VERIFY or CHECK brings the copy back */
+    CHUNK_FIND, /* chunk, copy, names to skip -> name and form of its next copy by id. NOENT */
 };
 
 enum chunk_disk_state {
@@ -43,6 +46,25 @@ enum chunk_disk_state {
 struct chunk_name {
     uint64_t chunk, copy;
 };
+
+struct chunk_disk_condition {
+    bool read_only; /* it refuses writes */
+    bool ahead;     /* its generation is later than the home's, so the metadata may be outdated */
+    bool unchecked; /* that is not known yet, so deletions get AGAIN. Not sent */
+};
+
+/* The part of a chunk that a copy holds. */
+struct chunk_form {
+    uint32_t pages;    /* of the chunk */
+    uint32_t data;     /* data fragments of the code; 0: the copy is a replica */
+    uint32_t fragment; /* its index */
+};
+
+static inline bool chunk_form_is_sound(struct chunk_form form)
+{
+    return form.pages <= CHUNK_PAGES_MAX && form.data < CHUNK_COPIES_MAX &&
+           form.fragment < CHUNK_COPIES_MAX && form.fragment < form.data + COLD_PARITY_MAX;
+}
 
 struct chunk_packet {
     uint32_t op; /* enum chunk_op, or one of a later version */
@@ -63,8 +85,10 @@ struct chunk_packet {
     uint32_t disk_count;
     const struct chunk_copy *chain; /* at most CHUNK_COPIES_MAX */
     uint32_t chain_count;
-    uint32_t capacity;    /* pages */
-    struct bytes payload; /* `pages` frames, or nothing */
+    uint32_t capacity; /* pages */
+    struct chunk_disk_condition condition;
+    struct chunk_form form; /* of an append: zero unless it writes a fragment */
+    struct bytes payload;   /* `pages` frames, or nothing */
 };
 
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena);

@@ -6,8 +6,9 @@
 
 #include "core/chunk/private.h"
 
-#define LOG_BACKLOGS 4u /* a member keeps room for so many backlogs: its log has to take them */
-#define AVOID_FOR    2u /* failover times */
+#define LOG_BACKLOGS 4u  /* a member keeps room for so many backlogs: its log has to take them */
+#define AVOID_FOR    2u  /* failover times */
+#define SMALL_SHARE  16u /* of the most free space: a disk with less is lent last */
 #define RACK_BIT     (UINT64_C(1) << 63) /* no node's number has it */
 
 struct probe {
@@ -86,6 +87,8 @@ static void follow_hold(struct chunk_keeper *k, bool holds)
 {
     for (uint32_t i = 0; k->holds && !holds && i < k->client.peer_count; i++)
         k->client.peers[i].inventory_ns = 0;
+    if (k->holds && !holds)
+        cold_list_again(k->cold);
     k->holds = holds && !MUTANT(chunk_held_collects);
 }
 
@@ -136,6 +139,14 @@ void placement_end(struct chunk_keeper *k)
     k->copies = 0;
 }
 
+bool placement_is_behind(const struct chunk_keeper *k)
+{
+    for (uint32_t i = 0; i < k->client.peer_count; i++)
+        if (k->client.peers[i].condition.ahead && k->client.peers[i].works)
+            return true;
+    return false;
+}
+
 void placement_avoid(struct chunk_keeper *k, const struct chunk_call *call)
 {
     keeper_callee(k, call)->avoid_ns = keeper_now(k) + AVOID_FOR * k->options.failover_ns;
@@ -164,7 +175,8 @@ static uint64_t kept_for_log(const struct chunk_keeper *k)
 
 static uint64_t usable(const struct chunk_keeper *k, const struct chunk_peer *peer)
 {
-    if (!peer->eligible || !peer->answers || !peer->works || peer->state != CHUNK_DISK_IN_USE)
+    if (!peer->eligible || !peer->answers || !peer->works || peer->state != CHUNK_DISK_IN_USE ||
+        peer->condition.read_only)
         return 0;
     uint64_t taken = promised(k, peer);
     if (peer->disk == 0 && k->options.owner->is_member(k->options.ctx, peer->node))
@@ -189,12 +201,25 @@ static uint64_t weight_of(const struct chunk_keeper *k, const struct chunk_peer 
     return room && room >= wish->bytes ? room / PAGE_BYTES + 1 : 0;
 }
 
-static uint64_t load_of(const struct chunk_peer *peer, const struct chunk_wish *wish)
+static uint64_t load_of(const struct chunk_peer *peer, const struct chunk_wish *wish, bool is_small)
 {
     bool is_stranger = wish->beside && peer->last_lent != wish->beside;
     if (!wish->lent)
         return 0;
-    return (uint64_t)(peer->node == wish->shunned) << 33 | (uint64_t)peer->loans << 1 | is_stranger;
+    return (uint64_t)(peer->node == wish->shunned) << 34 | (uint64_t)is_small << 33 |
+           (uint64_t)peer->loans << 1 | is_stranger;
+}
+
+/* By loans alone, a small home would fill as fast as the large data disk beside it. */
+static uint64_t ample_weight(const struct chunk_keeper *k, const struct chunk_wish *wish,
+                             const struct domains *domains)
+{
+    uint64_t most = 0;
+    for (uint32_t i = 0; wish->lent && i < k->client.peer_count; i++) {
+        uint64_t weight = weight_of(k, &k->client.peers[i], wish, domains);
+        most = weight > most ? weight : most;
+    }
+    return most / SMALL_SHARE;
 }
 
 /* The weights make disks of different sizes fill together. */
@@ -208,12 +233,15 @@ struct chunk_peer *placement_find(struct chunk_keeper *k, const struct chunk_wis
     for (uint32_t i = 0; i < wish->record->copy_count; i++)
         if (wish->apart >> i & 1)
             domains.taken[domains.count++] = keeper_disk(k, &wish->record->copies[i])->domain;
+    uint64_t ample = ample_weight(k, wish, &domains), least = UINT64_MAX;
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         struct chunk_peer *peer = &k->client.peers[i];
         uint64_t weight = weight_of(k, peer, wish, &domains);
-        if (!weight || (chosen && load_of(peer, wish) > load_of(chosen, wish)))
+        uint64_t load = load_of(peer, wish, weight < ample);
+        if (!weight || load > least)
             continue;
-        sum = chosen && load_of(peer, wish) < load_of(chosen, wish) ? weight : sum + weight;
+        sum = load < least ? weight : sum + weight;
+        least = load;
         if (wish->emptiest ? !chosen || disk_fullness(peer, 0) < disk_fullness(chosen, 0)
                            : env->ops->random(env) % sum < weight)
             chosen = peer;

@@ -69,7 +69,8 @@ static enum verdict plan_balance(struct chunk_keeper *k, struct chunk_wish wish,
     for (uint32_t i = 0; i < wish.record->copy_count; i++) {
         const struct chunk_peer *peer = keeper_disk(k, &wish.record->copies[i]);
         bool fuller = !from || disk_fullness(peer, 0) > disk_fullness(from, 0);
-        const struct chunk_peer *better = fuller ? better_disk(k, wish, i) : NULL;
+        const struct chunk_peer *better =
+            fuller && !peer->condition.read_only ? better_disk(k, wish, i) : NULL;
         if (better) {
             from = peer;
             to = better;
@@ -259,11 +260,13 @@ void planner_tick(struct chunk_keeper *k)
 {
     if (!k->copies) {
         clones_end(k);
+        search_end(k);
         return;
     }
     measure(k);
     audit_tick(k);
     census_advance(k, true);
+    search_tick(k);
     scrubber_tick(k);
 }
 
@@ -272,6 +275,7 @@ void planner_end(struct chunk_keeper *k)
     clones_end(k);
     census_end(k);
     audit_end(k);
+    search_end(k);
     scrubber_end(k);
     for (uint32_t rank = 0; rank < RANKS; rank++)
         free(k->repair.queue[rank].ids);

@@ -76,6 +76,7 @@ struct doomed {
     uint32_t node, disk;
     struct chunk_name name;
     struct stamp after;
+    enum chunk_op op; /* DELETE or QUARANTINE */
 };
 
 /* A pass over the marks of one kind. */
@@ -90,6 +91,8 @@ struct collector {
     struct chunk_call deletion, listing;
     uint32_t shard;      /* of the listing */
     uint64_t settled_ns; /* unused loans stay until then: one of their disks was away */
+    bool surveyed;       /* this reign has listed the disks that answer */
+    uint64_t foreign;    /* the latest foreign chunk that it has found there; 0: none */
 };
 
 struct loans {
@@ -98,6 +101,7 @@ struct loans {
 };
 
 struct probe;
+struct search;
 
 struct chunk_keeper {
     struct chunk_keeper_options options;
@@ -114,7 +118,9 @@ struct chunk_keeper {
     struct collector collector;
     struct chunk_repair repair;
     struct cold *cold;
-    uint64_t replace_ns; /* of chunk_servers */
+    struct search *search; /* NULL: every chunk is readable */
+    uint64_t first_id;     /* that this reign has issued; 0: none */
+    uint64_t replace_ns;   /* of chunk_servers */
     bool holds;
     uint64_t backlog_pages; /* the limit, for the disk here */
     uint64_t progress_ns;   /* when migration last got on */
@@ -162,8 +168,46 @@ enum err keeper_commit_record(struct chunk_keeper *k, const struct chunk_record 
 __attribute__((format(printf, 2, 3))) void keeper_say(const struct chunk_keeper *k,
                                                       const char *format, ...);
 
+/* --- issued.c --- */
+
+/* Into the commit that makes a new id stable. */
+void issued_note(struct chunk_keeper *k, struct chunk_writes *writes, uint64_t id);
+/* Into the commit that frees a chunk: a copy that misses its deletion is then not foreign. */
+void issued_claim(struct chunk_keeper *k, struct chunk_writes *writes,
+                  const struct chunk_record *record);
+bool issued_here(const struct chunk_keeper *k, uint64_t id);
+
+/* --- search.c --- */
+
+/* Chunks are unreadable, and something has changed: a pass begins without a pause. */
+void search_again(struct chunk_keeper *k);
+/* Has that pass yet to end? */
+bool search_is_pending(const struct chunk_keeper *k);
+void search_tick(struct chunk_keeper *k);
+void search_end(struct chunk_keeper *k);
+
+/* --- found.c --- */
+
+#define FOUND_MOST 64u
+
+/* What a search has found of one chunk, and verified. */
+struct chunk_finds {
+    struct found_copy {
+        struct chunk_copy copy;
+        struct chunk_form form;
+    } copies[FOUND_MOST];
+    uint32_t count;
+    uint64_t object; /* 0: none */
+    char store[COLD_STORE_MAX];
+};
+/* Makes the record readable with them. False: they do not suffice, and it is unchanged. */
+bool found_apply(struct chunk_keeper *k, const struct chunk_finds *finds,
+                 struct chunk_record *record);
+
 /* --- placement.c --- */
 
+/* Is any disk ahead of its node's home? Then deletions free no space. */
+bool placement_is_behind(const struct chunk_keeper *k);
 /* Asks the node for the servers, and these for their space. */
 void placement_tick(struct chunk_keeper *k);
 void placement_end(struct chunk_keeper *k);
@@ -232,6 +276,10 @@ void collect_tick(struct chunk_keeper *k);
 void collect_end(struct chunk_keeper *k);
 /* No record lists the copy now. It is deleted when the last commit is stable. */
 void collect_doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk);
+/* The chunk's record has got copies back: what was doomed of it is judged again. */
+void collect_reprieve(struct chunk_keeper *k, uint64_t chunk);
+/* Every chunk is whole: the strays that K9 has spared are judged again. */
+void collect_spared(struct chunk_keeper *k);
 /* Is a copy on this disk about to be deleted? */
 bool collect_frees(const struct chunk_keeper *k, const struct chunk_peer *peer);
 

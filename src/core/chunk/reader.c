@@ -33,6 +33,7 @@ struct part {
     uint32_t tried, refused; /* bits of copies: in this round; for good */
     uint64_t listed;         /* a digest of the copies that those places refer to */
     struct chunk_copy asked;
+    uint64_t object; /* that is asked for instead */
     uint32_t round;
     struct cold_read *cold; /* in place of `call`, for a chunk that is not replicated */
 };
@@ -381,6 +382,8 @@ static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, 
         reader->report(reader->ctx, part->chunk, copy, err);
     else if (err != ERR_NOENT && err != ERR_CORRUPT)
         reader->store_failed(reader->ctx, part->chunk, why);
+    else if (reader->object_failed)
+        reader->object_failed(reader->ctx, (struct chunk_name){part->chunk, part->object});
 }
 
 /* D3. What was read may have been deleted because the chunk has moved. */
@@ -424,6 +427,7 @@ static void ask_cold(struct part *part, const struct chunk_record *record)
                                          .done = cold_done,
                                          .ctx = part};
     INVARIANT(!part->cold && !part->call.active);
+    part->object = record->object;
     if (part->offset + part->length > record->length)
         fail(part->fetch, ERR_CORRUPT);
     else

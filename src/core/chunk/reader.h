@@ -29,6 +29,8 @@ struct chunk_reader {
     void (*report)(void *ctx, uint64_t chunk, const struct chunk_copy *copy, enum err err);
     /* The S3 store that has this chunk is unreachable, or refuses. */
     void (*store_failed)(void *ctx, uint64_t chunk, const char *why);
+    /* That object is missing or corrupt. May be NULL. */
+    void (*object_failed)(void *ctx, struct chunk_name name);
     void *ctx;
     /* private; zero at first */
     LIST_HEAD(, chunk_fetch) fetches;

@@ -7,6 +7,7 @@
  *     census                   -> scans the records, counts, and queues the chunks that need work
  *     planner                  -> takes the most urgent, and chooses disks
  *     clone                    -> has one server pull a new copy from another
+ *     search                   -> looks everywhere for the chunks that cannot be read
  *
  * Definitions
  *   readable  of a copy: complete, not damaged, and on a disk that is up
@@ -22,6 +23,7 @@
  *   Q4  A stray of a chunk that lacks readable copies joins its record, marked as damaged.
  *   Q5  Chunks with the fewest readable copies are repaired first; rebalancing comes last.
  *   Q6  At most one clone works on a chunk.
+ *   Q7  A data disk keeps its number when another node adopts it, and the records follow it.
  */
 #ifndef PACTFS_CHUNK_REPAIR_H
 #define PACTFS_CHUNK_REPAIR_H
@@ -146,6 +148,8 @@ uint32_t health_needed(const struct chunk_record *record);
 /* As if the record did not have the copies in `without`. */
 struct health health_of(struct chunk_keeper *k, const struct chunk_record *record,
                         uint32_t without);
+/* Has a chunk of any encoding too little in reach for a read? */
+bool health_is_unreadable(struct chunk_keeper *k, const struct chunk_record *record);
 /* The bit of that copy; 0: the record does not list it. */
 uint32_t health_bit(const struct chunk_record *record, const struct chunk_copy *copy);
 /* Removes the copies that are not in `bits`. */
@@ -205,6 +209,9 @@ void clones_end(struct chunk_keeper *k);
 /* Its disk answered a read of the copy with `err`. False: that is no news of a listed copy. */
 bool audit_report(struct chunk_keeper *k, uint64_t chunk, const struct chunk_copy *copy,
                   enum err err);
+/* Q7. True: the record lists that copy at another node. */
+bool audit_follows_disk(struct chunk_keeper *k, const struct chunk_record *record,
+                        const struct chunk_copy *found);
 /* Q4. True: the stray is not to be deleted. */
 bool audit_adopts(struct chunk_keeper *k, const struct chunk_record *record,
                   const struct chunk_copy *stray);

@@ -142,7 +142,8 @@ static void await_repairs(struct chunk_keeper *k)
 {
     struct scrubber *s = &k->repair.scrubber;
     const struct chunk_census *census = &k->repair.census;
-    if (k->repair.audit.count || !planner_rests(k, RANK_SALVAGE))
+    if (k->repair.audit.count || !planner_rests(k, RANK_SALVAGE) || cold_is_listing(k->cold) ||
+        search_is_pending(k))
         s->rested_ns = 0;
     else if (!s->rested_ns)
         s->rested_ns = keeper_now(k);
@@ -179,6 +180,9 @@ bool chunk_keeper_scrub(struct chunk_keeper *k)
     if (s->all)
         return true;
     scrubber_end(k);
+    cold_list_again(k->cold);
+    if (k->search)
+        search_again(k);
     s->all = s->scan.runs = true;
     s->status =
         (struct chunk_scrub){.id = k->options.owner->new_id(k->options.ctx), .running = true};

@@ -11,7 +11,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/chunk/client.h"
-#include "core/chunk/copy_file.h"
+#include "core/chunk/copy_quarantine.h"
 #include "core/registry/records.h"
 
 #define HELD_MOST (UINT64_C(64) << 20)
@@ -30,12 +30,14 @@ struct work {
     enum err next_err;
     struct chunk_copy suspect; /* the copy that has given it */
     uint32_t from;
-    uint64_t serial, held;
+    uint64_t serial, held, arrived_ns;
     struct copy_files files;
     struct chunk_packet request; /* its payload or names lie in `memory` */
     uint8_t *memory;             /* of a read: the frames that were read */
     struct work *joined;         /* the append that continues this one in the same job */
     struct copy_list list;
+    struct chunk_name found;
+    struct chunk_form form; /* of that copy */
     struct env_space space;
     enum err err;
 };
@@ -51,6 +53,8 @@ struct disk {
     LIST_ENTRY(disk) link;
     uint32_t number;
     enum chunk_disk_state state;
+    struct chunk_disk_condition condition;
+    struct copy_quarantine quarantine;
     struct lane changes, reads;
     struct works pulling; /* and appends that are `stored` */
     uint64_t held;
@@ -65,6 +69,7 @@ struct chunk_server {
     struct env_timer tick;
     void (*submit)(void *ctx, uint32_t disk, struct env_job *job);
     void *ctx;
+    const struct copy_quarantine_ops *quarantine;
     uint64_t incarnation;
     bool stopped;
     struct arena arena;
@@ -72,13 +77,32 @@ struct chunk_server {
 
 /* --- on a worker --- */
 
+static enum err use_copy(const struct work *work, const struct copy_files *files,
+                         struct chunk_name name)
+{
+    return work->request.op == CHUNK_CHECK ? copy_exists(files, name)
+                                           : copy_read(files, &work->request, work->memory);
+}
+
+/* CQ2 */
+static enum err use_or_restore(const struct work *work, struct chunk_name name)
+{
+    char data[COPY_ROOT_MAX];
+    enum err err = use_copy(work, &work->files, name);
+    if (err != ERR_NOENT)
+        return err;
+    struct copy_files files =
+        copy_quarantine_restore(&work->disk->quarantine, &work->files, name, data);
+    return use_copy(work, &files, name);
+}
+
 /* Leaves the missing names at the start of the request's. */
 static enum err find_missing(struct work *work)
 {
     struct chunk_name *names = (struct chunk_name *)(void *)work->memory;
     uint32_t count = 0;
     for (uint32_t i = 0; i < work->request.name_count; i++) {
-        enum err err = copy_exists(&work->files, names[i]);
+        enum err err = use_or_restore(work, names[i]);
         if (err == ERR_NOENT)
             names[count++] = names[i];
         else if (err != OK)
@@ -92,7 +116,11 @@ static enum err delete_all(const struct work *work)
 {
     enum err err = OK;
     for (uint32_t i = 0; i < work->request.name_count; i++) {
-        enum err one = copy_delete(&work->files, work->request.names[i]);
+        struct chunk_name name = work->request.names[i];
+        enum err one = work->request.op == CHUNK_DELETE
+                           ? copy_delete(&work->files, name)
+                           : copy_quarantine_put(&work->disk->quarantine, &work->files, name,
+                                                 work->arrived_ns);
         err = err != OK ? err : one;
     }
     return err;
@@ -119,8 +147,11 @@ static enum err perform(struct work *work)
     case CHUNK_READ:
     case CHUNK_VERIFY:
         work->memory = allocated(malloc((size_t)request->pages * CHUNK_FRAME));
-        return copy_read(&work->files, request, work->memory);
+        return use_or_restore(work, request->name);
+    case CHUNK_FIND:
+        return copy_find(&work->files, request, &work->found, &work->form);
     case CHUNK_DELETE:
+    case CHUNK_QUARANTINE:
         return delete_all(work);
     case CHUNK_LIST:
         work->list.shard = request->shard;
@@ -172,6 +203,8 @@ static void answer(const struct work *work)
                                   .source = work->suspect,
                                   .disk_state = work->disk ? work->disk->state : CHUNK_DISK_UNKNOWN,
                                   .incarnation = server->incarnation};
+    if (work->disk)
+        packet.condition = work->disk->condition;
     if (packet.op == CHUNK_SPACE) {
         packet.disks = disks;
         packet.disk_count = list_disks(server, disks);
@@ -185,6 +218,9 @@ static void answer(const struct work *work)
     } else if (work->err == OK && packet.op == CHUNK_CHECK) {
         packet.names = work->request.names;
         packet.name_count = work->request.name_count;
+    } else if (work->err == OK && packet.op == CHUNK_FIND) {
+        packet.name = work->found;
+        packet.form = work->form;
     }
     memcpy(message.volume, work->files.volume, sizeof message.volume);
     if (!server->stopped) /* an answer that cannot be sent is asked for again */
@@ -273,7 +309,10 @@ static void done(struct env_job *job)
 static void enqueue(struct work *work)
 {
     uint32_t op = work->request.op;
-    bool changes = op == CHUNK_APPEND || op == CHUNK_PULL || op == CHUNK_DELETE;
+    bool changes =
+        op == CHUNK_APPEND || op == CHUNK_PULL || op == CHUNK_DELETE || op == CHUNK_QUARANTINE;
+    if (op == CHUNK_DELETE && work->disk->condition.ahead) /* S7 */
+        work->request.op = CHUNK_QUARANTINE;
     work->lane = changes ? &work->disk->changes : &work->disk->reads;
     TAILQ_INSERT_TAIL(&work->lane->waiting, work, link);
     start(work->server, work->lane);
@@ -387,17 +426,21 @@ static enum err admit(const struct disk *disk, uint32_t from, const struct chunk
     uint32_t op = request->op;
     bool has_pages =
         op == CHUNK_APPEND || op == CHUNK_READ || op == CHUNK_PULL || op == CHUNK_VERIFY;
-    if (op < CHUNK_SPACE || op > CHUNK_CHECK)
+    bool has_names =
+        op == CHUNK_DELETE || op == CHUNK_CHECK || op == CHUNK_QUARANTINE || op == CHUNK_FIND;
+    if (!has_pages && !has_names && op != CHUNK_SPACE && op != CHUNK_LIST)
         return ERR_NOTSUP;
     if (from > RECORD_NODE_LAST && op != CHUNK_READ && op != CHUNK_APPEND)
         return ERR_PERM; /* S6 */
     if ((has_pages && !request->pages) || (op == CHUNK_APPEND) != (request->payload.len > 0) ||
-        (op != CHUNK_DELETE && op != CHUNK_CHECK && request->name_count) ||
+        (!has_names && request->name_count) ||
         (op == CHUNK_PULL && (!request->source.node || !request->wait_ms)) ||
         !chain_is_sound(request))
         return ERR_INVAL;
     if (!disk)
         return ERR_IO;
+    if (op == CHUNK_DELETE && disk->condition.unchecked)
+        return ERR_AGAIN;                           /* S7 */
     return disk->held < HELD_MOST ? OK : ERR_AGAIN; /* S4 */
 }
 
@@ -436,6 +479,7 @@ void chunk_server_deliver(struct chunk_server *server, uint32_t from, const stru
     work->job = (struct env_job){.run = run, .done = done};
     work->server = server;
     work->from = from;
+    work->arrived_ns = chunk_client_now(&server->client);
     work->serial = message->serial;
     work->files.env = server->env;
     memcpy(work->files.volume, message->volume, sizeof work->files.volume);
@@ -479,6 +523,7 @@ void chunk_server_set_disk(struct chunk_server *server, uint32_t number, const c
     if (!disk) {
         disk = zalloc(sizeof *disk + len + 1);
         disk->number = number;
+        disk->quarantine.ops = server->quarantine;
         memcpy(disk->path, path, len);
         lane_init(&disk->changes, 1);
         lane_init(&disk->reads, CHUNK_DISK_JOBS - 1);
@@ -486,6 +531,21 @@ void chunk_server_set_disk(struct chunk_server *server, uint32_t number, const c
         LIST_INSERT_HEAD(&server->disks, disk, link);
     }
     disk->state = state;
+}
+
+void chunk_server_set_condition(struct chunk_server *server, uint32_t number,
+                                struct chunk_disk_condition condition)
+{
+    struct disk *disk = disk_of(server, number);
+    INVARIANT(disk);
+    disk->condition = condition;
+}
+
+void chunk_server_set_quarantine(struct chunk_server *server, const struct copy_quarantine_ops *ops)
+{
+    struct disk *home = LIST_FIRST(&server->disks);
+    INVARIANT(home && home->number == 0);
+    server->quarantine = home->quarantine.ops = ops;
 }
 
 void chunk_server_set_workers(struct chunk_server *server,

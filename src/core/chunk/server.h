@@ -14,6 +14,7 @@
  *   S5  A disk that is not mounted answers IO and no size, never that a copy is missing.
  *   S6  A client, which is no node, may only read and append. Which clients reach a server at all
  *       is for the gate to say (node/cell/gate.h).
+ *   S7  A disk that is ahead of its home deletes nothing: the copy goes into quarantine.
  */
 #ifndef PACTFS_CHUNK_SERVER_H
 #define PACTFS_CHUNK_SERVER_H
@@ -21,6 +22,7 @@
 #include "core/chunk/packet.h"
 
 struct chunk_server;
+struct copy_quarantine_ops;
 
 /* `home` is disk 0, a directory that exists; it is copied. Touches no file yet. */
 struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *home);
@@ -29,6 +31,13 @@ struct chunk_server *chunk_server_new(struct env *env, struct net *net, const ch
  * are known at a time, and each has its label (copy_file.h). */
 void chunk_server_set_disk(struct chunk_server *server, uint32_t number, const char *path,
                            enum chunk_disk_state state);
+
+/* Of a disk that the server has. */
+void chunk_server_set_condition(struct chunk_server *server, uint32_t number,
+                                struct chunk_disk_condition condition);
+/* Before any disk is added. Without it, a copy that is due for quarantine stays where it is. */
+void chunk_server_set_quarantine(struct chunk_server *server,
+                                 const struct copy_quarantine_ops *ops);
 
 /* Jobs go there instead of to env.submit, with the same rules. A disk has up to CHUNK_DISK_JOBS. */
 #define CHUNK_DISK_JOBS 3u

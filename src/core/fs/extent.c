@@ -110,6 +110,7 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
     message.encoding = record->encoding;
     message.data = record->data;
     message.object = record->object;
+    message.object_lost = record->object_lost;
     message.store = (char *)(uintptr_t)record->store;
     message.n_copies = record->copy_count;
     message.copies = list;
@@ -150,7 +151,8 @@ enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_recor
                                  .last_page = m->last_page,
                                  .encoding = m->encoding,
                                  .data = m->data,
-                                 .object = m->object};
+                                 .object = m->object,
+                                 .object_lost = m->object_lost != 0};
     if (err == OK)
         memcpy(out->store, m->store, strlen(m->store));
     for (size_t i = 0; err == OK && i < m->n_copies; i++) {

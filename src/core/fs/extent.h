@@ -93,6 +93,7 @@ struct chunk_record {
     uint32_t data;              /* CODED: so many fragments have the pages, the others parity */
     uint64_t object;            /* IN_S3: its id, as that of a copy; else 0 */
     char store[COLD_STORE_MAX]; /* IN_S3 */
+    bool object_lost;           /* IN_S3: it was found missing or corrupt; reads still try it */
 };
 
 /* Of each copy, or of the object. */

@@ -463,16 +463,19 @@ static void only_a_whole_listing_deletes_strays(void **state)
     struct chunk_record record = become(in_s3);
     (void)state;
     w->s3.cuts_listings = true;
-    add_object("a", 1, 1);
-    add_object("a", 2, 2);
+    add_object("a", 1, record.id);
+    add_object("a", 2, record.id);
     add_object("a", record.id, record.object - 1);
-    add_object("a", record.id, UINT64_MAX); /* a later primary's */
     add_object("b", 1, 1);
     world_settle(w);
-    assert_int_equal(w->s3.count, 6);
+    assert_int_equal(w->s3.count, 5);
     w->s3.cuts_listings = false;
     sim_advance(w->sim, 16 * FAILOVER);
+    assert_int_equal(w->s3.count, 2);
+    add_object("a", record.id, UINT64_MAX); /* a later primary's */
+    world_settle(w);
     assert_int_equal(w->s3.count, 3);
+    assert_int_equal(w->kept_objects, 0);
     reads();
 }
 

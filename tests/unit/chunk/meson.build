@@ -20,3 +20,6 @@ test('chunk_direct', executable('chunk_direct_test', chunk_direct_sources, depen
   suite: ['unit', 'computing'])
 chunk_direct_instrumented = executable('chunk_direct_instrumented', chunk_direct_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+
+test('chunk_recovery', executable('chunk_recovery_test', 'recovery_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])

@@ -9,11 +9,13 @@
 
 #include <cmocka.h>
 
+#include "core/chunk/copy_quarantine.h"
 #include "core/chunk/direct.h"
 #include "core/fs/check.h"
 #include "sim/network.h"
 
-#define SELF 300u
+#define SELF  300u
+#define ENTRY "/quarantine/1/data"
 
 /* --- the replica manager's part --- */
 
@@ -81,6 +83,13 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     }
 }
 
+static void keep_objects(void *ctx, const char *store, const struct chunk_name *names,
+                         uint32_t count)
+{
+    assert_true(store[0] && names);
+    ((struct world *)ctx)->kept_objects = count;
+}
+
 static void tick(struct env_timer *timer)
 {
     struct world *w = OWNER(timer, struct world, tick);
@@ -116,6 +125,17 @@ static void to_server(void *ctx, uint32_t from, struct bytes bytes)
         chunk_server_deliver(s->server, from, &message);
 }
 
+static enum err begin_entry(const struct copy_files *disk, char data[COPY_ROOT_MAX])
+{
+    (void)disk->env->ops->dir_make(disk->env, "/quarantine");
+    (void)disk->env->ops->dir_make(disk->env, "/quarantine/1");
+    (void)disk->env->ops->dir_make(disk->env, ENTRY);
+    memcpy(data, ENTRY, sizeof ENTRY);
+    return OK;
+}
+
+static const struct copy_quarantine_ops quarantine = {.begin = begin_entry};
+
 static void start_server(struct world *w, uint32_t i)
 {
     struct server *s = &w->servers[i];
@@ -123,6 +143,7 @@ static void start_server(struct world *w, uint32_t i)
     s->env = sim_env_add(w->sim, s->disk);
     struct net *net = sim_net(s->env, i + 1);
     s->server = chunk_server_new(s->env, net, "/");
+    chunk_server_set_quarantine(s->server, &quarantine);
     net->ops->listen(net, to_server, s);
 }
 
@@ -185,7 +206,7 @@ void world_new(struct world *w)
         net,
         w->store,
         FAILOVER,
-        {list_servers, w, limits, sim_buckets_init(&w->buckets, &w->s3, w->env)},
+        {list_servers, w, limits, sim_buckets_init(&w->buckets, &w->s3, w->env), keep_objects},
         &owner,
         w});
     replica_set_chunks(w->replica, w->keeper);
@@ -299,7 +320,8 @@ uint64_t world_check(struct world *w)
 static bool count_copy(void *ctx, const char *path, uint64_t size)
 {
     uint64_t *sums = ctx;
-    (void)path;
+    if (strstr(path, "quarantine/"))
+        return true;
     sums[0]++;
     sums[1] += size;
     return true;
@@ -313,6 +335,21 @@ uint32_t world_copies(const struct world *w, uint64_t *bytes)
     if (bytes)
         *bytes = sums[1];
     return (uint32_t)sums[0];
+}
+
+static bool count_quarantined(void *ctx, const char *path, uint64_t size)
+{
+    (void)size;
+    *(uint32_t *)ctx += strstr(path, "quarantine/") != NULL;
+    return true;
+}
+
+uint32_t world_quarantined(const struct world *w)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < w->count; i++)
+        sim_disk_list(w->servers[i].disk, count_quarantined, &count);
+    return count;
 }
 
 static bool note_chunk(void *ctx, const struct extent *extent, struct stamp stamp)

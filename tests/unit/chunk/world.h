@@ -45,6 +45,7 @@ struct world {
     struct cold_policy cold;
     struct sim_s3 s3;
     struct sim_buckets buckets;
+    uint32_t kept_objects; /* that the last listing has put into quarantine */
     uint64_t reign;
     struct stamp stable; /* ZERO: every commit is stable at once */
     bool logs;           /* data = log */
@@ -71,8 +72,9 @@ void world_truncate(struct world *w, uint64_t ino, uint64_t size);
 
 /* The structural check finds nothing. Returns how many blocks the log has. */
 uint64_t world_check(struct world *w);
-/* Copies on the servers' disks; *bytes, unless NULL: their size. */
+/* Copies on the servers' disks, outside quarantine; *bytes, unless NULL: their size. */
 uint32_t world_copies(const struct world *w, uint64_t *bytes);
+uint32_t world_quarantined(const struct world *w);
 /* The record of the chunk that has the file's page. */
 struct chunk_record world_chunk(struct world *w, uint64_t ino, uint64_t page);
 struct copy_files world_files(struct world *w, uint32_t node);

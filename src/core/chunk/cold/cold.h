@@ -11,6 +11,11 @@
  *        is durable, so after a failure it is a stray. The inventory spares it while the job runs.
  *   CC3  One commit replaces the copies, and only if they are those that the job began with.
  *   CC4  An object is deleted as a copy is (K6). A listing that ends with an error deletes nothing.
+ *   CC5  A store's generation is the latest foreign id in it. That history may need any older
+ *        object, so these go into quarantine instead of being deleted, as do all strays there. So
+ *        does every object while a disk is ahead. A reign deletes nothing before its first listing.
+ *   CC6  An object is marked as lost when a read says so, or a whole listing lacks it that began
+ *        after it was stored. The mark deletes nothing; search.c removes it.
  */
 #ifndef PACTFS_CHUNK_COLD_COLD_H
 #define PACTFS_CHUNK_COLD_COLD_H
@@ -53,6 +58,19 @@ enum cold_start cold_rebuild(struct cold *cold, const struct chunk_record *recor
 /* The last commit has dropped the record's object, if it has one: it is deleted when that is
  * stable. */
 void cold_doom(struct cold *cold, const struct chunk_record *record);
+
+/* The search has changed the chunk's record: its objects and its encoding are judged again. */
+void cold_reprieve(struct cold *cold, uint64_t chunk);
+/* CC6. The mark is committed later, if the record lists that object. */
+void cold_object_lost(struct cold *cold, struct chunk_name name);
+
+/* The store may have objects of this volume, so the inventory lists it. */
+void cold_note_store(struct cold *cold, const char *name);
+/* Those stores, in COLD_STORE_MAX bytes; NULL after the last. */
+const char *cold_store_at(const struct cold *cold, uint32_t index);
+/* Lists them all now; and whether that, or the marking of lost objects, has yet to end. */
+void cold_list_again(struct cold *cold);
+bool cold_is_listing(const struct cold *cold);
 
 /* A request to the store has failed. It counts as failing until a page of a listing arrives, which
  * is asked for after a pause. */

@@ -94,7 +94,7 @@ static bool is_ready(const struct cold *cold, const struct chunk_record *record)
     if (keeper_uses(cold->k, record->id))
         return false;
     if (!health_judges(record))
-        return record->encoding == CHUNK_IN_S3;
+        return record->encoding == CHUNK_IN_S3 && !record->object_lost;
     struct health health = health_of(cold->k, record, 0);
     return !health.pending && bits_in(health.sources) >= health_needed(record);
 }
@@ -105,7 +105,7 @@ static bool look_at(struct cold *cold, uint64_t chunk)
     struct chunk_record record;
     enum err err = chunk_record_get(cold->k->options.store, chunk, &record);
     if (err == OK && record.encoding == CHUNK_IN_S3)
-        objects_note_store(cold, record.store);
+        cold_note_store(cold, record.store);
     /* A job of the last policy may be about to give it another encoding. */
     if (err == OK && conforms(&cold->policy, &record) && !cold_uses(cold, chunk))
         return true;
@@ -174,7 +174,7 @@ void cold_tick(struct cold *cold)
 void cold_set_policy(struct cold *cold, const struct cold_policy *policy)
 {
     if (policy->kind == COLD_S3)
-        objects_note_store(cold, policy->store);
+        cold_note_store(cold, policy->store);
     if (cold_equal(policy, &cold->policy))
         return;
     cold->policy = *policy;

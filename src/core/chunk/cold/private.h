@@ -61,6 +61,7 @@ struct dead_object {
     char store[COLD_STORE_MAX];
     struct chunk_name name;
     struct stamp after; /* it is deleted when this is stable */
+    bool released;      /* from quarantine */
 };
 
 struct dead_objects {
@@ -71,10 +72,23 @@ struct dead_objects {
 struct listed_store {
     char name[COLD_STORE_MAX];
     uint64_t due_ns;
+    bool listed;                 /* to its end, in this reign */
+    uint64_t generation;         /* CC5, by that listing; 0: no id is foreign */
     char failure[COLD_LINE_MAX]; /* empty: it works */
 };
 
+/* Compares the records with one listing. */
+struct losses {
+    uint64_t stored_before;   /* the listing has to have the objects with lower ids */
+    struct chunk_ids present; /* the chunks whose objects it has */
+    struct record_scan scan;
+    struct chunk_name *reports; /* to be committed */
+    uint32_t count, room;
+};
+
 struct objects {
+    struct losses losses;
+    uint64_t generation;        /* of the listing that is under way */
     struct dead_objects doomed; /* in the order of `after` */
     struct dead_objects strays; /* of the listing that is under way */
     struct listed_store *stores;
@@ -113,9 +127,15 @@ void transcode_give_up(struct cold *cold, bool forced);
 
 /* --- objects.c --- */
 
-/* The store may have objects of this volume, so the inventory lists it. */
-void objects_note_store(struct cold *cold, const char *name);
 void objects_tick(struct cold *cold);
 void objects_end(struct cold *cold);
+
+/* --- lost.c --- */
+
+/* A listing begins; has the object of this chunk; has ended without an error. */
+void losses_listing_begins(struct cold *cold);
+void losses_note_present(struct cold *cold, uint64_t chunk);
+void losses_listing_ended(struct cold *cold);
+void losses_tick(struct cold *cold);
 
 #endif

@@ -136,6 +136,8 @@ static void append(struct output *output)
         .pages = pages,
         .payload = {frames_of(job, i) + (size_t)output->done * CHUNK_FRAME,
                     (size_t)pages * CHUNK_FRAME}};
+    if (job->to.encoding == CHUNK_CODED)
+        request.form = (struct chunk_form){chunk_pages_over(0, job->to.length), job->to.data, i};
     INVARIANT(pages > 0 && job->to.copies[i].id == job->id);
     output->call.node = job->to.copies[i].node;
     output->call.timeout_ns = k->options.failover_ns / 2 << output->tries++;
@@ -299,13 +301,13 @@ static bool place(struct transcode *job, uint32_t i, uint32_t apart)
     return true;
 }
 
-/* K1 needs a commit after the id. It changes nothing. */
+/* K1 needs a commit after the id. */
 static enum err issue_id(struct transcode *job)
 {
     struct chunk_keeper *k = job->cold->k;
     struct chunk_writes writes = keeper_writes(k);
     job->id = k->options.owner->new_id(k->options.ctx);
-    chunk_writes_put(&writes, chunk_key(CHUNK_HEAD_INO, 0), bytes_from(""));
+    issued_note(k, &writes, job->id);
     enum err err = k->options.owner->commit(k->options.ctx, &writes.set);
     job->issued = store_last_stamp(k->options.store);
     return err;
@@ -344,6 +346,7 @@ enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *re
         return COLD_BUSY;
     plan.to.encoding = encodings[policy->kind];
     plan.to.data = policy->data;
+    plan.to.object_lost = false;
     plan.to.copy_count =
         policy->kind == COLD_NONE ? cold->k->copies : policy->data + policy->parity;
     memcpy(plan.to.store, policy->store, sizeof plan.to.store);

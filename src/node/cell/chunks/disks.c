@@ -10,16 +10,22 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "core/base/grow.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/uv/thread_pool.h"
 #include "io/whole_file.h"
+#include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/contents.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/chunks/label.h"
+#include "node/cell/chunks/look.h"
+#include "node/cell/volumes/chunks.h"
 
-#define THREADS    (CHUNK_DISK_JOBS + 2) /* and one to look at it, and one to remove files */
-#define STALLED_NS (10000 * CELL_MS)
+#define THREADS     (CHUNK_DISK_JOBS + 2) /* and one to look at it, and one to remove files */
+#define STALLED_NS  (10000 * CELL_MS)
+#define CLEAR_TRIES 10u /* looks at a drained disk, while the last deletions arrive */
 
 /* Never freed: a thread of a disk that hangs may come back at any time. */
 struct disk {
@@ -29,12 +35,10 @@ struct disk {
     bool draining, drained, removed;
     struct thread_pool *workers;
     struct env_job look;
-    uint64_t looks_ns; /* since when that job runs; 0: it does not */
-    struct disk_seen {
-        bool present;
-        struct env_space space;
-        dev_t device;
-    } seen, seeing; /* `seeing` is the job's */
+    uint64_t looks_ns;        /* since when that job runs; 0: it does not */
+    struct disk_look looking; /* the job's */
+    struct disk_seen seen;
+    uint32_t clear_tries;
     char path[];
 };
 
@@ -81,77 +85,82 @@ static void submit(void *ctx, uint32_t number, struct env_job *job)
 
 static void look(struct env_job *job)
 {
-    struct disk *disk = OWNER(job, struct disk, look);
-    struct copy_files files = files_of(disk);
-    struct disk_seen *seen = &disk->seeing;
-    struct stat st;
-    if (copy_disk_present(&files) == OK && stat(disk->path, &st) == 0 &&
-        files.env->ops->dir_space(files.env, disk->path, &seen->space) == OK)
-        *seen = (struct disk_seen){true, seen->space, st.st_dev};
-    else
-        *seen = (struct disk_seen){.present = false};
+    disk_look(&OWNER(job, struct disk, look)->looking);
 }
+
+static void follow_look(struct disk *disk);
 
 static void looked(struct env_job *job)
 {
     struct disk *disk = OWNER(job, struct disk, look);
-    if (disk->seen.present && !disk->seeing.present && !disk->drained)
-        journal_error("the disk %s is not mounted, or fails", disk->path);
-    disk->seen = disk->seeing;
+    const struct disk_seen was = disk->seen, *is = &disk->looking.seen;
     disk->looks_ns = 0;
+    if (disk->removed)
+        return;
+    if (was.present && !is->present && !disk->drained)
+        journal_error("the disk %s is not mounted, or fails", disk->path);
+    if (is->read_only && !was.read_only)
+        journal_error("the disk %s refuses writes, and gets no new chunks", disk->path);
+    if (disk_is_ahead(is->generation) && !disk_is_ahead(was.generation))
+        journal_error("the disk %s is ahead of this home: its deletions go into quarantine",
+                      disk->path);
+    disk->seen = *is;
+    follow_look(disk);
 }
 
 static void look_later(struct disk *disk)
 {
+    struct disk_look *l = &disk->looking;
     if (disk->looks_ns)
         return;
-    disk->looks_ns = cell_now(disk->cell);
+    l->now_ns = disk->looks_ns = cell_now(disk->cell);
+    l->clears = disk->drained;
+    l->deleted_count = 0;
+    for (const struct cell_volume *v = disk->cell->volumes; v; v = v->next) {
+        if (!cell_has_chunks(v) || !v->record.deleted)
+            continue;
+        l->deleted = grow(l->deleted, l->deleted_count, &l->deleted_room, sizeof *l->deleted);
+        memcpy(l->deleted[l->deleted_count++], v->record.identity.uuid, sizeof *l->deleted);
+    }
     thread_pool_submit(disk->workers, &disk->look);
 }
 
 struct sweep {
     struct env_job job;
-    struct disk *disk;
-    bool whole;
-    char path[COPY_PATH_MAX];
+    const char *home;
+    struct copy_files files;
 };
 
 static void sweep_now(struct env_job *job)
 {
-    struct sweep *sweep = OWNER(job, struct sweep, job);
-    struct copy_files files = files_of(sweep->disk);
-    if (copy_disk_present(&files) == OK) /* DK1 */
-        home_remove_tree(sweep->path);
+    const struct sweep *sweep = OWNER(job, struct sweep, job);
+    disk_purge_volume(sweep->home, &sweep->files);
 }
-
-static void take_off(struct disk *disk);
 
 static void swept(struct env_job *job)
 {
-    struct sweep *sweep = OWNER(job, struct sweep, job);
-    if (sweep->whole)
-        take_off(sweep->disk);
-    free(sweep);
+    free(OWNER(job, struct sweep, job));
 }
 
-/* `name` "": all chunks, and the label. */
-static void sweep_later(struct disk *disk, const char *name)
+void disks_purge(struct cell *cell, const uint8_t volume[16])
 {
-    struct sweep *sweep = zalloc(sizeof *sweep);
-    sweep->job = (struct env_job){.run = sweep_now, .done = swept};
-    sweep->disk = disk;
-    sweep->whole = !name[0];
-    snprintf(sweep->path, sizeof sweep->path, "%s/chunks/%.32s", disk->path, name);
-    thread_pool_submit(disk->workers, &sweep->job);
-}
-
-void disks_purge(struct cell *cell, const char *name)
-{
-    INVARIANT(name[0]);
     EACH_DISK(cell)
     {
-        sweep_later(disk, name);
+        struct sweep *sweep = zalloc(sizeof *sweep);
+        *sweep = (struct sweep){{.run = sweep_now, .done = swept}, cell->home.path, files_of(disk)};
+        memcpy(sweep->files.volume, volume, sizeof sweep->files.volume);
+        thread_pool_submit(disk->workers, &sweep->job);
     }
+}
+
+bool disks_are_ahead(const struct cell *cell)
+{
+    EACH_DISK(cell)
+    {
+        if (disk_is_ahead(disk->seen.generation))
+            return true;
+    }
+    return false;
 }
 
 /* --- the list --- */
@@ -161,6 +170,11 @@ static void tell_server(const struct disk *disk)
     enum chunk_disk_state state = disk->draining ? CHUNK_DISK_DRAINING : CHUNK_DISK_IN_USE;
     chunk_server_set_disk(disk->cell->chunks, disk->number, disk->path,
                           disk->removed ? CHUNK_DISK_UNKNOWN : state);
+    const struct chunk_disk_condition condition = {.read_only = disk->seen.read_only,
+                                                   .ahead = disk_is_ahead(disk->seen.generation),
+                                                   .unchecked = !disk->seen.present};
+    if (!disk->removed)
+        chunk_server_set_condition(disk->cell->chunks, disk->number, condition);
 }
 
 static struct disk *disk_new(struct cell *cell, uint32_t number, const char *path)
@@ -172,6 +186,9 @@ static struct disk *disk_new(struct cell *cell, uint32_t number, const char *pat
     disk->workers = thread_pool_new(&cell->loop, THREADS);
     disk->look = (struct env_job){.run = look, .done = looked};
     memcpy(disk->path, path, len);
+    disk->looking = (struct disk_look){
+        .files = files_of(disk), .home = cell->home.path, .node = cell->file.node};
+    record_uuid_print(cell->file.uuid, disk->looking.cell);
     while (*link)
         link = &(*link)->next;
     *link = disk;
@@ -236,6 +253,7 @@ enum err disks_open(struct cell *cell, struct store_error *error)
     cell->disks = zalloc(sizeof *cell->disks);
     cell->disks->home = thread_pool_new(&cell->loop, CHUNK_DISK_JOBS);
     chunk_server_set_workers(cell->chunks, submit, cell);
+    chunk_server_set_quarantine(cell->chunks, &disk_quarantine_ops);
     snprintf(path, sizeof path, "%s/disks", cell->home.path);
     char *text = whole_file_read(path, NULL);
     if (!text && errno == ENOENT)
@@ -251,29 +269,78 @@ enum err disks_open(struct cell *cell, struct store_error *error)
                             path);
 }
 
-/* If the list cannot be saved, the disk drains again after the next start, which is quick. */
-static void take_off(struct disk *disk)
+/* If the list cannot be saved, the next start comes to the same change. */
+static void save_or_say(const struct cell *cell)
 {
     struct store_error error = {""};
-    INVARIANT(disk->drained); /* DK3 */
-    if (disk->removed)
-        return;
+    if (save(cell, &error) != OK)
+        journal_error("%s", error.text);
+}
+
+static bool is_adopted(const struct disk *disk)
+{
+    return disk->seen.node && disk->seen.node != disk->cell->file.node;
+}
+
+static void take_off(struct disk *disk)
+{
+    INVARIANT(!disk->removed &&
+              (disk->drained || disk->seen.cleared || is_adopted(disk))); /* DK3 */
     disk->removed = true;
     tell_server(disk);
     drain_forget(disk->cell, disk->cell->file.node, disk->number);
-    if (save(disk->cell, &error) != OK)
-        journal_error("%s", error.text);
-    journal("the disk %s is drained, and removed", disk->path);
+    save_or_say(disk->cell);
+    journal("the disk %s is %s, and removed", disk->path,
+            is_adopted(disk) ? "adopted by another node" : "drained");
+}
+
+/* Jobs may still use the old path, so the disk gets a new entry. */
+static void move_to(struct disk *old, const char *path)
+{
+    struct disk *disk = disk_new(old->cell, old->number, path);
+    INVARIANT(!old->seen.present);
+    disk->draining = old->draining;
+    old->removed = true;
+    tell_server(old);
+    tell_server(disk);
+    look_later(disk);
+}
+
+/* DK1. Exchanges of two paths resolve any permutation of the mount points. */
+static void follow_label(struct disk *disk)
+{
+    struct disk *other = disk_find(disk->cell, NULL, disk->seen.instead);
+    if (!other || other == disk || other->seen.present || other->looks_ns ||
+        other->seen.instead == other->number)
+        return;
+    journal("the disk %s is mounted at %s now", other->path, disk->path);
+    move_to(other, disk->path);
+    move_to(disk, other->path);
+    save_or_say(disk->cell);
+}
+
+/* The deleted volume that keeps the disk on the list (DK3), or NULL. */
+static const struct cell_volume *restorable_on(const struct disk *disk)
+{
+    const struct cell_volume *volume = volume_of(disk->cell, disk->seen.restorable);
+    return volume && cell_has_chunks(volume) && volume->record.deleted ? volume : NULL;
+}
+
+static void follow_look(struct disk *disk)
+{
+    bool tried = disk->drained && disk->looking.clears && !restorable_on(disk);
+    disk->clear_tries = tried ? disk->clear_tries + 1 : 0;
+    tell_server(disk);
+    if (is_adopted(disk) || disk->seen.cleared ||
+        (tried && (!disk->seen.present || disk->clear_tries == CLEAR_TRIES)))
+        take_off(disk);
 }
 
 static struct drained drain(struct disk *disk)
 {
     INVARIANT(disk->draining);
     struct drained drained = drain_look(disk->cell, disk->cell->file.node, disk->number);
-    if (drained.empty && !disk->drained) {
-        disk->drained = true;
-        sweep_later(disk, "");
-    }
+    disk->drained = drained.empty && !restorable_on(disk);
     if (disk->drained && is_stalled(disk))
         take_off(disk);
     return drained;
@@ -281,11 +348,18 @@ static struct drained drain(struct disk *disk)
 
 void disks_tick(struct cell *cell)
 {
+    chunk_server_set_condition(
+        cell->chunks, 0, (struct chunk_disk_condition){.read_only = cell->home_disk.read_only});
+    EACH_DISK(cell)
+    {
+        if (disk->draining)
+            drain(disk);
+        if (!disk->removed && !disk->looks_ns)
+            follow_label(disk);
+    }
     EACH_DISK(cell)
     {
         look_later(disk);
-        if (disk->draining)
-            drain(disk);
     }
 }
 
@@ -317,6 +391,7 @@ static bool set_draining(struct ask *ask, struct disk *disk, bool draining)
         ask_fail(ask, err, "%s", error.text);
         return false;
     }
+    disk->drained &= draining;
     if (was != draining)
         drain_forget(ask->cell, ask->cell->file.node, disk->number);
     tell_server(disk);
@@ -327,6 +402,9 @@ struct adding {
     struct env_job job;
     struct ask *ask;
     struct disk_label label;
+    bool owner_asked;
+    const char *home;
+    struct disk_generation generation;
     enum err err;
     struct store_error error;
 };
@@ -335,6 +413,15 @@ static void label_now(struct env_job *job)
 {
     struct adding *adding = OWNER(job, struct adding, job);
     adding->err = disk_label_make(&adding->label, &adding->error);
+    if (adding->err != OK)
+        return;
+    const struct copy_files files = {.disk = adding->label.path, .number = adding->label.number};
+    adding->generation = disk_generation_read(adding->home, &files);
+    if (adding->label.previous == adding->label.node)
+        return;
+    adding->generation.of_home = adding->generation.of_disk;
+    adding->err = disk_generation_accept(adding->home, files.number, adding->generation.of_disk,
+                                         &adding->error);
 }
 
 /* A disk that is mounted elsewhere now keeps its number, and so its copies. */
@@ -355,7 +442,8 @@ static enum err list_labelled(struct cell *cell, struct adding *adding)
     }
     if (err != OK)
         return err;
-    disk->seen = (struct disk_seen){.present = true, .device = adding->label.device};
+    disk->seen = (struct disk_seen){
+        .present = true, .device = adding->label.device, .generation = adding->generation};
     drain_forget(cell, cell->file.node, disk->number);
     tell_server(disk);
     look_later(disk);
@@ -363,17 +451,79 @@ static enum err list_labelled(struct cell *cell, struct adding *adding)
     return OK;
 }
 
-static void labelled(struct env_job *job)
+static void end_adding(struct adding *adding)
 {
-    struct adding *adding = OWNER(job, struct adding, job);
+    uint32_t previous = adding->label.previous;
     struct cell *cell = adding->ask->cell;
     enum err err = adding->err != OK ? adding->err : list_labelled(cell, adding);
     cell->disks->adds = false;
-    if (err == OK)
+    if (err == OK && previous && previous != cell->file.node)
+        ask_finish(adding->ask,
+                   json_pack("{s:b, s:o}", "ok", 1, "adopted_from", json_number(previous)));
+    else if (err == OK)
         ask_done(adding->ask);
     else
         ask_fail(adding->ask, err, "%s", adding->error.text);
     free(adding);
+}
+
+/* DK5 */
+static void owner_answered(void *ctx, enum err err, json_t *answer)
+{
+    struct adding *adding = ctx;
+    struct env *env = adding->ask->cell->env;
+    INVARIANT(adding->err == ERR_BUSY);
+    if (err == OK && !json_is_false(json_object_get(answer, "present")))
+        end_adding(adding);
+    else
+        env->ops->submit(env, &adding->job);
+}
+
+static void labelled(struct env_job *job)
+{
+    struct adding *adding = OWNER(job, struct adding, job);
+    struct cell *cell = adding->ask->cell;
+    if (adding->err != ERR_BUSY || !adding->label.previous || adding->owner_asked ||
+        cell->stopping) {
+        end_adding(adding);
+        return;
+    }
+    adding->owner_asked = true;
+    if (!cell_node(cell, adding->label.previous)) {
+        owner_answered(adding, ERR_UNREACHABLE, NULL);
+        return;
+    }
+    json_t *json = json_pack("{s:s, s:o}", "request", "disk-present", "number",
+                             json_number(adding->label.number));
+    call_node(
+        cell, adding->label.previous,
+        &(struct call_options){
+            .json = json, .timeout_ms = CELL_ANSWER_MS, .done = owner_answered, .ctx = adding});
+}
+
+void request_disk_present(struct ask *ask)
+{
+    const struct disk *disk =
+        disk_find(ask->cell, NULL, (uint32_t)json_get_integer(ask->json, "number"));
+    ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "present", disk && disk->seen.present));
+}
+
+/* DG2 */
+static void accept_known(struct ask *ask, struct disk *disk)
+{
+    struct disk_generation *generation = &disk->seen.generation;
+    struct store_error error = {""};
+    bool ahead = disk_is_ahead(*generation);
+    enum err err = ahead ? disk_generation_accept(ask->cell->home.path, disk->number,
+                                                  generation->of_disk, &error)
+                         : OK;
+    if (err != OK) {
+        ask_fail(ask, err, "%s", error.text);
+        return;
+    }
+    generation->of_home = generation->of_disk;
+    tell_server(disk);
+    ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "accepted", ahead));
 }
 
 static void add_new(struct ask *ask, const char *path)
@@ -382,12 +532,12 @@ static void add_new(struct ask *ask, const char *path)
     struct adding *adding = zalloc(sizeof *adding);
     struct disk_label *label = &adding->label;
     struct stat home = {0};
-    char uuid[33];
+    adding->home = cell->home.path;
     adding->job = (struct env_job){.run = label_now, .done = labelled};
     adding->ask = ask;
-    record_uuid_print(cell->file.uuid, uuid);
+    record_uuid_print(cell->file.uuid, label->cell);
     snprintf(label->path, sizeof label->path, "%s", path);
-    snprintf(label->owner, sizeof label->owner, "cell %s node %u\n", uuid, cell->file.node);
+    label->node = cell->file.node;
     while (!label->number || disk_find(cell, NULL, label->number))
         label->number = (uint32_t)(cell->env->ops->random(cell->env) % DRAIN_NODE);
     fstat(cell->home.fd, &home);
@@ -420,11 +570,30 @@ void request_disk_add(struct ask *ask)
                  "this one replaces it, first remove the old one with pactfs disk remove.",
                  path);
     else if (known && set_draining(ask, known, false))
-        ask_done(ask);
+        accept_known(ask, known);
     else if (!known && count == CHUNK_DISKS_MAX)
         ask_fail(ask, ERR_LIMIT, "A node has at most %u disks beside its home.", CHUNK_DISKS_MAX);
     else if (!known)
         add_new(ask, path);
+}
+
+static json_t *removal_of(const struct cell *cell, const char *path)
+{
+    bool keeps_data = false;
+    for (const struct disk *disk = cell->disks->first; disk; disk = disk->next)
+        if (strcmp(disk->path, path) == 0)
+            keeps_data = disk->seen.present && !disk->seen.cleared;
+    return json_pack("{s:b, s:b, s:b}", "ok", 1, "removed", 1, "keeps_data", keeps_data);
+}
+
+static void refuse_removal(struct ask *ask, struct disk *disk, const char *volume)
+{
+    if (ask->dry_run || set_draining(ask, disk, false))
+        ask_fail(ask, ERR_NOTEMPTY,
+                 "The disk stays: it has chunks of the deleted volume '%s', which can still be "
+                 "restored. First run pactfs volume restore %s, so that they can move, or pactfs "
+                 "volume purge %s",
+                 volume, volume, volume);
 }
 
 void request_disk_remove(struct ask *ask)
@@ -433,13 +602,20 @@ void request_disk_remove(struct ask *ask)
     if (!path)
         return;
     struct disk *disk = disk_find(ask->cell, path, 0);
+    const struct cell_volume *restorable = disk ? restorable_on(disk) : NULL;
     bool again = json_get_true(ask->json, "again");
     if (!disk && again) {
-        ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "removed", 1));
+        ask_finish(ask, removal_of(ask->cell, path));
     } else if (!disk) {
         ask_fail(ask, ERR_NOENT, "%.300s is no disk of this node. See: pactfs disk list", path);
     } else if (again && !disk->draining) {
         ask_fail(ask, ERR_CONFLICT, "The disk was added again meanwhile, and stays.");
+    } else if (restorable) {
+        refuse_removal(ask, disk, restorable->record.name);
+    } else if (ask->dry_run) {
+        ask_finish(ask,
+                   json_pack("{s:b, s:b, s:o}", "ok", 1, "present", disk->seen.present, "used",
+                             json_number(disk->seen.space.total - disk->seen.space.available)));
     } else if (set_draining(ask, disk, true)) {
         struct drained drained = drain(disk);
         ask_finish(ask, json_pack("{s:b, s:b, s:o}", "ok", 1, "removed", disk->removed, "progress",
@@ -459,7 +635,13 @@ static const char *state_of(const struct disk *disk)
 {
     if (disk->draining)
         return "draining";
-    return is_stalled(disk) ? "stalled" : disk->seen.present ? "ok" : "unavailable";
+    if (is_stalled(disk))
+        return "stalled";
+    if (!disk->seen.present)
+        return "unavailable";
+    return disk->seen.read_only                   ? "read-only"
+           : disk_is_ahead(disk->seen.generation) ? "ahead"
+                                                  : "ok";
 }
 
 json_t *disks_report(struct cell *cell)
@@ -467,12 +649,16 @@ json_t *disks_report(struct cell *cell)
     struct env_space space = {0, 0};
     json_t *list = json_array();
     bool there = cell->env->ops->dir_space(cell->env, cell->home.path, &space) == OK;
-    json_t *home = row_of(cell->home.path, there ? "ok" : "unavailable", space);
+    const char *state = cell->home_disk.read_only ? "read-only" : "ok";
+    json_t *home = row_of(cell->home.path, there ? state : "unavailable", space);
     json_object_set_new(home, "home", json_true());
     json_array_append_new(list, home);
     EACH_DISK(cell)
     {
-        json_array_append_new(list, row_of(disk->path, state_of(disk), disk->seen.space));
+        json_t *row = row_of(disk->path, state_of(disk), disk->seen.space);
+        json_object_set_new(row, "number", json_number(disk->number));
+        json_object_set_new(row, "generation", json_number(disk->seen.generation.of_disk));
+        json_array_append_new(list, row);
     }
     return list;
 }

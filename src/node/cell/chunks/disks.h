@@ -7,8 +7,11 @@
  *   DK1  A disk is known by its label, DIR/chunks/disk-NUMBER, which names the cell and the node.
  *        Without it the directory is neither read nor written.
  *   DK2  No two disks share a file system: their space would count twice, and they fail together.
- *   DK3  A disk is taken off the list only when it is drained (drain.h).
+ *   DK3  A disk is taken off the list only when it is drained (drain.h) and has no copy of a volume
+ *        that can be restored, or by DK5. That deletes no copy.
  *   DK4  The loop never waits for a disk but the home. Each has its own threads.
+ *   DK5  A node adopts a disk of its cell by writing its own number into the label, unless the
+ *        last owner answers that it has the disk. A node drops a disk whose label names another.
  */
 #ifndef PACTFS_NODE_CELL_DISKS_H
 #define PACTFS_NODE_CELL_DISKS_H
@@ -20,15 +23,21 @@
 /* Reads the list, and makes the chunk server. With a sentence. */
 enum err disks_open(struct cell *cell, struct store_error *error);
 void disks_tick(struct cell *cell); /* once a second */
-/* Removes DISK/chunks/`name` from every disk but the home, in the background. */
-void disks_purge(struct cell *cell, const char *name);
+/* Removes the volume's copies from every disk but the home, in the background. */
+void disks_purge(struct cell *cell, const uint8_t volume[16]);
+/* Is a data disk ahead of this home (generation.h)? */
+bool disks_are_ahead(const struct cell *cell);
 
-/* [{"path", "home", "state": ok | draining | unavailable | stalled, "total", "available"}] */
+/* [{"path", "home", "state": ok | draining | unavailable | stalled | read-only | ahead, "total",
+ * "available"}]; data disks also have "number" and "generation". */
 json_t *disks_report(struct cell *cell);
 void disks_figures(struct cell *cell, struct figures *figures);
 
-/* On the control socket. "disk-add" {path}; for a disk that drains, it ends that. "disk-remove"
- * {path, again?} -> {removed, progress}; ask again until it is removed. */
+/* "disk-present" {number} -> {present} */
+void request_disk_present(struct ask *ask);
+/* On the control socket. "disk-add" {path} -> {adopted_from?, accepted?}; it ends the draining of a
+ * disk, and accepts one that is ahead. "disk-remove" {path, again?} -> {removed, keeps_data,
+ * progress}; ask again until it is removed. Its dry run -> {used, present}. */
 void request_disk_add(struct ask *ask);
 void request_disk_remove(struct ask *ask);
 

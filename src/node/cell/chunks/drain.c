@@ -54,7 +54,8 @@ static void say_obstacle(struct drain *drain, const json_t *answer)
                  drain->name, drain->name);
     else if (json_get_integer(answer, "copies") && json_get_integer(answer, "unreadable"))
         snprintf(out, size,
-                 "chunks of '%s' have no readable copy; start their nodes, or delete the "
+                 "chunks of '%s' have no readable copy; start their nodes, add their disks to "
+                 "other nodes, or delete the "
                  "files: pactfs volume show %s",
                  drain->name, drain->name);
     else if (json_get_integer(answer, "copies") && json_get_integer(answer, "unplaceable"))
@@ -181,6 +182,12 @@ json_t *drain_progress(const struct drained *drained)
 enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *why)
 {
     for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+        if (cell_has_chunks(v) && v->record.deleted && node_alive(cell, node))
+            return err_say(why, ERR_NO_VIEW,
+                           "The node may have chunks of the deleted volume '%s', which can still "
+                           "be restored. First run pactfs volume restore %s, so that they can "
+                           "move, or pactfs volume purge %s",
+                           v->record.name, v->record.name, v->record.name);
         if (!cell_has_chunks(v) || v->record.deleted)
             continue;
         uint32_t before = places_domains(cell, &v->contract, &v->on, 0);

@@ -18,7 +18,8 @@
 #include "core/base/assert.h"
 #include "io/whole_file.h"
 
-#define PREFIX "disk-"
+#define PREFIX      "disk-"
+#define OWNER_START "cell %.32s node "
 
 static enum err failed(struct store_error *error, const char *path)
 {
@@ -74,12 +75,24 @@ static int look_into(const char *root, uint32_t *number)
     return count;
 }
 
-static bool is_ours(const struct disk_label *label, const char *path)
+uint32_t disk_label_number(const char *path)
 {
+    char root[COPY_PATH_MAX];
+    uint32_t number = 0;
+    snprintf(root, sizeof root, "%s/chunks", path);
+    look_into(root, &number);
+    return number;
+}
+
+uint32_t disk_label_node(const struct copy_files *files, const char *cell)
+{
+    char path[COPY_PATH_MAX], start[64];
+    size_t len = (size_t)snprintf(start, sizeof start, OWNER_START, cell);
+    copy_label_path(files, path);
     char *text = whole_file_read(path, NULL);
-    bool ours = text && strcmp(text, label->owner) == 0;
+    unsigned long node = text && strncmp(text, start, len) == 0 ? strtoul(text + len, NULL, 10) : 0;
     free(text);
-    return ours;
+    return node <= UINT32_MAX ? (uint32_t)node : 0;
 }
 
 static bool sync_directory(const char *path)
@@ -94,7 +107,8 @@ static bool sync_directory(const char *path)
 enum err disk_label_make(struct disk_label *label, struct store_error *error)
 {
     char root[COPY_PATH_MAX], path[COPY_PATH_MAX];
-    uint32_t found = 0;
+    char text[64];
+    uint32_t found = 0, allowed = label->previous;
     INVARIANT(label->number != 0);
     enum err err = check_place(label, error);
     if (err != OK)
@@ -106,11 +120,21 @@ enum err disk_label_make(struct disk_label *label, struct store_error *error)
     if (others < 0)
         return failed(error, root);
     label->number = found ? found : label->number;
-    copy_label_path(&(struct copy_files){.disk = label->path, .number = label->number}, path);
-    if (found ? !is_ours(label, path) : others > 0)
+    const struct copy_files files = {.disk = label->path, .number = label->number};
+    label->previous = found ? disk_label_node(&files, label->cell) : 0;
+    if (found ? !label->previous : others > 0)
         return err_say(error, ERR_EXIST,
-                       "%.300s holds data that is not this node's. Remove that directory if nobody "
-                       "needs it, or name another disk.",
+                       "%.300s holds data that is not this node's, and has no label of this cell. "
+                       "Name another disk; pactfs salvage can read this one.",
                        root);
-    return found ? OK : whole_file_write(path, bytes_from(label->owner), 0600, error);
+    if (label->previous == label->node)
+        return OK;
+    if (label->previous && label->previous != allowed)
+        return err_say(error, ERR_BUSY,
+                       "%.300s is not this node's: node %u uses it. Stop that node, or unmount the "
+                       "disk there.",
+                       label->path, label->previous);
+    copy_label_path(&files, path);
+    snprintf(text, sizeof text, OWNER_START "%u\n", label->cell, label->node);
+    return whole_file_write(path, bytes_from(text), 0600, error);
 }

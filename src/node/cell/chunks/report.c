@@ -89,6 +89,7 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
                    {"missing_bytes", n->missing_bytes},
                    {"damaged", n->damaged},
                    {"unreadable", n->unreadable},
+                   {"lost_objects", n->lost_objects},
                    {"misplaced", n->misplaced},
                    {"misplaced_bytes", n->misplaced_bytes},
                    {"unplaceable", n->unplaceable},
@@ -102,6 +103,7 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
         json_object_set_new(json, numbers[i].name, json_number(numbers[i].value));
     json_object_set_new(json, "counted", json_boolean(o.counted));
     add_fullness(json, &o);
+    json_object_set_new(json, "searching", json_boolean(o.searches));
     if (o.s3_failure)
         json_object_set_new(json, "s3_failure", json_string(o.s3_failure));
     if (o.cold_obstacle)

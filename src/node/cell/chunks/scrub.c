@@ -92,8 +92,9 @@ void request_chunks_scrub(struct ask *ask)
                          json_number(s.id >> 1), "running", s.running, "copies",
                          json_number(s.copies), "bytes_done", json_number(s.bytes), "bytes_total",
                          json_number(overview.counts.bytes * volume->contract.replicas), "damaged",
-                         json_number(s.damaged), "skipped", json_number(s.skipped), "left",
-                         json_number(overview.counts.damaged), "unreadable",
-                         json_number(overview.counts.unreadable), "s3_bytes",
+                         json_number(s.damaged + overview.counts.lost_objects), "skipped",
+                         json_number(s.skipped), "left",
+                         json_number(overview.counts.damaged + overview.counts.lost_objects),
+                         "unreadable", json_number(overview.counts.unreadable), "s3_bytes",
                          json_number(overview.counts.s3_bytes)));
 }

@@ -15,7 +15,16 @@
 #define POLL_NS     (2 * CELL_MS)
 #define VISIBLE_NS  (1000 * CELL_MS) /* for a change to come back through the watch */
 
-enum step { PUT_MARKER, GET_MARKER, LIST_MARKER, DELETE_NOTHING, LIST_ALL, DELETE_MARKER, COMMIT };
+enum step {
+    PUT_MARKER,
+    GET_MARKER,
+    LIST_MARKER,
+    DELETE_NOTHING,
+    LIST_ALL,
+    DELETE_MARKER,
+    COMPARE,
+    COMMIT
+};
 
 static const struct {
     enum bucket_op op;
@@ -84,6 +93,14 @@ static void refuse(struct defining *d, enum err err)
     free(d);
 }
 
+static void succeed(struct defining *d)
+{
+    ask_finish(d->ask,
+               json_pack("{s:b, s:s, s:s, s:s, s:s}", "ok", 1, "name", d->call.store, "endpoint",
+                         d->store.endpoint, "bucket", d->store.bucket, "folder", d->store.folder));
+    free(d);
+}
+
 /* The user's next command may name the store. */
 static void answer_when_visible(struct env_timer *timer)
 {
@@ -95,10 +112,7 @@ static void answer_when_visible(struct env_timer *timer)
     }
     cell->env->ops->timer_stop(cell->env, timer);
     journal("S3 store %s: %s", d->call.store, d->removes ? "removed" : "defined");
-    ask_finish(d->ask,
-               json_pack("{s:b, s:s, s:s, s:s, s:s}", "ok", 1, "name", d->call.store, "endpoint",
-                         d->store.endpoint, "bucket", d->store.bucket, "folder", d->store.folder));
-    free(d);
+    succeed(d);
 }
 
 static void committed(struct edit *edit, enum err err)
@@ -115,12 +129,50 @@ static void committed(struct edit *edit, enum err err)
 
 /* --- the store --- */
 
+static void go_on(struct defining *d);
+
+static void step_ended(void *ctx, enum err err)
+{
+    struct defining *d = ctx;
+    d->step++;
+    if (err == OK || d->edit.cell->stopping)
+        go_on(d);
+    else
+        refuse(d, err);
+}
+
+static bool moves(const struct defining *d)
+{
+    struct s3_store old;
+    return s3_find(d->edit.cell, d->call.store, &old) != OK ||
+           strcmp(old.endpoint, d->store.endpoint) != 0 ||
+           strcmp(old.bucket, d->store.bucket) != 0 || strcmp(old.folder, d->store.folder) != 0;
+}
+
+static bool is_skipped(const struct defining *d)
+{
+    if (*d->step == COMPARE)
+        return json_get_true(d->ask->json, "force") || !moves(d);
+    return d->ask->dry_run &&
+           (*d->step == PUT_MARKER || *d->step == DELETE_NOTHING || *d->step == DELETE_MARKER);
+}
+
 static void go_on(struct defining *d)
 {
     if (d->edit.cell->stopping)
         return; /* the question ends with the process */
+    while (is_skipped(d))
+        d->step++;
+    if (*d->step == COMPARE) {
+        s3_check_complete(&(struct s3_comparison){d->edit.cell, d->call.store, &d->store, &d->error,
+                                                  step_ended, d});
+        return;
+    }
     if (*d->step == COMMIT) {
-        edit_begin(&d->edit);
+        if (d->ask->dry_run)
+            succeed(d);
+        else
+            edit_begin(&d->edit);
         return;
     }
     INVARIANT(*d->step != DELETE_MARKER || (d->removes && d->step[-1] == LIST_ALL)); /* ST3 */
@@ -161,12 +213,7 @@ static enum err judge(struct defining *d, enum err err, const struct bucket_answ
 static void answered(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
 {
     struct defining *d = OWNER(call, struct defining, call);
-    err = judge(d, err, answer);
-    d->step++;
-    if (err == OK || d->edit.cell->stopping)
-        go_on(d);
-    else
-        refuse(d, err);
+    step_ended(d, judge(d, err, answer));
 }
 
 /* --- the requests --- */
@@ -219,7 +266,8 @@ void request_s3_add(struct ask *ask)
 
 void request_s3_set(struct ask *ask)
 {
-    static const enum step plan[] = {GET_MARKER, PUT_MARKER, LIST_MARKER, DELETE_NOTHING, COMMIT};
+    static const enum step plan[] = {GET_MARKER,     PUT_MARKER, LIST_MARKER,
+                                     DELETE_NOTHING, COMPARE,    COMMIT};
     define(ask, plan, false, false);
 }
 

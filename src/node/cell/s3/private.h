@@ -30,6 +30,9 @@ struct cell_s3 {
     struct s3 *client;
     struct mirror mirror;
     struct purger purger;
+    struct kept_job *kept; /* the queue of kept.c; the first runs */
+    uint64_t release_ns;   /* when it looks for released entries again */
+    uint32_t release_turn;
 };
 
 /* --- stores.c --- */
@@ -41,5 +44,23 @@ enum err s3_find(struct cell *cell, const char *name, struct s3_store *out);
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store);
 /* Does the volume's contract name the store? */
 bool s3_is_named(const struct cell_volume *volume, const char *name);
+
+/* --- kept.c --- */
+
+json_t *s3_keys_json(const uint8_t volume[16], const struct chunk_name *names, uint32_t count);
+void s3_release_tick(struct cell_s3 *s3);
+
+/* --- complete.c --- */
+
+struct s3_comparison {
+    struct cell *cell;
+    const char *name;
+    const struct s3_store *store; /* its new definition; both live until `done` */
+    struct store_error *error;
+    void (*done)(void *ctx, enum err err); /* once, later; an error may have a sentence */
+    void *ctx;
+};
+/* ST2: does the new place have every object that a volume needs, deleted volumes included? */
+void s3_check_complete(const struct s3_comparison *comparison);
 
 #endif

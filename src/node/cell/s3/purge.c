@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cell/chunks/disks.h"
 #include "node/cell/s3/private.h"
 
 #define AGAIN_NS (60000 * CELL_MS)
@@ -133,8 +134,9 @@ void cell_s3_tick(struct cell *cell)
 {
     struct cell_s3 *s3 = cell_s3_of(cell);
     struct purger *p = &s3->purger;
-    if (p->runs || !s3->mirror.current || !leads_cell(cell) || cell_now(cell) < p->next_ns ||
-        !next_key(&s3->mirror, PURGE_KEYS, p->volume))
+    s3_release_tick(s3);
+    if (p->runs || disks_are_ahead(cell) || !s3->mirror.current || !leads_cell(cell) ||
+        cell_now(cell) < p->next_ns || !next_key(&s3->mirror, PURGE_KEYS, p->volume))
         return;
     p->runs = true;
     p->failed = false;

@@ -10,8 +10,11 @@
  * Invariants
  *   ST1  No answer and no line of the log contains a key.
  *   ST2  A store is defined only after it has stored, returned, listed and deleted an object. A
- *        changed definition must lead to the marker, so a mistake cannot cut chunks off.
+ *        changed definition must lead to the marker and, unless forced, to every object that a
+ *        volume needs. So a mistake cannot cut chunks off.
  *   ST3  A store is removed only when no volume names it and, unless forced, it has no chunks.
+ *   ST4  An object in quarantine stays under its key. When its entry is released, the volume's
+ *        primary deletes it, unless a record lists it by then.
  */
 #ifndef PACTFS_NODE_CELL_S3_H
 #define PACTFS_NODE_CELL_S3_H
@@ -30,6 +33,20 @@ void cell_s3_end(struct cell *cell);
 enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why);
 /* Into the edit that forgets a deleted volume: its objects are to go. */
 void cell_s3_purge(struct edit *edit, const struct cell_volume *volume);
+
+struct s3_objects {
+    const char *store;
+    const struct chunk_name *names;
+    uint32_t count;
+};
+/* Enters those into this node's quarantine that it does not have yet; in the background. */
+void cell_s3_quarantine(struct cell *cell, const struct cell_volume *volume,
+                        const struct s3_objects *objects);
+
+/* At a primary. "objects-needed" {volume, store, from?} -> {keys, next?};
+ * "objects-discard" {volume, store, keys}. */
+void request_objects_needed(struct ask *ask);
+void request_objects_discard(struct ask *ask);
 
 void request_s3_list(struct ask *ask);
 void request_s3_add(struct ask *ask);

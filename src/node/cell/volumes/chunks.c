@@ -10,6 +10,7 @@
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
+#include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
@@ -35,7 +36,7 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume)
     snprintf(dir, sizeof dir, "%s/chunks/%s", cell->home.path, uuid);
     if (access(dir, F_OK) == 0)
         host_remove_later(cell, dir);
-    disks_purge(cell, uuid);
+    disks_purge(cell, volume->record.identity.uuid);
 }
 
 bool cell_has_chunks(const struct cell_volume *volume)
@@ -75,10 +76,28 @@ static void ask_for_servers(void *ctx, struct chunk_servers *out)
     host_call(ctx, list_servers, &(struct listing){ctx, out});
 }
 
+struct keeping {
+    const struct host *host;
+    struct s3_objects objects;
+};
+
+static void keep_objects(void *ctx)
+{
+    const struct keeping *keeping = ctx;
+    cell_s3_quarantine(keeping->host->cell, keeping->host->volume, &keeping->objects);
+}
+
+static void quarantine_objects(void *ctx, const char *store, const struct chunk_name *names,
+                               uint32_t count)
+{
+    host_call(ctx, keep_objects, &(struct keeping){ctx, {store, names, count}});
+}
+
 struct chunk_site cell_chunks_site(struct host *host)
 {
     return (struct chunk_site){.servers = ask_for_servers,
                                .ctx = host,
                                .limits = chunk_limits_default(),
-                               .buckets = relay_buckets(host->relay)};
+                               .buckets = relay_buckets(host->relay),
+                               .quarantine = quarantine_objects};
 }
