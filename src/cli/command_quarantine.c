@@ -14,6 +14,7 @@
 #include "cli/volume.h"
 #include "io/json.h"
 #include "node/quarantine.h"
+#include "node/saved_registry.h"
 
 struct quarantine {
     const struct arguments *arguments;
@@ -124,6 +125,29 @@ static int purge(const struct quarantine *q)
     return code;
 }
 
+/* A chunk server knows a volume only by its UUID. */
+static void add_names(json_t *entries, const char *home)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    struct saved_registry saved;
+    struct record_volume record;
+    struct store_error absent;
+    struct arena arena;
+    uint8_t uuid[16];
+    arena_init(&arena);
+    saved_registry_load(home, SAVED_REGISTRY, &arena, &saved, &absent);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        json_t *entry = json_array_get(entries, i);
+        if (answer_text(entry, "volume")[0] || !record_uuid(answer_text(entry, "uuid"), uuid))
+            continue;
+        const struct registry_item *item =
+            saved_registry_get(&saved, record_key_uuid(key, "volume", uuid));
+        if (item && record_decode_volume(item->value, &arena, &record) == OK)
+            json_object_set_new(entry, "volume", json_string(record.name));
+    }
+    arena_free(&arena);
+}
+
 static int run(const struct arguments *arguments, int (*verb)(const struct quarantine *q))
 {
     struct cell_home *home = cell_home_find(arguments, NULL);
@@ -135,6 +159,7 @@ static int run(const struct arguments *arguments, int (*verb)(const struct quara
         json_array_extend(q.entries, entries);
         json_decref(entries);
     }
+    add_names(q.entries, home->path);
     int code = verb(&q);
     json_decref(q.entries);
     json_decref(q.roots);

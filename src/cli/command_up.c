@@ -18,6 +18,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
 #include "io/fuse/mount.h"
@@ -223,6 +224,29 @@ static int rescue_registry(const struct up *up)
     return EXIT_DONE;
 }
 
+static enum operation_state has_registry(void *ctx, const json_t *answer)
+{
+    (void)ctx;
+    return json_get_true(answer, "current") ? OPERATION_ENDED : OPERATION_SILENT;
+}
+
+/* The next command will need it. */
+static int await_registry(const char *path)
+{
+    struct cell_home *home = cell_home_at(path);
+    if (!home)
+        return complain("the node runs, but %s cannot be read any more", path);
+    const struct operation start = {.request = cell_request("nodes", NULL, NULL),
+                                    .judge = has_registry,
+                                    .begun = true,
+                                    .quiet = true};
+    json_t *answer = cell_await(home, &start);
+    int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
+    json_decref(answer);
+    free(home);
+    return code;
+}
+
 /* The node of a cell home; what it has is mounted by `pactfs mount`. */
 static int up_cell(const struct up *up)
 {
@@ -247,10 +271,12 @@ static int up_cell(const struct up *up)
         clone_forget(up->home);
     if (listen && !dry_run(up->arguments) && setup_readdress(up->home, listen, &error) != OK)
         return complain("%s", error.text);
-    int code = option_given(up->arguments, "--rescue-registry") ? rescue_registry(up) : EXIT_DONE;
+    bool rescues = option_given(up->arguments, "--rescue-registry");
+    int code = rescues ? rescue_registry(up) : EXIT_DONE;
     if (code != EXIT_DONE || dry_run(up->arguments))
         return code;
-    return cell_start(up->home, option_given(up->arguments, "--json"));
+    code = cell_start(up->home, option_given(up->arguments, "--json"));
+    return code == EXIT_DONE && rescues ? await_registry(up->home) : code;
 }
 
 static int start_up(struct up *up)

@@ -14,3 +14,4 @@ test('linters_test', python, suite: 'linters', args: files('linters_test.py'), t
 # The manual's lists of presets and keys are those of the parser.
 test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])
 test('includes', python, suite: 'lint', args: [files('includes.py'), meson.project_source_root()])
+test('deletions', python, suite: 'lint', args: [files('deletions.py'), meson.project_source_root()])

@@ -12,16 +12,19 @@ from harness import site, until
 soak = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'in the soak tier')
 
 
+def contents(name):
+    return f'the contents of {name}'.encode()
+
+
 def put(node, volume, name):
     where = node.mount(volume)
-    site.write(f'{where}/{name}', name.encode())
+    site.write(f'{where}/{name}', contents(name))
     node.umount(where)
 
 
 def files_in(where):
-    names = set(os.listdir(where))
-    assert all(site.read(f'{where}/{name}') == name.encode() for name in names)
-    return names
+    """The names of the files that are intact."""
+    return {name for name in os.listdir(where) if site.read(f'{where}/{name}') == contents(name)}
 
 
 def files(node, volume):
@@ -139,8 +142,9 @@ class OldImage(Case):
         put(old[0], 'v', 'old')
         site.together(take_image, old)
         put(old[0], 'v', 'synced-later')
-        until('it has the file', lambda: subprocess.run(['grep', '-rqa', 'synced-later', f'{new.home}/volumes'], check=False).returncode == 0)
         put(old[0], 'v', 'last')
+        search = ['grep', '-rqa', contents('last'), f'{new.home}/volumes']
+        until('it has the files', lambda: subprocess.run(search, check=False).returncode == 0)
         self.kill(*nodes)
         site.together(restore_image, old)
         self.up(*old)

@@ -7,6 +7,7 @@ recovery_tests += 'health'
 recovery_tests += 'addresses'
 recovery_tests += 'autonomy'
 recovery_tests += 'generations'
+recovery_tests += 'guide'
 recovery_tests += 'doctor'
 recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'

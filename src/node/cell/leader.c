@@ -264,6 +264,16 @@ static bool leaves_unreplaced(const struct cell *cell, uint32_t dead)
     return too_few;
 }
 
+/* A volume below `least` cannot count its chunks. The dead node's disks can be adopted later. */
+static bool spares_chunks(const struct cell *cell, const struct drained *drained)
+{
+    bool uncountable = false;
+    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+        uncountable |=
+            cell_has_chunks(v) && !v->record.deleted && v->view.count < v->contract.least;
+    return !drained->irreplaceable && (drained->counted || uncountable);
+}
+
 static void watch_leaving(struct env_timer *timer)
 {
     struct leave *leave = OWNER(timer, struct leave, timer);
@@ -278,7 +288,7 @@ static void watch_leaving(struct env_timer *timer)
                                       (int)left, "progress", drain_progress(&drained)));
     } else {
         if (!cell->farewell && !cell->stopping && leaves_unreplaced(cell, leave->node) &&
-            drained.counted && !drained.irreplaceable)
+            spares_chunks(cell, &drained))
             begin_farewell(cell, leave->node, true);
         if (left != leave->told)
             ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
@@ -387,6 +397,8 @@ static void begin_leave(struct ask *ask)
 void request_leave(struct ask *ask)
 {
     const struct cell_node *node = ask_node(ask, "node");
-    if (node)
+    if (node && !(ask->cell->alive_known && ask->cell->volumes_known && ask->cell->views_known))
+        ask_fail_registry(ask, ERR_REGISTRY);
+    else if (node)
         survey_before_leave(ask, node->record.number, begin_leave);
 }
