@@ -67,8 +67,8 @@ enum err lmdb_read_at(int fd, void *buf, size_t len, uint64_t offset)
         ssize_t n = pread(fd, (char *)buf + done, len - done, (off_t)(offset + done));
         if (n < 0 && errno == EINTR)
             continue;
-        if (n < 0)
-            return err_from_errno(errno);
+        if (n < 0) /* an index with a bad sector is rebuilt like any damaged one */
+            return errno == EIO ? ERR_INDEX : err_from_errno(errno);
         if (n == 0)
             return ERR_INDEX;
         done += (size_t)n;
@@ -228,7 +228,7 @@ static struct lmdb_tree tree_out(const struct tree *tree)
                               .entries = tree->entries};
 }
 
-static enum err check(int fd, struct lmdb_header *out)
+enum err lmdb_header_of(int fd, struct lmdb_header *out)
 {
     struct meta metas[2];
     struct stat st;
@@ -262,7 +262,7 @@ enum err lmdb_header_read(const char *file, struct lmdb_header *out)
     int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return err_from_errno(errno);
-    enum err err = check(fd, out);
+    enum err err = lmdb_header_of(fd, out);
     close(fd);
     return err;
 }

@@ -35,8 +35,10 @@ struct lmdb_header {
  * error of the disk.
  */
 enum err lmdb_header_read(const char *file, struct lmdb_header *out);
+enum err lmdb_header_of(int fd, struct lmdb_header *out);
 
-/* Reads all of `len` bytes: INDEX when the file ends before, else what the system reported. */
+/* Reads all of `len` bytes: INDEX when the file ends before or has a bad sector, else what the
+ * system reported. */
 enum err lmdb_read_at(int fd, void *buf, size_t len, uint64_t offset);
 
 #endif

@@ -31,6 +31,8 @@
  *       stay. When the process has no file or no address space left for that, the memory does.
  *   L9  A map is about twice as large as the pages in use, so that a process can hold many indexes.
  *       That of the reader grows when it moves on; that of a batch has room for all it can add.
+ *   L10 A cursor's search counts only if it ends between two adjacent, sound entries. A binary
+ *       search that a damaged key has misled ends beside that key, or beside one out of order.
  */
 #include "io/lmdb/index_lmdb.h"
 
@@ -47,6 +49,7 @@
 #include "core/base/assert.h"
 #include "io/lmdb/header.h"
 #include "io/lmdb/holes.h"
+#include "io/lmdb/trap.h"
 #include "io/lmdb/verify.h"
 #include "io/os/in_place.h"
 
@@ -86,6 +89,7 @@ struct env_index {
     uint64_t refreshes;
     size_t resident_most;
     bool read_only;
+    bool (*sound)(struct bytes key, struct bytes value); /* or NULL */
 };
 
 struct env_cursor {
@@ -101,6 +105,7 @@ struct env_batch {
     MDB_txn *txn;
     MDB_cursor *cursor; /* keys come sorted: from one leaf to the next without a search */
     const uint8_t *map;
+    struct lmdb_paths *paths;
     uint32_t puts, calls; /* calls: as in the index */
 };
 
@@ -170,10 +175,22 @@ static size_t resident_bytes(void)
     return (size_t)pages * (size_t)sysconf(_SC_PAGESIZE);
 }
 
+struct inquiry {
+    MDB_env *env;
+    MDB_envinfo *info;
+};
+
+static int inquire(void *ctx)
+{
+    const struct inquiry *inquiry = ctx;
+    return mdb_env_info(inquiry->env, inquiry->info);
+}
+
 static void unmap_pages(const struct env_index *index, const uint8_t *map)
 {
     MDB_envinfo info;
-    INVARIANT(mdb_env_info(index->env, &info) == 0);
+    if (lmdb_trap(inquire, &(struct inquiry){index->env, &info}) != 0)
+        return;
     size_t used = (info.me_last_pgno + 1) * index->page_size;
     if (map) /* after a commit, more may be in use than the reader has mapped */
         madvise((void *)(uintptr_t)map, used < info.me_mapsize ? used : info.me_mapsize,
@@ -316,6 +333,7 @@ static int open_env(MDB_env **env, const char *path, unsigned flags, size_t size
     int fd, rc = mdb_env_create(env);
     if (rc)
         return rc;
+    lmdb_trap_install(*env);
     rc = mdb_env_set_mapsize(*env, size);
     if (!rc)
         rc = mdb_env_open(*env, path, flags, 0600);
@@ -559,54 +577,104 @@ void index_lmdb_cursor_close(struct env_cursor *cursor)
     free(cursor);
 }
 
-static int move(struct env_cursor *cursor, MDB_val *key, MDB_val *value, MDB_cursor_op op)
+struct search {
+    struct env_cursor *cursor;
+    struct bytes wanted;
+    MDB_val key, value; /* at the cursor */
+};
+
+static int order(MDB_val a, MDB_val b)
 {
-    INVARIANT(cursor->refreshes == cursor->index->refreshes); /* not past a refresh */
-    count_call(cursor->index);
-    return mdb_cursor_get(cursor->mdb, key, value, op);
+    int result = memcmp(a.mv_data, b.mv_data, a.mv_size < b.mv_size ? a.mv_size : b.mv_size);
+    return result ? result : (a.mv_size > b.mv_size) - (a.mv_size < b.mv_size);
 }
 
-static enum err found_at(int rc, MDB_val key, MDB_val value, struct bytes *found, struct bytes *out)
+static bool is_sound(const struct env_index *index, MDB_val key, MDB_val value)
 {
-    if (rc)
-        return from_mdb(rc);
+    static const uint8_t zeros[PAD_LEN - 2];
+    const uint8_t *raw = key.mv_data;
     if (key.mv_size == GUARD_LEN)
+        return memcmp(raw, guard_key, GUARD_LEN) == 0 ||
+               (raw[0] >= PAD_FIRST && raw[0] <= PAD_LAST &&
+                memcmp(raw + 1, zeros, sizeof zeros) == 0);
+    return key.mv_size >= 1 && key.mv_size <= KEY_MAX && value.mv_size <= VALUE_MAX &&
+           (!index->sound || index->sound(bytes_of(key), bytes_of(value)));
+}
+
+static int move(struct search *s, MDB_cursor_op op)
+{
+    int rc = mdb_cursor_get(s->cursor->mdb, &s->key, &s->value, op);
+    return rc || is_sound(s->cursor->index, s->key, s->value) ? rc : MDB_CORRUPTED;
+}
+
+static int skip_pads(struct search *s, int rc, MDB_cursor_op op)
+{
+    while (is_pad(rc, &s->key))
+        rc = move(s, op);
+    return rc;
+}
+
+/* L10. Ends before the first entry that is not below the key; NOTFOUND: that is the very first. */
+static int bracket(struct search *s)
+{
+    s->key = key_val(s->wanted);
+    int rc = move(s, MDB_SET_RANGE);
+    if (rc || order(s->key, val(s->wanted)) < 0)
+        return MDB_CORRUPTED; /* the guard is greater than every key */
+    rc = move(s, MDB_PREV);
+    return rc || order(s->key, val(s->wanted)) < 0 ? rc : MDB_CORRUPTED;
+}
+
+static int seek(void *ctx)
+{
+    struct search *s = ctx;
+    int rc = bracket(s);
+    if (!rc || rc == MDB_NOTFOUND)
+        rc = mdb_cursor_get(s->cursor->mdb, &s->key, &s->value, rc ? MDB_FIRST : MDB_NEXT);
+    return skip_pads(s, rc, MDB_NEXT);
+}
+
+static int seek_before(void *ctx)
+{
+    return skip_pads(ctx, bracket(ctx), MDB_PREV);
+}
+
+static int step(void *ctx)
+{
+    return skip_pads(ctx, move(ctx, MDB_NEXT), MDB_NEXT);
+}
+
+static enum err search(int (*how)(void *ctx), struct env_cursor *cursor, struct bytes key,
+                       struct bytes *found, struct bytes *value)
+{
+    struct search s = {.cursor = cursor, .wanted = key};
+    INVARIANT(cursor->refreshes == cursor->index->refreshes); /* not past a refresh */
+    count_call(cursor->index);
+    int rc = lmdb_trap(how, &s);
+    if (rc)
+        return rc == MDB_NOTFOUND ? ERR_NOENT : ERR_INDEX;
+    if (s.key.mv_size == GUARD_LEN)
         return ERR_NOENT;
-    *found = bytes_of(key);
-    *out = bytes_of(value);
+    *found = bytes_of(s.key);
+    *value = bytes_of(s.value);
     return OK;
 }
 
 enum err index_lmdb_cursor_seek(struct env_cursor *cursor, struct bytes key, struct bytes *found,
                                 struct bytes *value)
 {
-    MDB_val k = key_val(key), v = {0, NULL};
-    int rc = move(cursor, &k, &v, MDB_SET_RANGE);
-    while (is_pad(rc, &k))
-        rc = move(cursor, &k, &v, MDB_NEXT);
-    return found_at(rc, k, v, found, value);
+    return search(seek, cursor, key, found, value);
 }
 
 enum err index_lmdb_cursor_next(struct env_cursor *cursor, struct bytes *found, struct bytes *value)
 {
-    MDB_val k = {0, NULL}, v = {0, NULL};
-    int rc = move(cursor, &k, &v, MDB_NEXT);
-    while (is_pad(rc, &k))
-        rc = move(cursor, &k, &v, MDB_NEXT);
-    return found_at(rc, k, v, found, value);
+    return search(step, cursor, (struct bytes){NULL, 0}, found, value);
 }
 
 enum err index_lmdb_cursor_last(struct env_cursor *cursor, struct bytes key, struct bytes *found,
                                 struct bytes *value)
 {
-    MDB_val k = key_val(key), v = {0, NULL};
-    int rc = move(cursor, &k, &v, MDB_SET_RANGE);
-    if (rc) /* the guard is greater than every key, so there is always one */
-        return rc == MDB_NOTFOUND ? ERR_INDEX : from_mdb(rc);
-    rc = move(cursor, &k, &v, MDB_PREV);
-    while (is_pad(rc, &k))
-        rc = move(cursor, &k, &v, MDB_PREV);
-    return found_at(rc, k, v, found, value);
+    return search(seek_before, cursor, key, found, value);
 }
 
 /* --- batches --- */
@@ -615,6 +683,7 @@ static void batch_end(struct env_batch *batch)
 {
     if (batch->env != batch->index->env)
         mdb_env_close(batch->env);
+    lmdb_paths_free(batch->paths);
     batch->index->batch = NULL;
     free(batch);
 }
@@ -646,6 +715,17 @@ static int batch_open(struct env_batch *batch)
     return rc ? rc : mdb_cursor_open(batch->txn, batch->dbi, &batch->cursor);
 }
 
+/* What every batch reads or changes: the headers, the free pages and the guard. */
+static enum err verify_common(struct env_batch *batch)
+{
+    struct lmdb_header header;
+    int fd;
+    INVARIANT(mdb_env_get_fd(batch->index->env, &fd) == 0);
+    enum err err = lmdb_header_of(fd, &header);
+    err = err ? err : lmdb_paths_new(fd, &header, &batch->paths);
+    return err ? err : lmdb_verify_path(batch->paths, (struct bytes){guard_key, GUARD_LEN}, false);
+}
+
 enum err index_lmdb_batch_begin(struct env_index *index, struct env_batch **out)
 {
     INVARIANT(!index->batch);
@@ -656,7 +736,9 @@ enum err index_lmdb_batch_begin(struct env_index *index, struct env_batch **out)
         return ERR_NOMEM;
     batch->index = index;
     batch->env = index->env;
-    enum err err = lengthen(index, MARGIN);
+    enum err err = verify_common(batch);
+    if (!err)
+        err = lengthen(index, MARGIN);
     if (!err)
         err = from_mdb(batch_open(batch));
     if (err) {
@@ -682,14 +764,30 @@ enum err index_lmdb_batch_put(struct env_batch *batch, struct bytes key, struct 
     MDB_val k = key_val(key), v = val(value);
     INVARIANT(value.len <= VALUE_MAX);
     count_put(batch);
-    return from_mdb(mdb_cursor_put(batch->cursor, &k, &v, 0));
+    enum err err = lmdb_verify_path(batch->paths, key, false);
+    return err ? err : from_mdb(mdb_cursor_put(batch->cursor, &k, &v, 0));
+}
+
+struct deletion {
+    struct env_batch *batch;
+    MDB_val key;
+};
+
+/* Merging two branches reads the first leaf below one of them, which is on no verified path. */
+static int delete_key(void *ctx)
+{
+    struct deletion *d = ctx;
+    return mdb_del(d->batch->txn, d->batch->dbi, &d->key, NULL);
 }
 
 enum err index_lmdb_batch_delete(struct env_batch *batch, struct bytes key)
 {
     MDB_val k = key_val(key);
     count_put(batch);
-    int rc = mdb_del(batch->txn, batch->dbi, &k, NULL);
+    enum err err = lmdb_verify_path(batch->paths, key, true);
+    if (err)
+        return err;
+    int rc = lmdb_trap(delete_key, &(struct deletion){batch, k});
     return rc == MDB_NOTFOUND ? OK : from_mdb(rc);
 }
 
@@ -746,7 +844,8 @@ void index_lmdb_batch_abort(struct env_batch *batch)
 uint64_t index_lmdb_bytes(struct env_index *index)
 {
     MDB_stat stat;
-    INVARIANT(mdb_stat(index->reader, index->dbi, &stat) == 0);
+    if (mdb_stat(index->reader, index->dbi, &stat) != 0)
+        return 0; /* a read has met damage */
     return (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
            (uint64_t)stat.ms_psize;
 }
@@ -756,7 +855,7 @@ uint64_t index_lmdb_bytes(struct env_index *index)
 static enum err verify_newest(const char *file, int fd,
                               bool (*sound)(struct bytes key, struct bytes value))
 {
-    struct lmdb_header header, later;
+    struct lmdb_header header = {0}, later;
     for (int i = 0;; i++) {
         enum err err = lmdb_header_read(file, &header);
         if (!err)
@@ -776,5 +875,8 @@ enum err index_lmdb_verify(struct env_index *index,
     int fd;
     INVARIANT(mdb_env_get_path(index->env, &path) == 0 && mdb_env_get_fd(index->env, &fd) == 0);
     enum err err = file_in(path, "data.mdb", file);
-    return err ? err : verify_newest(file, fd, sound);
+    if (!index->sound)
+        index->sound = sound;
+    err = err ? err : verify_newest(file, fd, sound);
+    return err == ERR_NOENT ? ERR_INDEX : err;
 }

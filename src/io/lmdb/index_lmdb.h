@@ -5,7 +5,8 @@
  * LMDB keeps no checksums of its pages. index_open refuses (ERR_INDEX) a file that is too short,
  * whose headers are damaged, or whose tree is not the one last committed. Before anything else is
  * read, index_verify must have found no damage: LMDB trusts its pages, and a flipped bit deep
- * inside the tree can end the process or hide entries.
+ * inside the tree can end the process or hide entries. Later damage is found where it is met: a
+ * read or a batch then answers ERR_INDEX. Reads judge entries as the first index_verify did.
  */
 #ifndef PACTFS_IO_LMDB_INDEX_LMDB_H
 #define PACTFS_IO_LMDB_INDEX_LMDB_H

@@ -303,3 +303,131 @@ enum err lmdb_verify(int fd, const struct lmdb_header *header,
     free(v.pages);
     return err;
 }
+
+/* --- the paths of a batch --- */
+
+struct lmdb_paths {
+    struct verifying v; /* `used`: free, or verified */
+    struct lmdb_header header;
+    uint64_t held[DEPTH_MAX]; /* the page in each level's buffer */
+    struct bounds leaf;       /* of the last path; they point into those buffers */
+    bool has_leaf, has_siblings;
+};
+
+static bool any_entry(struct bytes key, struct bytes value)
+{
+    (void)key;
+    (void)value;
+    return true;
+}
+
+enum err lmdb_paths_new(int fd, const struct lmdb_header *header, struct lmdb_paths **out)
+{
+    struct lmdb_paths *p = *out = zalloc(sizeof *p);
+    p->header = *header;
+    p->v = (struct verifying){.fd = fd,
+                              .header = &p->header,
+                              .sound = any_entry,
+                              .used = zalloc(header->last_page / 8 + 1),
+                              .pages = allocated(malloc((size_t)DEPTH_MAX * header->page_size))};
+    enum err err = check_tree(&p->v, &header->free_pages, true);
+    p->v.free_pages = false;
+    return err;
+}
+
+void lmdb_paths_free(struct lmdb_paths *p)
+{
+    if (!p)
+        return;
+    free(p->v.used);
+    free(p->v.pages);
+    free(p);
+}
+
+static bool is_used(const struct verifying *v, uint64_t page)
+{
+    return page <= v->header->last_page && (v->used[page / 8] >> (page % 8) & 1);
+}
+
+/* Verifies a page without its children. A branch is in *page then. */
+static enum err visit(struct lmdb_paths *p, uint64_t number, unsigned level,
+                      const struct bounds *bounds, struct page *page)
+{
+    uint32_t size = p->header.page_size;
+    uint8_t *data = p->v.pages + (size_t)(level - 1) * size;
+    if (level == 1)
+        return is_used(&p->v, number) ? OK : check_page(&p->v, number, level, bounds);
+    if (number < 2 || number > p->header.last_page)
+        return ERR_INDEX;
+    bool held = p->held[level - 1] == number;
+    p->held[level - 1] = 0;
+    if ((!held && read_at(&p->v, number, data, size) != OK) ||
+        !page_open(page, data, size, number) || page->leaf ||
+        (!held && !check_nodes(&p->v, page, bounds)))
+        return ERR_INDEX;
+    p->held[level - 1] = number;
+    (void)take(&p->v, number);
+    return OK;
+}
+
+static struct node node_at(const struct page *page, uint32_t index)
+{
+    struct node node;
+    INVARIANT(index < page->count && node_open(page, index, &node)); /* V2 */
+    return node;
+}
+
+static uint32_t child_for(const struct verifying *v, const struct page *branch, struct bytes key)
+{
+    uint32_t low = 1, high = branch->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (compare(v, node_at(branch, middle).key, key) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low - 1;
+}
+
+static enum err visit_siblings(struct lmdb_paths *p, const struct page *branch, uint32_t child,
+                               unsigned level)
+{
+    struct page ignored;
+    enum err err = OK;
+    for (uint32_t i = child ? child - 1 : 1; i <= child + 1 && i < branch->count && !err; i += 2) {
+        const struct bounds bounds = child_bounds(branch, i, &p->leaf);
+        uint64_t number = node_at(branch, i).child;
+        err = is_used(&p->v, number) ? OK : visit(p, number, level, &bounds, &ignored);
+    }
+    return err;
+}
+
+static bool within(const struct verifying *v, const struct bounds *bounds, struct bytes key)
+{
+    return (!bounds->low.data || compare(v, bounds->low, key) <= 0) &&
+           (!bounds->high.data || compare(v, key, bounds->high) < 0);
+}
+
+enum err lmdb_verify_path(struct lmdb_paths *p, struct bytes key, bool deletes)
+{
+    if (p->has_leaf && (p->has_siblings || !deletes) && within(&p->v, &p->leaf, key))
+        return OK;
+    uint64_t number = p->header.entries.root;
+    enum err err = OK;
+    INVARIANT(p->header.entries.depth <= DEPTH_MAX);
+    p->leaf = (struct bounds){{NULL, 0}, {NULL, 0}};
+    for (unsigned level = p->header.entries.depth; level > 0 && !err; level--) {
+        struct page page = {0};
+        err = visit(p, number, level, &p->leaf, &page);
+        if (err || level == 1)
+            break;
+        uint32_t child = child_for(&p->v, &page, key);
+        err = deletes ? visit_siblings(p, &page, child, level - 1) : OK;
+        number = node_at(&page, child).child;
+        p->leaf = child_bounds(&page, child, &p->leaf);
+    }
+    p->has_leaf = !err;
+    p->has_siblings = deletes;
+    return err;
+}

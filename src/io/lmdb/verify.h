@@ -17,4 +17,15 @@
 enum err lmdb_verify(int fd, const struct lmdb_header *header,
                      bool (*sound)(struct bytes key, struct bytes value));
 
+/* LMDB copies a page to the heap before it changes it, so a damaged one could overwrite anything.
+ * A batch therefore verifies the pages that it will change, each once (V1 to V4, V6). */
+struct lmdb_paths;
+/* Verifies the tree of free pages. Errors as above; *out is set, and is to be freed, in any
+ * case. */
+enum err lmdb_paths_new(int fd, const struct lmdb_header *header, struct lmdb_paths **out);
+void lmdb_paths_free(struct lmdb_paths *paths); /* NULL is allowed */
+/* The pages from the root to the key's leaf; for a deletion also their siblings, with which they
+ * may be merged. Fast when the keys come in order. */
+enum err lmdb_verify_path(struct lmdb_paths *paths, struct bytes key, bool deletes);
+
 #endif

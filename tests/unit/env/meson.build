@@ -9,3 +9,4 @@ endforeach
 test('awake', executable('awake_test', 'awake_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit')
 test('strand', executable('strand_test', 'strand_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 120)
 test('index_map', executable('index_map_test', 'index_map_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 120)
+test('index_damage', executable('index_damage_test', 'index_damage_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 300)
