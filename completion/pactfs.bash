@@ -27,7 +27,7 @@ _pactfs() {
     status | doctor | explain | clean) options='--home --json --help' ;;
     mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
-    backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --home --json --help' ;;
+    backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --create --files-only --dry-run --home --json --help' ;;
     group) options='--order --members --follow --no-history --keep --buffer --force --home --json --help' ;;
     run) options='--on --near --needs --with --env --checkpoint --detach --serve --allow --slots --idle --idle-after --busy-if --bind --home --json --help' ;;
     jobs) options='--why --log --wait --cancel --move --on --remove --json --dry-run --help' ;;
@@ -50,7 +50,7 @@ _pactfs() {
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --dry-run --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
     conflicts) options='--forget --keep --merge --dry-run --home --json --help' ;;
-    restore) options='--at --over --home --help' ;;
+    restore) options='--at --over --dry-run --home --help' ;;
     versions) options='--show --restore --all --home --json --dry-run --help' ;;
     certificates) options='--revoke --guests --home --json --dry-run --help' ;;
     web) options='--listen --certificate --token --revoke --foreground --home --json --dry-run --help' ;;

@@ -46,7 +46,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
-*pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--home* _HOME_]++
+*pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--dry-run*] [*--home* _HOME_]++
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *salvage* _DIR_... _MOUNT_ [*--volume* _NAME_] [*--rebuild-index*] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
@@ -64,8 +64,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *check* _HISTORY_|*-* [*--promise* _WORD_[,_WORD_]] [*--all*] [*--svg* _FILE_] [*--steps* _N_] [*--json*]++
 *pactfs* *record* *--workload* _KIND_ _DIR_... [*--clients* _N_] [*--keys* _N_] [*--operations* _N_] [*--seconds* _S_] [*--seed* _N_] [*--fsync*] [*--sessions*] [*--transactions*] [*--keep*] [*--output* _FILE_]++
 *pactfs* *sim* [_SCENARIO_|_FILE_]... [*--contract* _PRESET_|_KEY=VALUE_|_FILE_]... [*--seeds* _A-B_|*--seed* _N_] [*--minutes* _M_|*--hours* _H_] [*--jobs* _N_] [*--set* _KEY=VALUE_]... [*--transcript*] [*--history* _FILE_] [*--svg* _FILE_] [*--keep-going*] [*--no-shrink*] [*--patience* _SECONDS_] [*--trace*] [*--list*] [*--json*]++
-*pactfs* *backup* _VOLUME_ _TARGET_|*-* [*--keep* _N_] [*--full*] [*--at* _NAME_|_TIME_] [*--key* _FILE_|*--encrypt*] [*--state* _FILE_] [*--home* _HOME_] [*--json*]++
-*pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--key* _FILE_|*--encrypt*] [*--json*]++
+*pactfs* *backup* _VOLUME_ _TARGET_|*-* [*--keep* _N_] [*--full*] [*--at* _NAME_|_TIME_] [*--key* _FILE_|*--encrypt*] [*--state* _FILE_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
+*pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--create* _NAME_|*--files-only*] [*--dry-run*] [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--encrypt*] [*--json*]++
 *pactfs* *txn* [*--retry* _N_] [*--timeout* _S_] [*--home* _HOME_] _MOUNT_... *--* _COMMAND_...++
 *pactfs* *records* *put*|*get*|*delete* _FILE_ _KEY_ [_VALUE_|*--stdin*|*--raw*] [*--timeout* _S_] [*--json*]++
@@ -294,7 +294,9 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	snapshot or a time. *--key* encrypts with a key file, and *--encrypt* (or *--seal*) with a passphrase.
 
 	*--restore* restores the newest backup into _DIR_, or with *--at* the last one before _TIME_. *--only* selects a path, and
-	*--volume* one of several volumes. Existing files stay unless *--replace* is given. *--list* lists the backups, and *--check*
+	*--volume* one of several volumes. Existing files stay unless *--replace* is given. An empty volume also gets the saved
+	contract, quotas and labels, except with *--files-only*; *--create* first creates and mounts it. *--dry-run* lists the existing
+	files, or the backups that *--keep* lets go. *--list* lists the backups, and *--check*
 	verifies them. See _docs/guides/backup.md_.
 
 # TRANSACTIONS AND OFFLINE WORK

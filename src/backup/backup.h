@@ -30,6 +30,8 @@ struct place {
 /* The volume that words[0] means: a name, a home, or where it is mounted. An exit code, after
  * saying what is wrong. */
 int backup_place_find(const struct arguments *arguments, struct place *out);
+/* The volume that is mounted on this very directory; false: none is. Sets no UUID. */
+bool backup_place_mounted(const char *path, struct place *out);
 void backup_place_leave(const struct place *place);
 /* What programs here have written to its mounts is in the volume from now on. */
 void backup_place_sync(const struct place *place);

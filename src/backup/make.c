@@ -12,10 +12,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/snapshot.h"
 #include "backup/backup.h"
 #include "backup/save.h"
+#include "backup/settings.h"
 #include "core/base/assert.h"
+#include "core/base/same_bytes.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -39,11 +42,13 @@ struct making {
     uint64_t newest_at; /* the state that it has, also if this one is full; 0: there is none */
     bool goes_on, sealed;
     bool supersedes; /* a later one is damaged, so a backup is due even without changes */
+    bool same_settings;
     uint8_t head[SEAL_HEAD];
     uint64_t *again;
     uint32_t again_count;
     /* this one */
     struct backup_begin begin;
+    struct text omitted; /* settings */
     uint64_t size, told_ns;
     struct save save;
 };
@@ -188,7 +193,8 @@ static enum err take_last(struct making *m, const char *path)
     err = archive_index(archive);
     const uint64_t *again = archive_again(archive, &count);
     m->last = *archive_begin(archive);
-    m->last.name = (struct bytes){NULL, 0};
+    m->same_settings = same_bytes(m->last.settings, m->begin.settings);
+    m->last.name = m->last.settings = (struct bytes){NULL, 0};
     m->goes_on = err == OK;
     m->sealed = archive_head(archive) != NULL;
     if (m->sealed)
@@ -403,7 +409,7 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
     for (unsigned i = 0; i < ATTEMPTS && err == ERR_SNAPSHOT_GONE && (i == 0 || !m->pipe); i++)
         err = write_once(m, error);
     *same = err == OK && m->goes_on && !m->save.items && !m->save.troubles && !m->pipe &&
-            !m->supersedes;
+            !m->supersedes && m->same_settings;
     if (*same || err != OK)
         target_abort(&m->target);
     else if (!m->pipe)
@@ -480,6 +486,47 @@ static int find_state(const struct making *m, uint64_t *state, bool *of_snapshot
     return code;
 }
 
+/* Counts on a new backup; if nothing has changed, one more of the old ones stays. */
+static int preview(const struct making *m)
+{
+    const char *target = m->arguments->words[1];
+    struct store_error error = {""};
+    struct shelf shelf = {0};
+    uint64_t keep = 0, newer = 1;
+    option_number(m->arguments, &(struct option_range){"--keep", 1, 100000}, &keep);
+    enum err err = m->pipe ? ERR_NOENT : shelf_read(target, m->secret, &shelf, &error);
+    if (err != OK && err != ERR_NOENT && err != ERR_NOT_A_STORE)
+        return complain("%s", error.text);
+    json_t *expired = json_array();
+    for (uint32_t i = err == OK && keep ? shelf.count : 0; i-- > 0;) {
+        if (memcmp(shelf.list[i].begin.volume, m->begin.volume, 16) != 0 || newer++ < keep)
+            continue;
+        json_array_append_new(expired, json_name(shelf.list[i].path));
+        printf("expires: %s\n", shelf.list[i].path);
+    }
+    if (err == OK)
+        shelf_free(&shelf);
+    return dry_run_report(m->arguments, json_pack("{s:o}", "expired", expired),
+                          "back up '%s' to %s, and delete or merge up to %zu older backups",
+                          m->place.volume, target, json_array_size(expired));
+}
+
+static int back_up(struct making *m)
+{
+    char *settings = settings_collect(&m->place, &m->source, &m->omitted);
+    m->begin.settings = bytes_from(settings);
+    int code = open_target(m);
+    if (code == EXIT_DONE)
+        code = write_all(m);
+    if (code == EXIT_DONE && m->omitted.len)
+        code =
+            complain("the backup has all files, but not all settings.%s", text_string(&m->omitted));
+    m->begin.settings = (struct bytes){NULL, 0};
+    text_free(&m->omitted);
+    free(settings);
+    return code;
+}
+
 static int make(struct making *m)
 {
     const struct place *place = &m->place;
@@ -503,9 +550,8 @@ static int make(struct making *m)
     int code = m->source.connection.guest
                    ? complain("this machine is a guest, and guests make no backups; copy what you "
                               "may read from a mount of the volume")
-                   : open_target(m);
-    if (code == EXIT_DONE)
-        code = write_all(m);
+               : dry_run(m->arguments) ? preview(m)
+                                       : back_up(m);
     target_close(&m->target);
     source_free(&m->source);
     save_free(&m->save);

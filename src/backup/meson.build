@@ -9,6 +9,7 @@ cli_sources += files(
   'rollback.c',
   'rollback_inode.c',
   'save.c',
+  'settings.c',
   'shelf.c',
   'source.c',
   'source_local.c',

@@ -86,6 +86,13 @@ static bool find_mounted(const char *dir, struct place *out)
     return mounts_volume_at(dir, out->home);
 }
 
+bool backup_place_mounted(const char *path, struct place *out)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    return resolve_path(path, dir, &error) == OK && find_mounted(dir, out);
+}
+
 /* The mount that the path is in. */
 static bool find_around(const char *path, struct place *out)
 {

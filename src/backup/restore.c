@@ -467,7 +467,7 @@ static void restore_link(struct restore *r, const struct tree_link *link)
 /* --- --- */
 
 /* RS4. The marker names the backup and what was asked for of it. */
-static void set_marker(struct restore *r)
+static void name_marker(struct restore *r)
 {
     const struct tree *tree = &r->chain->tree;
     const struct tree_node *top = tree->dir_count    ? tree->dirs[0]
@@ -476,6 +476,11 @@ static void set_marker(struct restore *r)
     const uint8_t *id = archive_begin(r->chain->archives[0])->id;
     snprintf(r->marker, sizeof r->marker, DRAFT "unfinished-%016llx",
              (unsigned long long)checksum64(id, BACKUP_ID, top ? top->item.attr.ino : 0));
+}
+
+static void set_marker(struct restore *r)
+{
+    name_marker(r);
     r->marked = r->resumes = exists(r->top, r->marker);
     if (r->resumes || !is_empty(r->top))
         return;
@@ -547,4 +552,49 @@ enum err restore_run(struct restore *r, struct store_error *error)
                        r->dir, target_err_text(err),
                        r->marked || r->replace ? "" : " with --replace");
     return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
+}
+
+/* --- looking only --- */
+
+int restore_open_directory(int top, const struct tree_node *dir)
+{
+    INVARIANT(dir != NULL);
+    return open_dir(&(struct restore){.top = top, .fd = -1}, dir);
+}
+
+bool restore_is_into_empty(struct restore *r)
+{
+    int top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (top < 0)
+        return false;
+    name_marker(r);
+    bool empty = is_empty(top) || exists(top, r->marker);
+    close(top);
+    return empty;
+}
+
+void restore_each_existing(struct restore *r, void (*each)(void *ctx, const char *path), void *ctx)
+{
+    const struct tree *tree = &r->chain->tree;
+    struct restore look = {.top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .fd = -1};
+    char path[HOME_PATH_MAX];
+    if (look.top < 0)
+        return;
+    for (uint32_t i = 0; i < tree->file_count + tree->link_count; i++) {
+        struct tree_node node = {0};
+        if (i < tree->file_count) {
+            node = *tree->files[i];
+        } else {
+            node.dir = (struct tree_node *)(uintptr_t)tree->links[i - tree->file_count].dir;
+            node.name = tree->links[i - tree->file_count].name;
+        }
+        int dir = open_dir(&look, node.dir);
+        if (dir < 0 || !exists(dir, name_of(&node)))
+            continue;
+        print_path(&node, path, sizeof path);
+        each(ctx, path);
+    }
+    if (look.fd >= 0)
+        close(look.fd);
+    close(look.top);
 }

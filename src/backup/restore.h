@@ -44,4 +44,13 @@ struct restore {
 /* With a sentence, when nothing could be done, the disk is full (NOSPC), or a pipe ends wrongly. */
 enum err restore_run(struct restore *restore, struct store_error *error);
 
+/* Before it; these change nothing. Is `dir` empty, or was it when this restore first began
+ * (RS4)? */
+bool restore_is_into_empty(struct restore *restore);
+/* Calls each(ctx, path) for the backup's files whose names are taken in `dir`. */
+void restore_each_existing(struct restore *restore, void (*each)(void *ctx, const char *path),
+                           void *ctx);
+/* Opens a restored directory below `top`, without following links. -1 with errno. */
+int restore_open_directory(int top, const struct tree_node *dir);
+
 #endif

@@ -46,7 +46,7 @@ static void add(struct shelf *shelf, const char *path, const struct archive *arc
         .begin = *begin, .size = size, .sealed = head != NULL, .whole = is_zero(begin->after)};
     snprintf(one->path, sizeof one->path, "%s", path);
     snprintf(one->name, sizeof one->name, "%.*s", (int)begin->name.len, begin->name.data);
-    one->begin.name = (struct bytes){NULL, 0};
+    one->begin.name = one->begin.settings = (struct bytes){NULL, 0};
     if (head)
         memcpy(one->head, head, SEAL_HEAD);
 }

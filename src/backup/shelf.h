@@ -22,7 +22,7 @@
 struct shelved {
     char path[HOME_PATH_MAX];
     char name[BACKUP_NAME_MAX + 1]; /* of the volume */
-    struct backup_begin begin;      /* begin.name is not set */
+    struct backup_begin begin;      /* without name and settings */
     uint64_t size;                  /* of the file */
     bool sealed, whole;
     uint8_t head[SEAL_HEAD]; /* if sealed */

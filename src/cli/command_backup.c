@@ -10,10 +10,12 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "cli/cli.h"
+#include "cli/restore_volume.h"
 #include "core/base/assert.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -351,11 +353,17 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
         complain("the backup is damaged: some of its files are missing");
         r.troubles++;
     }
+    if (dry_run(arguments))
+        return r.troubles ? EXIT_FAILED : restore_dry_run(arguments, &r);
+    if (restore_volume_create(arguments, &r) != EXIT_DONE)
+        return EXIT_FAILED;
+    bool applies, settings_lost = restore_volume_begin(arguments, &r, &applies) != EXIT_DONE;
     err = restore_run(&r, &error);
     if (err != OK)
         return complain_error(&error, err);
+    settings_lost |= applies && restore_volume_finish(&r) != EXIT_DONE;
     bool metadata_lost = r.strangers || r.attributes;
-    print_restored(arguments, &r, !r.troubles && !metadata_lost && !newer);
+    print_restored(arguments, &r, !r.troubles && !metadata_lost && !settings_lost && !newer);
     if (r.troubles)
         complain("%llu files or directories were not restored, or not whole",
                  (unsigned long long)r.troubles);
@@ -363,7 +371,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
         complain("some owners or extended attributes were not restored; restore as root, to a file "
                  "system that has them");
     if (!newer)
-        return r.troubles || metadata_lost ? EXIT_FAILED : EXIT_DONE;
+        return r.troubles || metadata_lost || settings_lost ? EXIT_FAILED : EXIT_DONE;
     char when[TIME_TEXT_MAX];
     complain("this is the backup of %s; %s cannot be read and may be newer",
              time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer);
@@ -439,8 +447,12 @@ static int check_options(const struct arguments *arguments, const char *way)
 {
     static const struct {
         const char *option, *way;
-    } belongs[] = {{"--keep", NULL},        {"--full", NULL},           {"--state", NULL},
-                   {"--only", "--restore"}, {"--replace", "--restore"}, {"--volume", "--restore"}};
+    } belongs[] = {{"--keep", NULL},           {"--full", NULL},
+                   {"--state", NULL},          {"--only", "--restore"},
+                   {"--replace", "--restore"}, {"--volume", "--restore"},
+                   {"--create", "--restore"},  {"--files-only", "--restore"}};
+    if (dry_run(arguments) && way && strcmp(way, "--restore") != 0)
+        return dry_run_unsupported(strcmp(way, "--list") == 0 ? "backup --list" : "backup --check");
     if (option_given(arguments, "--at") && way && strcmp(way, "--restore") != 0) {
         complain("--at is for restoring, and for making a backup");
         return EXIT_USAGE;

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
@@ -224,6 +226,53 @@ static int put_copy(struct restoring *r)
     return code == EXIT_DONE ? say_lost_metadata(r) : code;
 }
 
+/* --- --dry-run --- */
+
+/* By type, size and time, as rsync judges. NULL: it stays as it is. */
+static const char *fate_of(const struct restoring *r, const FTSENT *entry)
+{
+    struct text path = {0};
+    struct stat then;
+    const struct stat *now = entry->fts_statp;
+    text_add(&path, "%s%s", r->from, entry->fts_path + strlen(r->path));
+    bool was = lstat(text_string(&path), &then) == 0;
+    text_free(&path);
+    if (!was)
+        return "remove";
+    bool same = entry->fts_info != FTS_NS && then.st_mode == now->st_mode &&
+                (S_ISDIR(then.st_mode) ||
+                 (then.st_size == now->st_size && then.st_mtim.tv_sec == now->st_mtim.tv_sec &&
+                  then.st_mtim.tv_nsec == now->st_mtim.tv_nsec));
+    return same ? NULL : "overwrite";
+}
+
+static int preview(const struct arguments *arguments, struct restoring *r, bool over)
+{
+    const struct entry_at draft = {r->destination.dir, last_name(r->draft)};
+    unsigned long long count = 0;
+    if (!over && exists(r->path) && exists(r->beside))
+        return say_both_there(r);
+    if (!rollback_check(&r->rollback, r->source, over ? r->destination : draft))
+        return say_failure(r, "Nothing was changed");
+    if (!over)
+        return dry_run_report(arguments, NULL, "create %s", exists(r->path) ? r->beside : r->path);
+    FTS *walk = fts_open((char *[]){r->path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
+    if (!walk)
+        return complain("%s cannot be read: %s", r->path, strerror(errno));
+    for (const FTSENT *entry; !interrupted && (entry = fts_read(walk));) {
+        const char *fate = entry->fts_info == FTS_DP ? NULL : fate_of(r, entry);
+        if (fate)
+            printf("%s: %s\n", fate, entry->fts_path);
+        count += fate != NULL;
+    }
+    fts_close(walk);
+    return interrupted
+               ? complain("interrupted; nothing was changed")
+               : dry_run_report(arguments, NULL,
+                                "roll %s back, and remove or overwrite %llu files and directories",
+                                r->path, count);
+}
+
 static bool is_in_mount(int dir, const char *mount)
 {
     int top = open_without_links(AT_FDCWD, mount);
@@ -234,8 +283,9 @@ static bool is_in_mount(int dir, const char *mount)
     return same;
 }
 
-static int bring_back(struct restoring *r, bool over)
+static int bring_back(const struct arguments *arguments, struct restoring *r)
 {
+    bool over = option_given(arguments, "--over") && exists(r->path);
     char above[HOME_PATH_MAX];
     snprintf(above, sizeof above, "%s", r->path);
     *strrchr(above, '/') = 0;
@@ -256,8 +306,10 @@ static int bring_back(struct restoring *r, bool over)
         code = complain("%s lies in another file system, which is mounted below %s; unmount that "
                         "first",
                         r->path, r->mount);
+    else if (dry_run(arguments))
+        code = preview(arguments, r, over);
     else
-        code = over && exists(r->path) ? put_over(r) : put_copy(r);
+        code = over ? put_over(r) : put_copy(r);
     if (r->source.dir >= 0)
         close(r->source.dir);
     if (r->destination.dir >= 0)
@@ -303,7 +355,7 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
     snprintf(r->from, sizeof r->from, "%s%s", r->then, r->path + strlen(entry->dir));
     if (code == EXIT_DONE) {
         follow_directory(r, home, &start);
-        code = bring_back(r, option_given(arguments, "--over"));
+        code = bring_back(arguments, r);
     }
     free(home);
     unmount_then(r);
@@ -325,7 +377,7 @@ static int from_local(const struct arguments *arguments, struct restoring *r, co
              name);
     if (!exists(r->from))
         snprintf(r->from, sizeof r->from, "%s/.snapshots/%s%s", dir, r->at, r->path + strlen(dir));
-    return bring_back(r, option_given(arguments, "--over"));
+    return bring_back(arguments, r);
 }
 
 /* Somebody else has mounted it: all may look into snapshots, and not into that user's home. `dir`

@@ -41,6 +41,7 @@ cli_sources += files(
   'main.c',
   'paths_now.c',
   'quota_place.c',
+  'restore_volume.c',
   'scrub_files.c',
   'take_lost.c',
   'take_paths.c',

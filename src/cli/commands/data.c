@@ -67,6 +67,9 @@ static const struct option for_backup[] = {{"--restore", NULL},
                                            {"--only", "thesis/chapter1"},
                                            {"--volume", "work"},
                                            {"--replace", NULL},
+                                           {"--create", "work"},
+                                           {"--files-only", NULL},
+                                           {"--dry-run", NULL},
                                            HOME_OPTION,
                                            JSON,
                                            HELP,
@@ -76,7 +79,7 @@ static const struct option for_salvage[] = {
 static const struct option for_snapshot[] = {
     {"--mkdir", "root"}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
 static const struct option for_restore[] = {
-    {"--at", "'10m ago'"}, {"--over", NULL}, HOME_OPTION, HELP, END};
+    {"--at", "'10m ago'"}, {"--over", NULL}, {"--dry-run", NULL}, HOME_OPTION, HELP, END};
 static const struct option for_versions[] = {
     {"--show", "3"}, {"--restore", "3"}, {"--all", NULL}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
 static const struct option for_txn[] = {
@@ -116,13 +119,13 @@ const struct command data_commands[] = {
      "  pactfs mount --at before-upgrade work ~/then\n"
      "  pactfs snapshot delete work before-upgrade",
      for_snapshot, 1, 3, command_snapshot},
-    {"restore", "restore PATH --at TIME|SNAPSHOT [--over] [--home HOME]",
+    {"restore", "restore PATH --at TIME|SNAPSHOT [--over] [--dry-run] [--home HOME]",
      "restore a file or a tree from a snapshot or an earlier time",
      "PATH is, or was, in a mounted volume. If it no longer exists, it is restored in place.\n"
      "Otherwise the old state is restored next to it, as PATH.SNAPSHOT or PATH.TIME.\n"
      "--over changes PATH back in place and deletes what was added since; if that is\n"
      "interrupted, run it again. A tree is restored with owners, modes, times, attributes and\n"
-     "links. TIME is as for pactfs mount.\n"
+     "links. TIME is as for pactfs mount. --dry-run: lists what would be removed or overwritten.\n"
      "\n"
      "  pactfs restore ~/work/thesis --at '1h ago'\n"
      "  pactfs restore ~/work/thesis --at before-upgrade --over",
@@ -151,9 +154,10 @@ const struct command data_commands[] = {
      for_versions, 1, 1, command_versions},
     {"backup",
      "backup VOLUME TARGET|- [--keep N] [--full] [--at NAME|TIME] [--state FILE]\n"
-     "              [--key FILE|--encrypt]\n"
+     "              [--key FILE|--encrypt] [--dry-run]\n"
      "       backup --restore TARGET|- DIR [--at TIME] [--only PATH] [--replace]\n"
-     "              [--volume NAME] [--key FILE|--encrypt]\n"
+     "              [--volume NAME] [--create NAME|--files-only] [--key FILE|--encrypt]\n"
+     "              [--dry-run]\n"
      "       backup --list|--check TARGET [--key FILE|--encrypt]",
      "make, list, verify and restore full and incremental backups",
      "VOLUME is a volume of the cell, the home of a local volume, or a mount point.\n"
@@ -169,6 +173,9 @@ const struct command data_commands[] = {
      "--restore: into DIR, keeping the files that exist there; --replace: overwrites files of\n"
      "the same name. --at: the last backup made by TIME; --only: one file or directory;\n"
      "--volume: which volume, if TARGET has several. TARGET can also be one backup's file.\n"
+     "If DIR is an empty volume, it also gets the backup's contract, quotas and labels, unless\n"
+     "you add --files-only. --create: first creates that volume, and mounts it at DIR.\n"
+     "--dry-run: lists the files that exist in DIR, or the backups that --keep lets go.\n"
      "Exit code 4: an older backup was restored, because a newer one cannot be read.\n"
      "--check: reads and verifies all backups. Exit code 4: damage was found.\n"
      "\n"

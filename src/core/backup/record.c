@@ -37,6 +37,7 @@ static void pack_begin(const struct backup_begin *begin, Pactfs__Backup__Begin *
         out->after = binary((struct bytes){begin->after, BACKUP_ID});
     out->volume = binary((struct bytes){begin->volume, sizeof begin->volume});
     out->name = binary(begin->name);
+    out->settings = binary(begin->settings);
     out->made = begin->made;
     out->at = begin->at;
     out->view = begin->view;
@@ -194,6 +195,7 @@ static enum err unpack_begin(const Pactfs__Backup__Begin *m, struct backup_begin
         memcpy(out->after, m->after.data, BACKUP_ID);
     memcpy(out->volume, m->volume.data, sizeof out->volume);
     out->name = bytes_of(m->name);
+    out->settings = bytes_of(m->settings);
     out->made = m->made;
     out->at = m->at;
     out->view = m->view;

@@ -391,9 +391,9 @@ static enum err get_all(struct fs_call *call, uint64_t from)
     uint64_t first = quota_key(QUOTA_USER, 0, false).sub;
     if (all.from < first)
         all.from = first;
-    enum err err = all.from <= all.to ? is_in_charge(call) : ERR_INVAL;
-    if (err == OK)
-        err = ws_scan(call->ws, &all, &found);
+    enum err err = all.from <= all.to ? ws_scan(call->ws, &all, &found) : ERR_INVAL;
+    if (err == OK && (found.count || all.from > first))
+        err = is_in_charge(call); /* anybody's backup may learn that there are none */
     if (err != OK)
         return err;
     struct listing out = {.text =

@@ -36,6 +36,7 @@ struct archive {
     struct backup_record last;
     struct backup_begin begin;
     char name[BACKUP_NAME_MAX + 1];
+    uint8_t *settings;        /* of `begin` */
     uint64_t *offsets, *inos; /* the index: offsets[frame_count] is that of AGAIN */
     uint32_t frame_count, offset_room, ino_room;
     bool *damaged; /* for each frame; NULL: none is known to be */
@@ -209,6 +210,9 @@ static enum err read_begin(struct archive *a)
     a->begin = record.begin;
     memcpy(a->name, record.begin.name.data, record.begin.name.len);
     a->begin.name.data = (const uint8_t *)a->name;
+    a->begin.settings.data = a->settings = zalloc(record.begin.settings.len + 1);
+    if (record.begin.settings.len)
+        memcpy(a->settings, record.begin.settings.data, record.begin.settings.len);
     return OK;
 }
 
@@ -255,6 +259,7 @@ void archive_free(struct archive *a)
     free(a->box.data);
     free(a->frame.data);
     free(a->plain.data);
+    free(a->settings);
     free(a->offsets);
     free(a->inos);
     free(a->damaged);

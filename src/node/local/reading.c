@@ -147,6 +147,8 @@ static bool carry_out(struct node *node, struct request *request)
 {
     const struct fs_op *op = &request->op;
     struct reading **reading = find(node, op->txn);
+    if (!op->txn && op->code == FS_GETXATTR) /* quotas, which no earlier state has */
+        return replica_execute(node->replica, request);
     request->err = op->code == FS_BEGIN ? begin(node, request) : OK;
     if (op->code == FS_BEGIN)
         return true;

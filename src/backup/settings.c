@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * settings.c: see settings.h.
+ */
+#include "backup/settings.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "admin/wait.h"
+#include "backup/restore.h"
+#include "backup/source.h"
+#include "core/base/assert.h"
+#include "core/contract/pages.h"
+#include "core/contract/traits.h"
+#include "core/fs/quota.h"
+#include "io/json.h"
+#include "io/whole_file.h"
+
+#define QUOTAS_MAX 30000u /* so that they fit a record */
+
+static const char *const quota_types[] = {
+    [QUOTA_USER] = "user", [QUOTA_GROUP] = "group", [QUOTA_DIRECTORY] = "directory"};
+
+static json_t *ask_cell(const struct place *place, json_t *request)
+{
+    struct cell_home *home = cell_home_at(place->home);
+    json_t *answer = home ? cell_ask_patiently(home, json_incref(request), CELL_ASK_MS)
+                          : json_refusal(ERR_NOENT, "The home cannot be read.");
+    json_decref(request);
+    free(home);
+    return answer;
+}
+
+/* Its text, as the cell has it; NULL, with a sentence. A mount may be told a simpler one. */
+static json_t *contract_of_place(const struct place *place, struct store_error *why)
+{
+    char text[CONTRACT_PRINT_MAX];
+    struct contract contract;
+    if (!place->of_cell) {
+        if (home_contract(place->home, &contract, why) != OK)
+            return NULL;
+        contract_print(&contract, text, sizeof text);
+        return json_string(text);
+    }
+    json_t *answer = ask_cell(place, cell_request("volume-show", "volume", place->volume));
+    json_t *found = json_incref(json_object_get(answer, "contract"));
+    err_say(why, ERR_REGISTRY, "%s", answer_text(answer, "error"));
+    json_decref(answer);
+    return found;
+}
+
+/* --- collecting --- */
+
+static json_t *collect_labels(const struct place *place, struct text *omitted)
+{
+    if (!place->of_cell)
+        return json_object();
+    json_t *answer = ask_cell(place, cell_request("labels", "volume", place->volume));
+    json_t *labels = json_incref(json_object_get(answer, "labels"));
+    if (!labels && refusal_is_unknown(answer))
+        labels = json_object(); /* a release without labels */
+    if (!labels)
+        text_add(omitted, " It lacks the labels: %s", answer_text(answer, "error"));
+    json_decref(answer);
+    return labels;
+}
+
+/* Sets `next` to the name of the following part, or to "". */
+static void add_quotas(json_t *quotas, struct bytes part, char next[64])
+{
+    struct text copy = {0};
+    struct quota_report r;
+    text_add(&copy, "%.*s", (int)part.len, part.len ? (const char *)part.data : "");
+    next[0] = '\0';
+    for (char *rest = copy.data, *line; (line = strsep(&rest, "\n"));) {
+        if (strncmp(line, "more ", 5) == 0)
+            snprintf(next, 64, QUOTA_ATTRIBUTE_ALL "%.20s", line + 5);
+        else if (quota_read(bytes_from(line), &r) && (r.limit_bytes || r.limit_files))
+            json_array_append_new(
+                quotas, json_pack("{s:s, s:o, s:o, s:o}", "type", quota_types[r.account.type], "id",
+                                  json_number(r.account.id), "bytes", json_number(r.limit_bytes),
+                                  "files", json_number(r.limit_files)));
+    }
+    text_free(&copy);
+}
+
+static json_t *collect_quotas(struct source *source, struct text *omitted)
+{
+    char name[64] = QUOTA_ATTRIBUTE_ALL "0";
+    struct store_error why;
+    json_t *quotas = json_array();
+    enum err err = source->of_cell
+                       ? contract_offers(&source->connection.contract, FEATURE_QUOTAS, "", &why)
+                       : OK;
+    while (err == OK && name[0]) {
+        struct ask *ask = source_ask(
+            source,
+            &(struct fs_op){.code = FS_GETXATTR, .ino = FS_ROOT_INO, .name = bytes_from(name)});
+        err = source_await(ask);
+        if (err == OK)
+            add_quotas(quotas, ask->request.result.value, name);
+        source_done(ask);
+        err = json_array_size(quotas) > QUOTAS_MAX ? ERR_LIMIT : err;
+    }
+    if (err == OK || err == ERR_NOTSUP)
+        return quotas;
+    text_add(omitted, " It lacks the quotas: %s.",
+             err == ERR_PERM ? "only root and the owner of the volume's root may read them"
+             : err == ERR_SNAPSHOT_GONE ? "an older release serves the volume; restart it"
+             : err == ERR_LIMIT         ? "there are too many; save the output of pactfs quota"
+                                        : err_text(err));
+    json_decref(quotas);
+    return NULL;
+}
+
+char *settings_collect(const struct place *place, struct source *source, struct text *omitted)
+{
+    struct store_error why = {""};
+    INVARIANT(!source->held);
+    json_t *quotas = collect_quotas(source, omitted), *labels = collect_labels(place, omitted);
+    json_t *contract = contract_of_place(place, &why);
+    if (!contract)
+        text_add(omitted, " It lacks the contract: %s", why.text);
+    json_t *all =
+        json_pack("{s:o*, s:o*, s:o*}", "contract", contract, "labels", labels, "quotas", quotas);
+    char *text = allocated(json_dumps(all, JSON_COMPACT | JSON_SORT_KEYS));
+    json_decref(all);
+    return text;
+}
+
+/* --- applying --- */
+
+static enum err change_cell(const struct place *place, json_t *request, struct store_error *why)
+{
+    json_t *answer = ask_cell(place, request);
+    enum err err =
+        answer_ok(answer) ? OK : err_say(why, ERR_CONTRACT, "%s", answer_text(answer, "error"));
+    json_decref(answer);
+    return err;
+}
+
+static enum err write_contract(const struct place *place, const char *text, struct store_error *why)
+{
+    char path[HOME_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/contract", place->home);
+    if (access(path, F_OK) == 0)
+        return err_say(why, ERR_EXIST, "%.300s says something else.", path);
+    return whole_file_write(path, bytes_from(text), 0600, why);
+}
+
+static enum err change_contract(const struct place *place, const char *was, const char *wanted,
+                                struct store_error *why)
+{
+    char text[2][CONTRACT_PRINT_MAX];
+    struct contract before, after;
+    struct contract_fault fault = {.line = 0};
+    if (contract_parse(bytes_from(was), &before, &fault) != OK ||
+        contract_parse(bytes_from(wanted), &after, &fault) != OK)
+        return err_say(why, ERR_CONTRACT, "%s.", fault.text);
+    contract_print_portable(&before, text[0], sizeof text[0]);
+    contract_print_portable(&after, text[1], sizeof text[1]);
+    if (strcmp(text[0], text[1]) == 0)
+        return OK;
+    if (contract_traits(&after)->replicated != place->of_cell) {
+        printf("the volume keeps its contract: the backup is of a %s volume\n",
+               place->of_cell ? "local" : "cell's");
+        return OK;
+    }
+    if (contract_change_legal(&before, &after, &fault) != OK)
+        return err_say(why, ERR_CONTRACT, "%s.", fault.text);
+    enum err err =
+        place->of_cell
+            ? change_cell(place,
+                          json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
+                                    place->volume, "contract", text[1], "was", was),
+                          why)
+            : write_contract(place, wanted, why);
+    if (err == OK)
+        printf("the volume has the backup's contract%s\n",
+               place->of_cell ? "" : " from its next start on");
+    return err;
+}
+
+int settings_apply_contract(const json_t *settings, const struct place *place)
+{
+    struct store_error why = {""};
+    const char *wanted = json_get_string(settings, "contract");
+    if (!wanted)
+        return complain("the backup lacks the contract; compare it with your records");
+    json_t *was = contract_of_place(place, &why);
+    bool applied =
+        json_is_string(was) && change_contract(place, json_string_value(was), wanted, &why) == OK;
+    json_decref(was);
+    return applied
+               ? EXIT_DONE
+               : complain("the backup's contract was not applied: %s --create NAME makes a volume "
+                          "with it, and --files-only does without it",
+                          why.text);
+}
+
+int settings_apply_labels(const json_t *settings, const struct place *place)
+{
+    struct store_error why;
+    json_t *labels = json_object_get(settings, "labels"), *value;
+    const char *key;
+    if (!labels)
+        return complain("the backup lacks the labels; set them again with pactfs volume label");
+    if (!json_object_size(labels) || !place->of_cell)
+        return EXIT_DONE;
+    json_t *request = cell_request("label", "volume", place->volume), *changes = json_array();
+    json_object_foreach(labels, key, value)
+    {
+        json_array_append_new(changes, json_pack("s++", key, "=", json_string_value(value)));
+    }
+    json_object_set_new(request, "changes", changes);
+    return change_cell(place, request, &why) == OK
+               ? EXIT_DONE
+               : complain("the backup's labels were not applied: %s", why.text);
+}
+
+/* 0, or an errno. A directory may be younger than the state that the backup has. */
+static int apply_quota(const json_t *quota, const struct tree *tree, int top)
+{
+    char name[64] = QUOTA_ATTRIBUTE, value[64];
+    const char *type = answer_text(quota, "type");
+    unsigned long long id = answer_number(quota, "id");
+    bool of_directory = strcmp(type, quota_types[QUOTA_DIRECTORY]) == 0;
+    const struct tree_node *dir = bt_find(tree, of_directory ? id : FS_ROOT_INO);
+    if (!dir || !dir->reached)
+        return 0;
+    if (!of_directory)
+        snprintf(name, sizeof name, QUOTA_ATTRIBUTE ".%.8s.%llu", type, id);
+    snprintf(value, sizeof value, "bytes=%llu files=%llu", answer_number(quota, "bytes"),
+             answer_number(quota, "files"));
+    int fd = restore_open_directory(top, dir), error = fd < 0 ? errno : EBUSY;
+    for (struct wait wait = {.interval_ms = 100, .deadline_ms = CELL_WORK_MS};
+         error == EBUSY && wait_next(&wait);) /* while the quota above it is being counted */
+        error = fsetxattr(fd, name, value, strlen(value), 0) == 0 ? 0 : errno;
+    if (fd >= 0)
+        close(fd);
+    return error;
+}
+
+int settings_apply_quotas(const json_t *settings, const struct tree *tree, const char *mount)
+{
+    const json_t *quotas = json_object_get(settings, "quotas");
+    size_t count = json_array_size(quotas), failed = 0;
+    if (!quotas)
+        return complain("the backup lacks the quotas; set them again with pactfs quota");
+    int top = open(mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error = 0;
+    if (top < 0)
+        return complain("%s cannot be opened: %s", mount, strerror(errno));
+    for (size_t i = 0; i < count; i++) {
+        int one = apply_quota(json_array_get(quotas, i), tree, top);
+        failed += one != 0;
+        error = one ? one : error;
+    }
+    if (count && fsync(top) != 0) {
+        failed = count;
+        error = errno;
+    }
+    close(top);
+    return failed
+               ? complain("%zu of %zu quotas were not restored: %s. Restore as root, into a volume "
+                          "whose contract allows quotas",
+                          failed, count, strerror(error))
+               : EXIT_DONE;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * restore_volume.c: see restore_volume.h.
+ */
+#include "cli/restore_volume.h"
+
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "admin/dry_run.h"
+#include "backup/settings.h"
+#include "cli/cli.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+/* NULL: the backup is of a release before 0.4. */
+static json_t *settings_of(const struct restore *r)
+{
+    const struct bytes text = archive_begin(r->chain->archives[0])->settings;
+    return text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
+}
+
+/* Runs another command with this one's home. `words` has room for that. */
+static int run_command(const struct arguments *outer, const char *words[8])
+{
+    const struct command *command = find_command(words[0]);
+    struct arguments arguments;
+    int count = 0;
+    while (words[count])
+        count++;
+    if (option_given(outer, "--home")) {
+        words[count++] = "--home";
+        words[count++] = option_value(outer, "--home");
+    }
+    int code = parse_arguments(command, count - 1, (char **)(uintptr_t)(words + 1), &arguments);
+    arguments.program = outer->program;
+    return code == EXIT_DONE ? command->run(&arguments) : code;
+}
+
+static int check_create(const struct arguments *arguments, const json_t *settings)
+{
+    const char *name = option_value(arguments, "--create");
+    if (name && !record_name_sound(name))
+        return complain("'%s' cannot be the name of a volume", name);
+    if (name && !json_get_string(settings, "contract"))
+        return complain("this backup has no contract, as none before release 0.4 has; create and "
+                        "mount the volume yourself, and leave --create out");
+    return EXIT_DONE;
+}
+
+static int create(const struct arguments *arguments, const char *name, const char *contract)
+{
+    char file[48];
+    int fd = memfd_create("contract", MFD_CLOEXEC), code;
+    snprintf(file, sizeof file, "/proc/self/fd/%d", fd);
+    if (fd < 0 || write(fd, contract, strlen(contract)) != (ssize_t)strlen(contract))
+        code = complain("the contract cannot be passed on: %s", strerror(errno));
+    else
+        code =
+            run_command(arguments, (const char *[8]){"volume", "create", name, "--contract", file});
+    if (fd >= 0)
+        close(fd);
+    return code;
+}
+
+int restore_volume_create(const struct arguments *arguments, const struct restore *r)
+{
+    const char *name = option_value(arguments, "--create");
+    if (!name)
+        return EXIT_DONE;
+    json_t *settings = settings_of(r);
+    int code = check_create(arguments, settings);
+    if (code == EXIT_DONE &&
+        (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
+         run_command(arguments, (const char *[8]){"mount", name, r->dir}) != EXIT_DONE))
+        code = complain("nothing was restored. Once the volume is mounted, leave --create out; "
+                        "--dry-run prints the contract");
+    json_decref(settings);
+    return code;
+}
+
+static bool wants_settings(const struct arguments *arguments)
+{
+    return !option_given(arguments, "--only") && !option_given(arguments, "--files-only");
+}
+
+int restore_volume_begin(const struct arguments *arguments, struct restore *r, bool *applies)
+{
+    struct place place;
+    *applies = false;
+    if (!wants_settings(arguments) || !backup_place_mounted(r->dir, &place))
+        return EXIT_DONE;
+    json_t *settings = settings_of(r);
+    *applies = settings && restore_is_into_empty(r); /* RV1 */
+    if (!*applies)
+        printf("the volume keeps its contract, quotas and labels: %s\n",
+               settings ? "it is not empty" : "backups before release 0.4 have none");
+    int contract = *applies ? settings_apply_contract(settings, &place) : EXIT_DONE;
+    int labels = *applies ? settings_apply_labels(settings, &place) : EXIT_DONE;
+    json_decref(settings);
+    return contract != EXIT_DONE ? contract : labels;
+}
+
+int restore_volume_finish(const struct restore *r)
+{
+    json_t *settings = settings_of(r);
+    int code = settings_apply_quotas(settings, &r->chain->tree, r->dir);
+    json_decref(settings);
+    return code;
+}
+
+static void note_existing(void *ctx, const char *path)
+{
+    json_array_append_new(ctx, json_name(path));
+    printf("exists: %s\n", path);
+}
+
+int restore_dry_run(const struct arguments *arguments, struct restore *r)
+{
+    struct place place;
+    json_t *settings = settings_of(r);
+    if (check_create(arguments, settings) != EXIT_DONE) {
+        json_decref(settings);
+        return EXIT_FAILED;
+    }
+    bool applies = settings && wants_settings(arguments) &&
+                   (option_given(arguments, "--create") ||
+                    (backup_place_mounted(r->dir, &place) && restore_is_into_empty(r)));
+    json_t *existing = json_array();
+    restore_each_existing(r, note_existing, existing);
+    size_t taken = json_array_size(existing);
+    size_t names = (size_t)r->chain->tree.file_count + r->chain->tree.link_count;
+    if (applies)
+        output_lines(stdout, answer_text(settings, "contract"));
+    return dry_run_report(
+        arguments, json_pack("{s:o, s:o?}", "existing", existing, "settings", settings),
+        "add %zu files to %s, and %s %zu that exist%s", names - taken, r->dir,
+        r->replace ? "replace" : "keep", taken,
+        applies ? "; the volume would get the backup's contract, quotas and labels" : "");
+}
