@@ -79,6 +79,8 @@ void print_progress(void *ctx, const json_t *line);
 
 /* Starts the node of a home in the background, or says why not; `quiet`: says nothing else. */
 int cell_start(const char *home, bool quiet);
+/* The same with one option of `pactfs serve`, or NULL. */
+int cell_start_with(const char *home, const char *option, bool quiet);
 
 /* Prints an answer as JSON, or its error; consumes it. */
 int print_answer(json_t *answer);

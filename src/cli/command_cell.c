@@ -47,8 +47,14 @@
 
 int cell_start(const char *home, bool quiet)
 {
-    const char *const words[] = {"serve", "--", home, NULL};
-    json_t *answer = start_background(words, START_MS, NULL);
+    return cell_start_with(home, NULL, quiet);
+}
+
+int cell_start_with(const char *home, const char *option, bool quiet)
+{
+    const char *const plain[] = {"serve", "--", home, NULL};
+    const char *const words[] = {"serve", option, "--", home, NULL};
+    json_t *answer = start_background(option ? words : plain, START_MS, NULL);
     int code = EXIT_DONE;
     if (!answer)
         code = complain("the node ended before it was usable; look at %s/log", home);

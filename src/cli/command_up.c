@@ -253,6 +253,7 @@ static int up_cell(const struct up *up)
     struct client client;
     struct store_error error = {""};
     const char *listen = option_value(up->arguments, "--listen");
+    bool rebuilds = option_given(up->arguments, "--rebuild-index");
     char flags[MOUNT_FLAGS_MAX];
     mount_flags_given(up->arguments, flags);
     if (option_value(up->arguments, "--mount") || flags[0])
@@ -262,7 +263,7 @@ static int up_cell(const struct up *up)
             up->home);
     if (client_open(&client, up->home)) {
         client_close(&client);
-        if (listen || option_given(up->arguments, "--rescue-registry"))
+        if (listen || rebuilds || option_given(up->arguments, "--rescue-registry"))
             return complain("the node runs; stop it first: pactfs down %s", shell_word(up->home));
         printf("the node runs already\n");
         return EXIT_DONE;
@@ -275,7 +276,8 @@ static int up_cell(const struct up *up)
     int code = rescues ? rescue_registry(up) : EXIT_DONE;
     if (code != EXIT_DONE || dry_run(up->arguments))
         return code;
-    code = cell_start(up->home, option_given(up->arguments, "--json"));
+    code = cell_start_with(up->home, rebuilds ? "--rebuild-index" : NULL,
+                           option_given(up->arguments, "--json"));
     return code == EXIT_DONE && rescues ? await_registry(up->home) : code;
 }
 
@@ -343,13 +345,12 @@ static int serve_cell(const struct arguments *arguments, const struct node_optio
     struct cell_options cell = {.home = options->home,
                                 .ready_fd = options->ready_fd,
                                 .background = options->background,
-                                .cache = options->cache};
-    if (option_given(arguments, "--mount") || options->allow_other || options->rebuild_index ||
-        options->flags[0])
-        return complain(
-            "the home %s is of a cell: --mount, mount flags, --allow-other and --rebuild-index are "
-            "for the home of one volume",
-            options->home);
+                                .cache = options->cache,
+                                .rebuild_index = options->rebuild_index};
+    if (option_given(arguments, "--mount") || options->allow_other || options->flags[0])
+        return complain("the home %s is of a cell: --mount, mount flags and --allow-other are "
+                        "for the home of one volume",
+                        options->home);
     return cell_run(&cell);
 }
 

@@ -62,19 +62,74 @@ static enum err put_record(struct store *store, struct append *append)
     return OK;
 }
 
-enum err store_adopt(struct store *store, const struct store_shipped *shipped)
+/* The entry is of one lost page; it becomes one with the bytes that this store has there. */
+static const uint8_t *take_own_page(struct store *store, struct entry *entry)
+{
+    struct version version;
+    uint8_t *bytes = arena_alloc(&store->arena, PAGE_BYTES);
+    if (entry->length != 1 || lookup(store, &entry->key, entry->stamp, &version) != OK ||
+        stamp_compare(version.stamp, entry->stamp) != 0)
+        return NULL;
+    const struct page *page = &version.pages[entry->first_page];
+    entry->action = WRITE_PAGES;
+    entry->length = page->len;
+    entry->sums = arena_copy(&store->arena, &page->sum, sizeof page->sum);
+    return page_read_blocking(store, page, bytes) ? bytes : NULL;
+}
+
+static enum err open_merged(struct store *store, const struct store_shipped *shipped,
+                            uint32_t flags, struct shipment *s)
+{
+    enum err err = shipment_open_lossy(store, shipped, flags, s);
+    const uint8_t **payloads = ARENA_ARRAY(&store->arena, const uint8_t *, s->count + 1);
+    size_t at = 0;
+    for (uint32_t i = 0; i < s->count && !err && store->identity.format != FORMAT_PARTIAL; i++) {
+        struct entry *entry = &s->entries[i];
+        payloads[i] = entry->action == WRITE_PAGES ? shipped->payload.data + at : NULL;
+        at += entry_payload(entry);
+        if (entry->action != WRITE_ELSEWHERE)
+            continue;
+        payloads[i] = take_own_page(store, entry);
+        s->payloads = payloads;
+        err = payloads[i] ? OK : ERR_CORRUPT;
+    }
+    return err;
+}
+
+typedef enum err shipment_opener(struct store *store, const struct store_shipped *shipped,
+                                 uint32_t flags, struct shipment *out);
+
+static enum err adopt(struct store *store, const struct store_shipped *shipped,
+                      shipment_opener *opener)
 {
     struct shipment s;
     enum err err = can_write(store);
     arena_reset(&store->arena);
-    err = err ? err : shipment_open(store, shipped, FRAME_ADOPTED, &s);
+    err = err ? err : opener(store, shipped, FRAME_ADOPTED, &s);
     if (!err && !well_formed(&s))
         err = ERR_DECODE;
     if (err || !s.count)
         return err;
+    for (uint32_t i = 0; i < s.count && store->identity.format != FORMAT_PARTIAL; i++)
+        store->counters.unrepaired += s.entries[i].action == WRITE_ELSEWHERE;
     shipment_thin(store, shipped, &s);
     struct append append = shipment_append(shipped, &s);
     return put_record(store, &append);
+}
+
+enum err store_adopt(struct store *store, const struct store_shipped *shipped)
+{
+    return adopt(store, shipped, shipment_open);
+}
+
+enum err store_adopt_lost(struct store *store, const struct store_shipped *shipped)
+{
+    return adopt(store, shipped, shipment_open_lossy);
+}
+
+enum err store_adopt_merged(struct store *store, const struct store_shipped *shipped)
+{
+    return adopt(store, shipped, open_merged);
 }
 
 bool store_keeps_older(struct store *store, const struct object_key *key)

@@ -48,7 +48,7 @@ static uint32_t small_weight(const struct version *version)
 
 static void account(struct store *store, struct place place, int64_t delta)
 {
-    if (delta)
+    if (delta && !store->index_damage.found) /* a failed lookup may have been taken for absence */
         segments_live(&store->segments, place.segment, delta);
 }
 

@@ -337,6 +337,7 @@ static void checkpoint_done(struct env_job *job)
     enum err err = cp->err ? cp->err : checkpoint_finish(store);
     if (err) {
         store_fail(store, err, "writing the index");
+        index_checked(store, err);
         answer_all(cp, err);
         store_settle(store);
         return;

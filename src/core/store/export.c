@@ -27,6 +27,9 @@ struct exporting {
     uint64_t payload_len;
     uint8_t *payload, *head;
     size_t head_len;
+    struct store *store;
+    bool by_page;  /* store_export_readable: each page has its own entry, and its own read */
+    uint32_t next; /* the entry that is read then */
 };
 
 static void exporting_free(struct exporting *e)
@@ -120,8 +123,11 @@ static void add_block(struct exporting *e, const struct object_key *key,
 {
     uint32_t count = e->count;
     for (uint32_t i = 0; i < BLOCK_PAGES;) {
-        uint32_t away = key->kind == OBJECT_BLOCK ? elsewhere_of(e, version, i, before) : 0;
+        uint32_t away =
+            key->kind == OBJECT_BLOCK || !e->export->bare ? elsewhere_of(e, version, i, before) : 0;
         uint32_t n = away ? away : run_of(version, i, before);
+        if (n && e->by_page)
+            n = 1;
         if (away)
             add_empty(e, key,
                       &(struct entry){.action = WRITE_ELSEWHERE,
@@ -391,16 +397,33 @@ static void read_over(struct store_read *read)
     e->export->done(e->export);
 }
 
-bool store_export(struct store *store, struct store_export *export)
+static struct exporting *begin(struct store *store, struct store_export *export)
 {
     struct exporting *e = zalloc(sizeof *e);
+    e->store = store;
     e->export = export;
     export->impl = e;
     export->taken = 0;
     export->left_out = STAMP_ZERO;
     export->head = export->payload = (struct bytes){NULL, 0};
     arena_init(&e->arena);
+    return e;
+}
+
+static bool has_lost_pages(const struct exporting *e)
+{
+    for (uint32_t i = 0; i < e->count && !e->export->bare; i++)
+        if (e->entries[i].action == WRITE_ELSEWHERE)
+            return e->store->identity.format != FORMAT_PARTIAL;
+    return false;
+}
+
+bool store_export(struct store *store, struct store_export *export)
+{
+    struct exporting *e = begin(store, export);
     enum err err = plan(store, e);
+    if (!err && has_lost_pages(e))
+        err = ERR_CORRUPT;
     if (err) {
         conclude(e, err);
         return true;
@@ -413,4 +436,62 @@ bool store_export(struct store *store, struct store_export *export)
         return false;
     conclude(e, e->read.err);
     return true;
+}
+
+/* --- around unreadable pages (salvage.h, SA3) --- */
+
+static enum err take_page(struct exporting *e)
+{
+    struct entry *entry = &e->entries[e->next++];
+    INVARIANT(entry->action == WRITE_PAGES && entry->length <= PAGE_BYTES);
+    e->ranges++;
+    if (e->read.err != ERR_CORRUPT && e->read.err != ERR_IO) {
+        e->payload_len += entry->length;
+        return e->read.err;
+    }
+    entry->action = WRITE_ELSEWHERE;
+    entry->length = 1;
+    entry->sums = NULL;
+    return OK;
+}
+
+static void page_came(struct store_read *read);
+
+/* True: the export has ended. */
+static bool read_pages(struct exporting *e, enum err err)
+{
+    while (!err && e->next < e->count) {
+        if (e->entries[e->next].action != WRITE_PAGES) {
+            e->next++;
+            continue;
+        }
+        e->ranges->into = e->payload + e->payload_len;
+        e->read = (struct store_read){
+            .at = e->export->at, .ranges = e->ranges, .count = 1, .done = page_came};
+        if (!store_read(e->store, &e->read))
+            return false;
+        err = take_page(e);
+    }
+    if (!err)
+        encode_head(e);
+    conclude(e, err ? err : e->store->failed);
+    return true;
+}
+
+static void page_came(struct store_read *read)
+{
+    struct exporting *e = OWNER(read, struct exporting, read);
+    if (read_pages(e, take_page(e)))
+        e->export->done(e->export);
+}
+
+bool store_export_readable(struct store *store, struct store_export *export)
+{
+    struct exporting *e = begin(store, export);
+    e->by_page = true;
+    enum err err = plan(store, e);
+    if (!err)
+        plan_read(e);
+    e->payload_len = 0;
+    return read_pages(e, err);
 }

@@ -65,9 +65,9 @@ static bool next_readable(struct segment_reader *reader, struct reader_record *r
 /* --- finding --- */
 
 struct search {
-    struct log_gap *gaps;
+    struct record_gap *gaps;
     uint32_t count;
-    struct log_gap next; /* what the last record says of a gap after it */
+    struct record_gap next; /* what the last record says of a gap after it */
 };
 
 static bool header_is_sound(const struct segment_reader *reader)
@@ -84,7 +84,7 @@ static void search_segment(struct search *s, struct segment_reader *reader)
     struct stamp stamp;
     bool bad_header = !header_is_sound(reader);
     while (s->count < GAPS_MAX && next_readable(reader, &record, &stamp)) {
-        struct log_gap gap = s->next;
+        struct record_gap gap = s->next;
         if (record.frame.sequence <= gap.before.sequence ||
             record.frame.incarnation < gap.before.incarnation)
             continue; /* left over from before a crash */
@@ -98,13 +98,13 @@ static void search_segment(struct search *s, struct segment_reader *reader)
         if (gap.count || bad_header)
             s->gaps[s->count++] = gap;
         bad_header = false;
-        s->next = (struct log_gap){.from = {reader->number, (uint32_t)reader->at},
-                                   .before = record.frame,
-                                   .span.after = stamp};
+        s->next = (struct record_gap){.from = {reader->number, (uint32_t)reader->at},
+                                      .before = record.frame,
+                                      .span.after = stamp};
     }
 }
 
-uint32_t log_find_gaps(const struct log_files *log, uint64_t bytes, struct log_gap out[GAPS_MAX])
+uint32_t log_find_gaps(const struct log_files *log, uint64_t bytes, struct record_gap out[GAPS_MAX])
 {
     struct numbers all = list_segments(log);
     struct search search = {.gaps = out};
@@ -221,7 +221,7 @@ static void ignore_entry(void *ctx, const struct entry *entry)
 }
 
 /* The length of all records in a segment, if they are commits of the gap, in order; else -1. */
-static int64_t measure(struct filling *f, const struct log_gap *gap)
+static int64_t measure(struct filling *f, const struct record_gap *gap)
 {
     struct cursor records = f->records;
     struct log_span rest = gap->span;
@@ -298,7 +298,7 @@ static enum err rewrite(struct filling *f, struct place at, uint64_t bytes)
     return err;
 }
 
-enum err log_fill(const struct log_files *log, const struct log_gap *gap, struct bytes records,
+enum err log_fill(const struct log_files *log, const struct record_gap *gap, struct bytes records,
                   segment_saver *save)
 {
     struct filling f = {.log = log,

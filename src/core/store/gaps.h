@@ -37,7 +37,7 @@ struct log_span {
     bool inclusive; /* of the commit at `until` */
 };
 
-struct log_gap {
+struct record_gap {
     struct place from, to; /* the end of the record before it; the start of the one after it */
     struct frame before;
     uint64_t count; /* of records; 0: only the header of the segment `to` is damaged */
@@ -46,7 +46,8 @@ struct log_gap {
 
 /* Looks through the newest segments, about `bytes` of them. Returns the number of gaps. Segments
  * that the cleaner has removed are no gap. */
-uint32_t log_find_gaps(const struct log_files *log, uint64_t bytes, struct log_gap out[GAPS_MAX]);
+uint32_t log_find_gaps(const struct log_files *log, uint64_t bytes,
+                       struct record_gap out[GAPS_MAX]);
 
 /* Sets *records to this log's commits in the span: for each, the lengths of head and payload
  * (4 bytes each), then both. LOG_GONE: see GP1; LIMIT: they exceed GAP_BYTES_MAX. */
@@ -56,7 +57,7 @@ enum err log_collect(const struct log_files *log, const struct log_span *span,
 /* Replaces a segment file atomically. */
 typedef enum err segment_saver(struct env *env, const char *path, struct bytes contents);
 /* `records` are from log_collect, and are not trusted. DECODE: they do not fit (GP2). */
-enum err log_fill(const struct log_files *log, const struct log_gap *gap, struct bytes records,
+enum err log_fill(const struct log_files *log, const struct record_gap *gap, struct bytes records,
                   segment_saver *save);
 
 #endif

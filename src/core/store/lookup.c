@@ -102,7 +102,7 @@ static enum err find(struct store *store, const struct object_key *key, struct s
     newer(best, &other);
     if (best->found && best->newest)
         return OK;
-    enum err err = disk_hit(store, key, at, best, &other);
+    enum err err = index_checked(store, disk_hit(store, key, at, best, &other));
     if (!err)
         newer(best, &other);
     return err;
@@ -117,7 +117,8 @@ enum err lookup(struct store *store, const struct object_key *key, struct stamp 
         return err;
     if (!hit.found)
         return ERR_NOENT;
-    return index_value_decode(key, hit.stamp, hit.value, version);
+    err = index_value_decode(key, hit.stamp, hit.value, version);
+    return err ? index_checked(store, err) : OK;
 }
 
 enum err lookup_older(struct store *store, const struct object_key *key, struct stamp before,
@@ -189,7 +190,7 @@ static enum err seek_disk(struct walk *walk, const struct object_key *from)
     enum err err =
         ops->cursor_seek(walk->store->cursor, (struct bytes){seek, INDEX_KEY}, &found, &value);
     if (err)
-        return err == ERR_NOENT ? OK : err;
+        return err == ERR_NOENT ? OK : index_checked(walk->store, err);
     if (found.len != INDEX_KEY || found.data[0] > walk->to.kind)
         return OK;
     err = index_key_decode(found, &walk->disk, &stamp);

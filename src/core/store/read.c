@@ -138,6 +138,15 @@ static void add_page(struct read_job *job, const struct page *page, uint32_t fro
     last->want = end - from;
 }
 
+static enum err page_missing(struct store *store, const struct version *version)
+{
+    if (!version_has_lost_pages(store, version))
+        return ERR_ELSEWHERE;
+    if (!store->counters.unrepaired)
+        store->counters.unrepaired = 1; /* a scrub counts them */
+    return ERR_DAMAGED_RECORD;
+}
+
 static enum err plan_range(struct read_job *job, const struct store_range *range, struct stamp at)
 {
     struct version version;
@@ -157,7 +166,7 @@ static enum err plan_range(struct read_job *job, const struct store_range *range
         uint32_t from = range->offset > base ? range->offset - base : 0;
         uint32_t to = end - base < PAGE_BYTES ? end - base : PAGE_BYTES;
         if (version.pages[i].state == PAGE_ELSEWHERE && !MUTANT(elsewhere_reads_zeros))
-            return ERR_ELSEWHERE;
+            return page_missing(job->store, &version);
         add_page(job, &version.pages[i], from, to, range->into + (base + from - range->offset));
     }
     return OK;

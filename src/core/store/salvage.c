@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * salvage.c: reading around bad sectors; see salvage.h.
+ * salvage.c: see salvage.h.
  */
 #include <string.h>
 
@@ -21,6 +21,37 @@ void store_set_fallback(struct store *store, struct store *fallback)
     INVARIANT(store->read_only && fallback->read_only && store != fallback);
     INVARIANT(memcmp(store->identity.uuid, fallback->identity.uuid, 16) == 0);
     store->fallback = fallback;
+}
+
+void store_on_index_damage(struct store *store, void (*damaged)(void *ctx), void *ctx)
+{
+    store->index_damage.tell = damaged;
+    store->index_damage.ctx = ctx;
+}
+
+bool store_index_is_damaged(const struct store *store)
+{
+    return store->index_damage.found;
+}
+
+/* Not by store_fail, which would run the callbacks of syncs in the middle of a lookup. */
+enum err index_checked(struct store *store, enum err err)
+{
+    if ((err != ERR_INDEX && err != ERR_CORRUPT) || !store->index_damage.tell ||
+        store->index_damage.found)
+        return err;
+    store->index_damage.found = true;
+    store->failed = ERR_FAILED;
+    store->index_damage.tell(store->index_damage.ctx);
+    return err;
+}
+
+bool version_has_lost_pages(const struct store *store, const struct version *version)
+{
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (version->pages[i].state == PAGE_ELSEWHERE)
+            return store->identity.format != FORMAT_PARTIAL;
+    return false;
 }
 
 bool page_read_blocking(struct store *store, const struct page *page, uint8_t out[PAGE_BYTES])

@@ -276,8 +276,14 @@ static void check_object(struct scrubbing *s, const struct object_key *key)
     struct version version;
     char name[64], what[160];
     enum err err = lookup(s->store, key, STAMP_MAX, &version);
+    bool lost = !err && version_has_lost_pages(s->store, &version);
+    if (lost) {
+        snprintf(what, sizeof what, "%s was already unreadable when this replica copied it",
+                 object_key_print(key, name, sizeof name));
+        report_index(s, what);
+    }
     if (!err && s->scrub->damaged && object_kind_is_shared(key->kind) &&
-        lies_in_damage(s->store, key, &version))
+        (lies_in_damage(s->store, key, &version) || lost))
         s->scrub->damaged(s->scrub, key);
     if (err == ERR_NOENT || (!err && places_known(s->store, &version)))
         return;
@@ -298,9 +304,12 @@ static void verify_done(struct env_job *job)
 {
     struct scrubbing *s = (struct scrubbing *)job;
     s->verified = true;
-    if (s->index_err == ERR_INDEX) {
-        report_index(s, "the index is damaged; stop the volume and start it again: it makes the "
-                        "index again from the log");
+    if (index_checked(s->store, s->index_err) == ERR_INDEX) {
+        report_index(s,
+                     s->store->index_damage.found
+                         ? "the index is damaged; the node rebuilds it from the log"
+                         : "the index is damaged; stop the volume and start it again: it makes the "
+                           "index again from the log");
         finish(s, OK);
     } else if (s->index_err) {
         finish(s, s->index_err);

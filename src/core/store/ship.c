@@ -42,8 +42,8 @@ static bool intact(const struct entry *entry, const uint8_t *data)
     return true;
 }
 
-enum err shipment_open(struct store *store, const struct store_shipped *shipped, uint32_t flags,
-                       struct shipment *out)
+enum err shipment_open_lossy(struct store *store, const struct store_shipped *shipped,
+                             uint32_t flags, struct shipment *out)
 {
     uint64_t most = store->limits.segment_bytes, at = 0;
     struct parsing parsing = {.shipment = out, .arena = &store->arena};
@@ -58,8 +58,7 @@ enum err shipment_open(struct store *store, const struct store_shipped *shipped,
     err = err ? err : record_decode(&in, &store->arena, keep_entry, &parsing);
     for (uint32_t i = 0; i < out->count && !err; i++) {
         const struct entry *entry = &out->entries[i];
-        if (!object_kind_is_shared(entry->key.kind) ||
-            (entry->action == WRITE_ELSEWHERE && store->identity.format != FORMAT_PARTIAL))
+        if (!object_kind_is_shared(entry->key.kind))
             return ERR_DECODE;
         if (entry->action != WRITE_PAGES)
             continue;
@@ -67,6 +66,16 @@ enum err shipment_open(struct store *store, const struct store_shipped *shipped,
             return ERR_CORRUPT;
         at += entry->length;
     }
+    return err;
+}
+
+enum err shipment_open(struct store *store, const struct store_shipped *shipped, uint32_t flags,
+                       struct shipment *out)
+{
+    enum err err = shipment_open_lossy(store, shipped, flags, out);
+    for (uint32_t i = 0; i < out->count && !err; i++)
+        if (out->entries[i].action == WRITE_ELSEWHERE && store->identity.format != FORMAT_PARTIAL)
+            err = ERR_DECODE;
     return err;
 }
 

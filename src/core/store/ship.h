@@ -19,6 +19,9 @@ struct shipment {
  * its checksums; LIMIT: larger than a segment. `flags`: as the frame shall have. */
 enum err shipment_open(struct store *store, const struct store_shipped *shipped, uint32_t flags,
                        struct shipment *out);
+/* The same, but any store accepts pages that are elsewhere. */
+enum err shipment_open_lossy(struct store *store, const struct store_shipped *shipped,
+                             uint32_t flags, struct shipment *out);
 /* Leaves out the bytes that are not wanted here (elsewhere.h). */
 void shipment_thin(struct store *store, const struct store_shipped *shipped, struct shipment *s);
 /* What is to be appended of it. */

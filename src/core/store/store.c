@@ -351,7 +351,7 @@ void store_settle(struct store *store)
     if (!at_rest(store) &&
         !(store->failed && !store->log.writer.busy && !store->log.syncer.busy &&
           store->reads == 0 && !store->spare.busy && !store->checkpoint.running &&
-          !cleaner_busy(store) && !store->snapshots.marks))
+          !cleaner_busy(store) && !scrub_busy(store) && !store->snapshots.marks))
         return;
     struct closing_job *closing = zalloc(sizeof *closing);
     store->close_submitted = true;

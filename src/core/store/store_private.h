@@ -163,6 +163,9 @@ void store_note_problem(struct store *store, const char *what, struct place at);
 
 /* --- salvage.c --- */
 
+/* Returns `err`, an outcome of the index, after acting on damage (store_on_index_damage). */
+enum err index_checked(struct store *store, enum err err);
+bool version_has_lost_pages(const struct store *store, const struct version *version);
 /* Reads and verifies a page that is in a segment file, and pads it with zeros. False, with zeros,
  * also for a page without data. */
 bool page_read_blocking(struct store *store, const struct page *page, uint8_t out[PAGE_BYTES]);
@@ -209,6 +212,11 @@ struct store {
 
     struct env_index *index;
     struct env_cursor *cursor; /* for lookups and scans on the loop */
+    struct {
+        void (*tell)(void *ctx);
+        void *ctx;
+        bool found;
+    } index_damage;
     struct overlay overlays[2];
     struct overlay *active, *frozen; /* frozen: NULL, or what the checkpoint under way writes */
     struct checkpoint checkpoint;

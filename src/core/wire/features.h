@@ -43,6 +43,7 @@ enum wire_scope {
     X(OPEN_VERSIONS, 3, PEER, "cannot keep an open file with its version")             \
     X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
     X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
+    X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -16,11 +16,12 @@
 #define CELL_STOP_MS 20000u /* a stop that takes longer ends the process */
 
 struct cell_options {
-    const char *home; /* absolute; has a cell.json with a node's number in it */
-    int ready_fd;     /* as node_options.ready_fd: {"ok":true,"pid":n,"address":"host:port"} once
+    const char *home;   /* absolute; has a cell.json with a node's number in it */
+    int ready_fd;       /* as node_options.ready_fd: {"ok":true,"pid":n,"address":"host:port"} once
                          messages are taken, whether or not the registry is in reach */
-    bool background;  /* stdout and stderr become HOME/log */
-    uint64_t cache;   /* bytes of all indexes kept in memory; 0: CELL_CACHE */
+    bool background;    /* stdout and stderr become HOME/log */
+    uint64_t cache;     /* bytes of all indexes kept in memory; 0: CELL_CACHE */
+    bool rebuild_index; /* of each replica, when it is first opened */
 };
 
 /* Runs the node until SIGTERM, SIGINT or a stop request. Returns the exit code: 0 after a clean

@@ -27,6 +27,7 @@
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/guard.h"
+#include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
 
@@ -211,6 +212,10 @@ static const struct row rows[] = {
     /* Maintenance. The node that is asked coordinates the replicas' nodes. */
     {{"scrub", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(NODE, "node")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_scrub},
+    {{"log-records", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), NEEDS(TEXT, "after"), NEEDS(TEXT, "until"), MAY(FLAG, "inclusive"),
+       MAY(NUMBER, "offset")}},
+     GATE_NODE, AT_ONCE, request_log_records},
     {{"scrub-here", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "patient")}},
      GATE_NODE, AT_ONCE, request_scrub_here},
     {{"scrub-state", SINCE_0_1, REQUEST_REPEATABLE,

@@ -70,7 +70,7 @@ static struct log_files log_of(const struct salvaged_volume *v, const struct sal
 }
 
 static bool fill_gap(const struct salvaged_volume *v, const struct salvaged_replica *replica,
-                     const struct log_gap *gap)
+                     const struct record_gap *gap)
 {
     const struct log_files log = log_of(v, replica);
     struct text records = {0};
@@ -90,7 +90,7 @@ static bool fill_gap(const struct salvaged_volume *v, const struct salvaged_repl
 static bool fill_gaps(const struct salvaged_volume *v, const struct salvaged_replica *replica)
 {
     const struct log_files log = log_of(v, replica);
-    struct log_gap gaps[GAPS_MAX];
+    struct record_gap gaps[GAPS_MAX];
     uint32_t count =
         log_find_gaps(&log, replica->about.index_rebuilt ? UINT64_MAX : GAPS_REPLAYED, gaps);
     bool filled = false;

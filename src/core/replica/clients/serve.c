@@ -18,6 +18,7 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/direct.h"
 #include "core/replica/clients/private.h"
+#include "core/store/salvage.h"
 
 /* --- response: when what it rests on cannot be lost any more --- */
 
@@ -461,7 +462,7 @@ void call_executed(struct call *call)
     call_enter(call, CALL_EXECUTED);
     bool near = call_is_near(call);
     bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
-    if (!ours || err == ERR_MOVED) {
+    if (!ours || err == ERR_MOVED || store_index_is_damaged(c->store)) {
         call_redirect(call);
         return;
     }

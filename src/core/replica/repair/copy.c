@@ -414,7 +414,7 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
     if (!fetch || !is_answer(fetch, m))
         return; /* it is asked again */
     struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
-    enum err err = store_adopt(r->store, &shipped);
+    enum err err = store_adopt_lost(r->store, &shipped);
     if (err == ERR_FAILED || err == ERR_IO)
         r->group->ops->broke(r->group, err);
     if (err == ERR_LIMIT && fetch->count > 1) {

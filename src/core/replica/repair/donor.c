@@ -12,17 +12,23 @@
  * records that follow delete it there, too. But only what a committed record deleted: any other may
  * turn out not to have been (primary_backup/primary.c, L4). A node that executes operations on its
  * copy, as a gossip replica or an offline client does, needs the exact state.
+ *
+ * Damage here is first repaired from the others. If that does not succeed, the copy goes on with
+ * lost pages (store/salvage.h): one bad sector must not keep the last replica from being copied.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/registry/records.h"
 #include "core/replica/repair/private.h"
+#include "core/wire/features.h"
 
-#define LEAF_OBJECTS 32u         /* few, so that little is named that does not differ */
-#define LEAVES       256u        /* in one message, at most */
-#define LEAVES_BYTES (64u << 20) /* of contents in those of one message: it counts as progress */
-#define EXPORTS_MAX  16u         /* for one replica at once */
-#define OBJECT_BYTES 8192u /* one is as much work for all, whatever its size, as so many bytes */
+#define LEAF_OBJECTS  32u         /* few, so that little is named that does not differ */
+#define LEAVES        256u        /* in one message, at most */
+#define LEAVES_BYTES  (64u << 20) /* of contents in those of one message: it counts as progress */
+#define EXPORTS_MAX   16u         /* for one replica at once */
+#define OBJECT_BYTES  8192u /* one is as much work for all, whatever its size, as so many bytes */
+#define HEAL_PATIENCE 5u    /* times `failover` */
 
 static const struct object_key last_key = {UINT8_MAX, UINT64_MAX, UINT64_MAX};
 
@@ -38,6 +44,7 @@ struct giving {
     uint64_t serial;
     bool begun;         /* it is this one's turn */
     bool bare;          /* the bytes of files are not wanted */
+    bool takes_lost;    /* the node can store lost pages, and has not been offered them yet */
     struct stamp asked; /* the stamp that was asked for; ZERO: as it is now */
 };
 
@@ -263,6 +270,8 @@ static void healed(void *ctx, enum err err)
     struct repair *r = ctx;
     if (err)
         tell(r->group, "damaged objects could not be fetched anew: %s", err_text(err));
+    else
+        r->damage.first = 0;
 }
 
 /* Something here is damaged, and was found so by giving it: it is mended at once. The snapshot may
@@ -275,7 +284,25 @@ static void heal(struct repair *r, const struct giving *giving)
         repair_mend(r, giving->keys, giving->name_count, healed, r);
 }
 
-static void given(struct store_export *export)
+/* A node that repairs one object may have the very pages that are unreadable here. */
+static bool gives_the_rest(struct repair *r, const struct giving *giving)
+{
+    uint64_t now = now_ns(r), patience = HEAL_PATIENCE * r->timing.failover;
+    if (!giving->takes_lost || (giving->export.err != ERR_CORRUPT && giving->export.err != ERR_IO))
+        return false;
+    if (stamp_equal(giving->asked, STAMP_ZERO))
+        return giving->name_count == 1;
+    if (!r->damage.first || now - r->damage.last > 4 * patience)
+        r->damage.first = now;
+    r->damage.last = now;
+    if (now - r->damage.first < patience)
+        return false;
+    tell(r->group, "no replica can repair some pages: node %u gets their files without them",
+         giving->node);
+    return true;
+}
+
+static void answer_fetch(struct store_export *export)
 {
     struct giving *giving = (struct giving *)(void *)export;
     struct repair *r = giving->repair;
@@ -310,6 +337,18 @@ static void given(struct store_export *export)
     giving_free(giving);
     pace_end(r, m.objects.head.len + payload.len + (uint64_t)m.objects.taken * OBJECT_BYTES);
     pace_rest(r, rested);
+}
+
+static void given(struct store_export *export)
+{
+    struct giving *giving = OWNER(export, struct giving, export);
+    if (gives_the_rest(giving->repair, giving)) {
+        giving->takes_lost = false;
+        store_export_free(export);
+        if (!store_export_readable(giving->repair->store, export))
+            return;
+    }
+    answer_fetch(export);
 }
 
 /* So many for this one already, or just this: it comes again. */
@@ -398,6 +437,7 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     INVARIANT(giving != NULL);
     giving->repair = r;
     giving->node = from;
+    giving->takes_lost = from <= RECORD_NODE_LAST && wire_has(m->version, WIRE_FEATURE_LOST_PAGES);
     giving->serial = m->serial;
     giving->bare = m->fetch.bare;
     giving->asked = m->fetch.at;

@@ -181,7 +181,12 @@ void mend_objects(struct repair *r, uint32_t from, const struct message *m)
     if (!store_snapshots_lost(r->store, lost_with(r, m)))
         return; /* it is asked for again */
     struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
-    enum err err = store_adopt(r->store, &shipped);
+    enum err err = (mending->from ? store_adopt : store_adopt_merged)(r->store, &shipped);
+    if (err == ERR_CORRUPT) { /* both lack the same page */
+        put_behind(r);
+        ask(r);
+        return;
+    }
     if (err != OK) {
         mended(r, err);
         return;

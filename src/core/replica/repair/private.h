@@ -11,6 +11,7 @@
 #include "core/replica/repair/pace.h"
 #include "core/replica/repair/repair.h"
 #include "core/replica/repair/scrub.h"
+#include "core/store/salvage.h"
 #include "core/store/snapshots.h"
 
 struct giving;
@@ -26,6 +27,9 @@ struct repair {
     int64_t allowed;              /* now */
     struct donor *donors;
     struct giving *giving; /* see donor.c */
+    struct {
+        uint64_t first, last; /* times at which a copy met it; 0: none has */
+    } damage;                 /* that no other replica has repaired */
     struct pace pace;
     struct copy copy;
     struct mending mending;

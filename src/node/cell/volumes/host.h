@@ -41,6 +41,14 @@ enum replica_fate {
     REPLICA_UNKNOWN,    /* quarantined: the registry does not know its volume */
 };
 
+/* What the next opening does about the index. */
+enum host_recovery {
+    RECOVER_REPLAY,       /* uses it, if it is sound */
+    RECOVER_REBUILD_SAFE, /* rebuilds it, unless it knows something that the log does not */
+    RECOVER_SKIP_DAMAGE,  /* uses it, and skips damaged records after it */
+    RECOVER_REBUILD,
+};
+
 struct host {
     struct host *next;
     struct cell *cell;
@@ -85,7 +93,9 @@ struct host {
     struct store_identity identity;
     char name[RECORD_NAME_MAX];
     struct version_policy policy; /* versions = write, close */
-    bool damaged, put_aside, rebuild;
+    bool damaged, put_aside;
+    enum host_recovery recovery;
+    bool may_skip_damage; /* by --rebuild-index, until it has been opened */
     bool spared; /* replicas that vote have said that they have enough votes without this one */
     bool small;  /* the store is that of a witness */
     bool fits;   /* `small` is as the replica's part wants it; else as the store is */

@@ -10,6 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/store/gaps.h"
+#include "core/store/salvage.h"
+#include "core/store/snapshots.h"
 #include "core/store/start.h"
 #include "io/whole_file.h"
 #include "node/cell/registry/local_copy.h"
@@ -67,6 +70,35 @@ static enum err put_aside(struct host *host, const char *path)
     return quarantine_move(&entry, path, "store", &host->error);
 }
 
+static bool log_has_everything(struct host *host, const char *path)
+{
+    const struct log_files log = {host_env(host), path, host->identity.uuid};
+    struct record_gap gaps[GAPS_MAX];
+    return !store_has_snapshots(host->store) && !store_keeps_old(host->store) &&
+           log_find_gaps(&log, UINT64_MAX, gaps) == 0;
+}
+
+static enum err load_store(struct host *host, struct store_options options)
+{
+    struct env *env = host_env(host);
+    char line[PLACE_MAX + 160];
+    if (host->recovery == RECOVER_SKIP_DAMAGE)
+        return store_load_damaged(env, &options, &host->store, &host->error);
+    enum err err = store_load(env, &options, &host->store, &host->error);
+    if (err != OK || host->recovery != RECOVER_REBUILD_SAFE)
+        return err;
+    options.rebuild_index = log_has_everything(host, options.path);
+    snprintf(line, sizeof line, "the index of %s %s", options.path,
+             options.rebuild_index ? "is rebuilt from the log"
+                                   : "is sound and stays: a new one would lack snapshots, versions "
+                                     "or damaged records");
+    env->ops->log(env, line);
+    if (!options.rebuild_index)
+        return OK;
+    store_abandon(host->store);
+    return store_load(env, &options, &host->store, &host->error);
+}
+
 void host_open_job(struct env_job *job)
 {
     struct host *host = OWNER(job, struct host, job);
@@ -87,9 +119,9 @@ void host_open_job(struct env_job *job)
                                     .limits = limits_of(host),
                                     .resize = host->fits,
                                     .policy = host->policy,
-                                    .rebuild_index = host->rebuild};
+                                    .rebuild_index = host->recovery == RECOVER_REBUILD};
     if (err == OK)
-        err = store_load(host_env(host), &options, &host->store, &host->error);
+        err = load_store(host, options);
     if (err != OK)
         host->store = NULL;
     host->job_err = err;

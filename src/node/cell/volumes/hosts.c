@@ -17,6 +17,9 @@
  *       have enough votes without it. They know the new store for another: its votes are gone.
  *   H5  A witness has a small store. Who becomes one is known only when the others have said so:
  *       then the store is opened once more.
+ *   HD1 Once a replica has met damage in its index, clients hear nothing from it, and so ask again.
+ *       It stops in order, and starts with a new index.
+ *   HD2 Damaged records are skipped only on request, and after the other nodes were asked for them.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +31,7 @@
 #include "core/replica/pbft/liar.h"
 #include "core/replica/primary_backup/export.h"
 #include "core/store/replicate.h"
+#include "core/store/salvage.h"
 #include "core/store/start.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -41,6 +45,7 @@
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relay.h"
@@ -49,6 +54,7 @@
 
 #define REST_LEAST_NS (1000 * CELL_MS)
 #define REST_MOST_NS  (60000 * CELL_MS)
+#define SKIP_AFTER_NS (4 * REST_LEAST_NS) /* the rest after the third attempt */
 #define RESTART_NS    (1000 * CELL_MS)
 #define ELSEWHERE_MS  3000
 #define RELEASE_NS    (2 * CELL_MS)
@@ -159,6 +165,10 @@ static void failed_now(struct env_timer *timer)
     if (host->state != HOST_OPEN)
         return; /* it is being stopped anyway */
     host_recall(host);
+    if (store_index_is_damaged(host->store)) {
+        stop(host);
+        return;
+    }
     rest(host);
     close_store(host);
 }
@@ -202,6 +212,22 @@ static bool may_overwrite(void *ctx)
     struct notice notice = {.host = ctx};
     host_call(ctx, ask_guard, &notice);
     return notice.err == OK;
+}
+
+static void note_index_damage(void *ctx)
+{
+    struct host *host = ctx;
+    host->recovery = RECOVER_REBUILD;
+    journal_error("volume %s: the index is damaged; it is rebuilt from the log",
+                  host->volume->record.name);
+    note_failure(&(struct notice){.host = host, .err = ERR_INDEX});
+}
+
+/* HD1 */
+static void index_damaged(void *ctx)
+{
+    host_mute_clients(ctx, true);
+    host_call(ctx, note_index_damage, ctx);
 }
 
 static void note_line(void *ctx)
@@ -283,6 +309,20 @@ static void ask_elsewhere(struct host *host)
                           .timeout_ms = ELSEWHERE_MS, .done = elsewhere_answered, .ctx = asked});
 }
 
+static void try_later(struct host *host, bool repaired)
+{
+    host->damaged &= !repaired;
+    if (repaired)
+        host->rest_ns = 0;
+    if (!host->cell->stopping)
+        ask_elsewhere(host);
+    rest(host);
+    if (host->damaged && host->may_skip_damage && host->rest_ns >= SKIP_AFTER_NS) /* HD2 */
+        host->recovery =
+            host->job_err == ERR_DAMAGED_RECORD ? RECOVER_SKIP_DAMAGE : RECOVER_REBUILD;
+    closed(host);
+}
+
 static void open_failed(struct host *host, enum err err)
 {
     const char *why = host->error.text[0] ? host->error.text : err_text(err);
@@ -290,10 +330,11 @@ static void open_failed(struct host *host, enum err err)
     journal_error("volume %s: cannot open the replica: %s", host->volume->record.name, why);
     host->damaged = err == ERR_DAMAGED_RECORD || err == ERR_MISSING_SEGMENT ||
                     err == ERR_SHORT_SEGMENT || err == ERR_NOT_A_STORE;
-    host->rebuild = err == ERR_INDEX;
-    ask_elsewhere(host);
-    rest(host);
-    closed(host);
+    host->recovery = err == ERR_INDEX ? RECOVER_REBUILD : RECOVER_REPLAY;
+    if (err == ERR_DAMAGED_RECORD && log_repair_applies(host))
+        log_repair(host, try_later);
+    else
+        try_later(host, false);
 }
 
 static void tell_places(struct host *host, const struct cell_volume *volume)
@@ -356,9 +397,12 @@ static enum err start_manager(struct host *host)
     }
     if (err == OK)
         err = rm_new(&options, host->store, &host->manager);
-    if (err == OK)
-        tell_places(host, volume);
-    return err;
+    if (err != OK)
+        return err;
+    host_mute_clients(host, false);
+    store_on_index_damage(host->store, index_damaged, host);
+    tell_places(host, volume);
+    return OK;
 }
 
 /* `founded`: see export_founded. */
@@ -374,7 +418,8 @@ static void use_store(struct host *host, enum err err, uint64_t founded)
     if (err == OK) {
         host->state = host->arrival ? HOST_ARRIVING : HOST_OPEN;
         host->rest_ns = 0;
-        host->damaged = host->rebuild = false;
+        host->damaged = host->may_skip_damage = false;
+        host->recovery = RECOVER_REPLAY;
         host->trouble[0] = '\0';
         host_step(host);
     } else if (host->store) {
@@ -396,6 +441,11 @@ static void store_opened(struct env_job *job)
     cell->opening = NULL;
     if (host->store)
         store_start(host->store);
+    if (host->store && store_losses(host->store).records)
+        journal_error(
+            "volume %s: damaged records were skipped, and this replica lacks their changes; "
+            "run: pactfs scrub %s",
+            host->volume->record.name, host->volume->record.name);
     use_store(host, host->job_err, 0);
     for (struct host *other = cell->hosts; other && !cell->opening; other = other->next)
         host_step(other);
@@ -612,6 +662,8 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     snprintf(host->dir, sizeof host->dir, "%s/volumes/%s", cell->home.path, uuid);
     host->cell = cell;
     host->volume = volume;
+    host->may_skip_damage = cell->options.rebuild_index && access(host->dir, F_OK) == 0;
+    host->recovery = host->may_skip_damage ? RECOVER_REBUILD_SAFE : RECOVER_REPLAY;
     host->activity.name = machine;
     logging_watch(&host->activity, slow, host);
     host->activity.slow_ns = &host->slow_ns;

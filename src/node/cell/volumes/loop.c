@@ -44,6 +44,11 @@ struct net *host_net(const struct host *host)
     return &host->loop->net.net;
 }
 
+void host_mute_clients(const struct host *host, bool mute)
+{
+    host->loop->net.mutes_clients = mute;
+}
+
 void host_call(const struct host *host, void (*run)(void *ctx), void *ctx)
 {
     strand_call_main(host->strand, run, ctx);

@@ -54,6 +54,7 @@ void host_loop_lost(struct host *host, uint32_t peer);
 
 struct env *host_env(const struct host *host);
 struct net *host_net(const struct host *host);
+void host_mute_clients(const struct host *host, bool mute);
 /* From a callback of the manager: runs the function on the main loop. It may read the cell and this
  * volume, and begin work; it must not use another volume, or change the state of a host. */
 void host_call(const struct host *host, void (*run)(void *ctx), void *ctx);

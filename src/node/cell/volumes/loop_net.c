@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/registry/records.h"
 
 #define COPY_MOST (32u << 10)
 #define FORGET_NS UINT64_C(5000000000)
@@ -129,6 +130,8 @@ static enum err net_send(struct net *outer, uint32_t to, const struct env_iov *p
     struct loop_net *net = (struct loop_net *)outer;
     struct request request = {.net = net, .peer = to, .pieces = pieces, .count = count};
     size_t len = 0;
+    if (net->mutes_clients && to > RECORD_NODE_LAST)
+        return OK;
     for (int i = 0; i < count; i++)
         len += pieces[i].len;
     if (strand_is_detached(net->strand) && len <= COPY_MOST)

@@ -22,6 +22,7 @@ struct loop_net {
     struct strand *strand;
     struct known_flow *flows; /* that were asked for lately, in the order of peers */
     uint32_t count, room;
+    bool mutes_clients; /* messages to them are dropped */
 };
 
 void loop_net_open(struct loop_net *net, struct strand *strand, struct net *inner);
