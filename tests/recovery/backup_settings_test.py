@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A backup brings back a volume's contract, quotas and labels. Dry runs of backup and restore change nothing."""
+import glob
+import os
+
+import harness
+from harness import site
+
+
+class Settings(site.Case):
+    def settings(self, node, name):
+        shown = node.json('volume', 'show', name)
+        quotas = {(row['type'], row['name'], row['limit_bytes'], row['limit_files'])
+                  for row in node.json('quota', name)['accounts'] if row['limit_bytes'] or row['limit_files']}
+        return shown['contract'], shown['labels'], quotas
+
+    def test_cell(self):
+        node, _ = self.cell(2)
+        target = self.path('backups')
+        node.create('v', 'replicas=2', 'size=5G')
+        where = node.mount('v')
+        os.makedirs(f'{where}/outer/inner')
+        site.write(f'{where}/outer/inner/file', bytes(2 << 20))
+        node.run('quota', 'set', f'{where}/outer/inner', '1M')  # less than it holds
+        node.run('quota', 'set', f'{where}/outer', '--files', 50)
+        node.run('quota', 'set', where, '--user', 4321, '3G')
+        node.run('backup', 'v', target)
+        node.run('volume', 'label', 'v', 'team=physics')
+        self.wait_for('the label is known', lambda: self.settings(node, 'v')[1])
+        self.assertNotIn('nothing has changed', node.run('backup', 'v', target, '--keep', 1).stdout)
+        wanted = self.settings(node, 'v')
+        self.assertEqual(len(wanted[2]), 3)
+
+        node.run('backup', '--restore', target, self.path('created'), '--create', 'created')
+        self.assertEqual(site.read(self.path('created/outer/inner/file')), bytes(2 << 20))
+        node.create('empty', 'replicas=2')
+        empty = node.mount('empty')
+        node.run('backup', '--restore', target, empty)
+        for name in ('created', 'empty'):
+            self.wait_for(f'{name} has the settings', lambda: self.settings(node, name) == wanted)
+
+        node.create('other', 'replicas=2', 'failover=5s')
+        other = node.mount('other')
+        self.assertIn('contract was not applied', node.run('backup', '--restore', target, other, code=1).stderr)
+        node.run('quota', 'remove', f'{other}/outer/inner')
+        self.assertIn('it is not empty', node.run('backup', '--restore', target, other, '--replace').stdout)
+
+        bound = self.machine('bound')
+        bound.start('join', node.invite('--client', '--uid', 4321), bound.home)
+        self.assertIn('lacks the quotas', bound.run('backup', 'v', self.path('partial'), code=1).stderr)
+
+    def test_local_volume_and_dry_runs(self):
+        machine, where, target = self.machine('local'), self.path('mount'), self.path('backups')
+        machine.up('--mount', where)
+        os.mkdir(f'{where}/tree')
+        site.write(f'{where}/tree/file', b'old')
+        machine.run('quota', 'set', f'{where}/tree', '1G')
+        os.mkdir(f'{where}/.snapshots/before')
+        machine.run('backup', where, target, '--dry-run')
+        self.assertFalse(os.path.exists(target))
+        machine.run('backup', where, target)
+        backups = glob.glob(f'{target}/*/*.pactfs')
+        site.write(f'{where}/tree/file', b'newer')
+        site.write(f'{where}/tree/added', b'')
+
+        self.assertEqual(machine.json('backup', where, target, '--full', '--keep', 1, '--dry-run')['expired'], backups)
+        preview = machine.json('backup', '--restore', target, where, '--replace', '--dry-run')
+        self.assertEqual((preview['existing'], preview['settings']['quotas'][0]['bytes']), (['tree/file'], 1 << 30))
+        said = machine.run('restore', f'{where}/tree', '--at', 'before', '--over', '--dry-run').stdout
+        self.assertIn(f'remove: {where}/tree/added\n', said)
+        self.assertIn(f'overwrite: {where}/tree/file\n', said)
+        self.assertEqual(glob.glob(f'{target}/*/*.pactfs'), backups)
+        self.assertEqual([site.read(f'{where}/tree/{name}') for name in ('file', 'added')], [b'newer', b''])
+
+
+if __name__ == '__main__':
+    harness.main()
