@@ -2,12 +2,23 @@
 # SPDX-License-Identifier: MIT
 """Every destructive command has --dry-run, which changes nothing."""
 import os
+import re
 
 import harness
 from harness import site, until
 
+# A new command either takes --dry-run, or is listed here because it destroys nothing by itself.
+HARMLESS = """status top metrics log explain scrub mount sync clean checkpoint serve init invite join nodes where agree quota trash txn apply
+run group token check sim record help doctor salvage""".split()
+
 
 class DryRun(site.Case):
+    def test_every_command_is_classified(self):
+        machine = self.machine('any')
+        commands = set(re.findall(r'^  pactfs ([a-z][\w-]*) ', machine.run('--help').stdout, re.M))
+        self.assertIn('snapshot', commands)
+        self.assertEqual([name for name in sorted(commands - set(HARMLESS)) if not machine.succeeds(name, '--dry-run', '--help')], [])
+
     def test_cell(self):
         node, = self.cell(1)
         node.run('volume', 'create', 'v', 'replicas=2', 'least=1', 'versions=close')
