@@ -411,7 +411,7 @@ class Four(cell.Case):
         self.assertTrue(self.good(a, 'leave', node=leaving)['left'])
         issued = [row for row in self.good(a, 'certificates')['certificates'] if row['name'] == self.nodes[leaving - 1].name]
         self.assertEqual([row['revoked'] for row in issued], [True] * 3)
-        self.assertEqual([row['name'] for row in self.etcd('list')['members'] if not row.get('name')], [])
+        self.assertEqual([row['name'] for row in self.etcd_members() if not row.get('name')], [])
         self.wait_for('the others are the members', lambda: self.members('v') == {1, 2, 3, 4} - {leaving})
         self.assertNotIn(leaving, [row['number'] for row in self.good(a, 'nodes')['nodes']])
         self.wait_for('it has ended', lambda: self.nodes[leaving - 1].process.poll() is not None)
@@ -428,6 +428,15 @@ class Four(cell.Case):
         with urllib.request.urlopen(f'https://127.0.0.1:{port}/v3/cluster/member/{what}', json.dumps(words).encode(), 10, context=context) as answer:
             return json.load(answer)
 
+    def etcd_members(self):
+        """After a revocation the node closes all connections to its etcd, also one that carries this question."""
+        def ask():
+            try:
+                return self.etcd('list')['members']
+            except OSError:
+                return None
+        return self.wait_for('etcd lists its members', ask)
+
     @staticmethod
     def peer_url(node):
         host, port = node.address.split(':')
@@ -436,14 +445,14 @@ class Four(cell.Case):
     def lose_member(self, node):
         """What etcd had on this node's disk is gone: its member is taken out, and a new one added."""
         def ids():
-            return {row['ID'] for row in self.etcd('list')['members'] if row.get('name') == f'node-{node.number}' and not row.get('isLearner')}
+            return {row['ID'] for row in self.etcd_members() if row.get('name') == f'node-{node.number}' and not row.get('isLearner')}
         before = ids()
         self.assertEqual(len(before), 1)
         shutil.rmtree(os.path.join(node.home, 'registry', 'etcd', 'member'))
         node.start()
         self.wait_for('it has another member', lambda: ids() - before)
         self.wait_for('all know', lambda: len(self.good(node, 'status')['registry']['members']) == 3)
-        self.assertEqual(len(self.etcd('list')['members']), 3)
+        self.assertEqual(len(self.etcd_members()), 3)
         self.assertNotIn('etcd ended', node.log())
 
     def inherit(self):
@@ -466,7 +475,7 @@ class Four(cell.Case):
         self.assertEqual(node.end(0), 1)
         self.assertRegex(node.log(), 'no longer in the cell.*join anew')
         self.assertRegex(node.refused_start(), 'no longer in the cell.*join anew')  # at once
-        self.assertEqual(len(self.etcd('list')['members']), 3)
+        self.assertEqual(len(self.etcd_members()), 3)
 
 
 if __name__ == '__main__':

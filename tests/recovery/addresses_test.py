@@ -80,7 +80,8 @@ class NewAddresses(site.Case):
         for node in old:
             until('etcd has three members', lambda: len(new[0].json('status', code=None)['registry']['members']) == 3)
             node.expect_exit()
-            new[0].run('leave', node.name)
+            # A change of etcd's members can time out the next request, which then says to ask again.
+            until(f'{node} has left', lambda: new[0].succeeds('leave', node.name) or not node.is_running())
             until(f'{node} has stopped', lambda: not node.is_running())
         site.write(f'{where}/later', b'synced')
         self.assertEqual(site.read(f'{where}/file'), b'synced')
@@ -110,9 +111,10 @@ class Clones(site.Case):
             self.wait_named(n2, 'n1', address)
 
         # Without the original, a service manager still cannot start it, but a person can.
-        n1.down()
+        # It holds an older state of the only registry member, so the other node restarts too.
+        self.down(n1, n2)
         self.assertIn('is a clone', clone.run('serve', clone.home, code=1).stderr)
-        clone.up()
+        self.up(clone, n2)
         self.wait_listed(n2, clone.address)
 
     def test_stopped_when_the_original_returns(self):

@@ -55,9 +55,10 @@ static struct neighbour *find_or_add(struct cell *cell, uint32_t node)
         return entry;
     if (hellos->count < CELL_NODES_MAX)
         entry = hellos->neighbours[hellos->count++] = zalloc(sizeof *entry);
-    for (uint32_t i = 0; i < hellos->count && !entry; i++)
-        if (!hellos->neighbours[i]->calling && !cell_node(cell, hellos->neighbours[i]->node))
-            entry = hellos->neighbours[i];
+    else
+        for (uint32_t i = 0; i < hellos->count && !entry; i++)
+            if (!hellos->neighbours[i]->calling && !cell_node(cell, hellos->neighbours[i]->node))
+                entry = hellos->neighbours[i];
     if (entry)
         *entry = (struct neighbour){.cell = cell, .node = node};
     return entry;
