@@ -131,7 +131,7 @@ class InS3(Cold):
         self.pactfs('s3', 'set', 'archive', '--prefix', 'elsewhere', code=1, says='marker is not there')
 
     def strays_go_only_after_a_whole_listing(self):
-        stray = self.chunks()[0][:-33] + f'{1:016x}-{1:016x}'
+        stray = self.chunks()[0][:-33] + f'{1:016x}-{self.chunks()[0][-16:]}'  # with an ID that the volume has issued
         self.server.objects[stray] = b'stray'
         self.server.fault = lambda _, query: 'half a document' if 'continuation-token' in query else None
         self.move('v', next(node for node in self.nodes if node is not self.primary(self.nodes[0])).number)
