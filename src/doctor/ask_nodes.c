@@ -118,6 +118,7 @@ static void note_visit(json_t *facts, const struct visit *visit)
     json_object_set_new(
         node, "current",
         json_boolean(json_get_true(visit->peers, "current") &&
+                     !json_get_true(status, "unregistered") &&
                      json_get_true(json_object_get(status, "registry"), "reachable")));
     if (now_ms > visit->after_ms) /* only what the delay cannot explain */
         json_object_set_new(node, "clock_ms", json_integer(now_ms - visit->after_ms));

@@ -204,7 +204,7 @@ static void check_cell(struct findings *f)
         find(f, CRITICAL, "registry-alarm", "etcd has raised its space alarm, and refuses changes");
     else if (registry && !current_node(f->facts))
         find(f, CRITICAL, "registry-down",
-             "the registry does not answer, so the cell cannot change or fail over");
+             "the registry is unreachable or empty, so the cell cannot change or fail over");
     if (json_object_get(f->facts, "volumes_error"))
         find(f, UNKNOWN, "volumes-unknown", "the list of volumes is incomplete: %s",
              answer_text(f->facts, "volumes_error"));

@@ -4,7 +4,8 @@
  */
 #include "doctor/step.h"
 
-#define STARTING_S 5u /* a node needs so long to find the registry and the others */
+#define REGISTRY_LOSS "changes of the cell's configuration that no surviving node has seen"
+#define STARTING_S    5u /* a node needs so long to find the registry and the others */
 
 static const json_t *first_in(const json_t *facts, enum node_condition condition)
 {
@@ -96,7 +97,12 @@ json_t *plan_start_nodes(const json_t *facts)
     EACH (node, facts, "nodes")
         if (node_condition(facts, node) == NODE_STOPPED && best_home(facts, node) != first)
             step_run(step, name_of(node), WORDS("up", path_of(best_home(facts, node))));
-    return step;
+    if (!json_get_true(first, "sole_member"))
+        return step;
+    json_t *rescue =
+        step_new("rescue-registry", "If its registry is too damaged to start, rebuild it.");
+    step_run(rescue, name_of(first), WORDS("up", path_of(first), "--rescue-registry"));
+    return step_or(step, step_loses(rescue, REGISTRY_LOSS));
 }
 
 json_t *plan_addresses(const json_t *facts)
@@ -281,8 +287,7 @@ static json_t *rescue_registry(const json_t *facts)
         if (node != best && status_of(node) &&
             (runs_member(facts, node) || json_get_true(node, "registry")))
             step_run(step, name_of(node), WORDS("down", answer_text(status_of(node), "home")));
-    return step_loses(step_restart(step, best, "--rescue-registry"),
-                      "changes of the cell's configuration that no surviving node has seen");
+    return step_loses(step_restart(step, best, "--rescue-registry"), REGISTRY_LOSS);
 }
 
 json_t *plan_registry(const json_t *facts)
@@ -294,7 +299,10 @@ json_t *plan_registry(const json_t *facts)
     if (text_is(registry_status(facts), "kind", "external"))
         return step_or(step_new("repair-registry", "Bring back the cell's external etcd."),
                        rescue_registry(facts));
-    if (!has_majority(facts))
+    bool emptied = true;
+    EACH (node, facts, "nodes")
+        emptied = emptied && (!status_of(node) || json_get_true(status_of(node), "unregistered"));
+    if (emptied || !has_majority(facts))
         return rescue_registry(facts);
     return step_or(step_new("wait",
                             "Wait a minute: most members of the registry run. Then check "

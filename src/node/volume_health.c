@@ -77,7 +77,9 @@ static const char *joining_replica(const json_t *report)
 /* Release 0.3 reports only how much damage it has seen since its start. */
 uint64_t replica_damage(const json_t *report)
 {
-    return number(report, json_object_get(report, "unrepaired") ? "unrepaired" : "problems");
+    uint64_t count =
+        number(report, json_object_get(report, "unrepaired") ? "unrepaired" : "problems");
+    return count ? count : json_get_true(report, "scrub_failed");
 }
 
 uint64_t volume_damage(const json_t *report)

@@ -135,6 +135,13 @@ class Diagnosis(unittest.TestCase):
         cell.homes[2]['read_only'] = True
         self.check(cell, 'repair-disk', 'salvage /2 DIR --volume V')
 
+    def test_registry_of_one_node(self):
+        (cell := Cell(1)).lose_registry()
+        cell.status[1]['unregistered'] = True
+        self.check(cell, 'down /1; up /1 --rescue-registry')
+        cell.stop(1, sole_member=True)
+        self.check(cell, 'up /1', 'up /1 --rescue-registry')
+
     def test_rescue_names_its_loss(self):
         (cell := Cell()).strand()
         self.assertIn('after 2027-01-15T08:00:00Z', cell.steps()[0]['loses'])

@@ -37,7 +37,7 @@ def unreadable(machine, volume):
 class Health(site.Case):
     def test_damage_and_dead_nodes(self):
         nodes = self.cell(3, disk='2g')
-        nodes[0].create('v', 'failover=20s')
+        nodes[0].create('v')
         where = nodes[0].mount('v')
         site.write(f'{where}/file', os.urandom(5000) + b'MARKER' + os.urandom(5000))
         nodes[0].umount(where)
@@ -52,6 +52,11 @@ class Health(site.Case):
             until('the data is on the disk', lambda: spoil(node.home, b'MARKER'))
         self.assertEqual(unreadable(backup, 'v'), ['/file'])
         until('the damage is shown', lambda: 'DAMAGED' in backup.run('volume', 'list').stdout)
+
+        self.assertIn('--files', backup.run('scrub', 'v', code=4).stdout)
+        self.down(*nodes)
+        self.up(*nodes)
+        until('a restart does not hide it', lambda: 'DAMAGED' in backup.state('v'))
 
         backup.create('w')
         self.kill(*(node for node in nodes if node is not backup))

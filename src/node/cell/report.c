@@ -744,6 +744,9 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
+    const struct cell_node *self = cell_node(cell, cell->file.node);
+    if (cell->nodes_known && !(self && self->seen)) /* nodes.c, N3 */
+        json_object_set_new(json, "unregistered", json_true());
     json_object_set_new(json, "clones", clones_report(cell));
     json_object_set_new(json, "saved_registry", local_copy_report(cell));
     json_object_set_new(json, "clock", cell_clock_report(cell));

@@ -11,9 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "io/whole_file.h"
 #include "node/cell/calls.h"
 #include "node/cell/chunks/scrub.h"
 #include "node/cell/requests.h"
@@ -68,6 +70,36 @@ static void tell_error(const struct local_scrub *local, const char *what, enum e
         journal("volume %s: %s: %s", local->host->volume->record.name, what, err_text(err));
 }
 
+#define NOTE_MAX (HOME_PATH_MAX + 96)
+
+/* Inside the store, so that it goes when the store is replaced. */
+static const char *note_path(const struct host *host, char path[NOTE_MAX])
+{
+    snprintf(path, NOTE_MAX, "%s/store/unrepaired", host->dir);
+    return path;
+}
+
+bool host_scrub_failed(const struct host *host)
+{
+    char path[NOTE_MAX];
+    return access(note_path(host, path), F_OK) == 0;
+}
+
+/* Damage that no replica could repair is still there after a restart. */
+static void note_outcome(const struct local_scrub *local)
+{
+    const struct rm_scrub *s = &local->scrub;
+    struct store_error error;
+    char path[NOTE_MAX];
+    note_path(local->host, path);
+    if (s->discard_err == ERR_CORRUPT || s->mend_err == ERR_TIMEOUT) {
+        if (whole_file_write(path, bytes_from(""), 0600, &error) != OK)
+            journal_error("%s", error.text);
+    } else if (s->err == OK && s->mend_err == OK && local->host->state == HOST_OPEN) {
+        unlink(path);
+    }
+}
+
 static void scrubbed(struct rm_scrub *s)
 {
     struct local_scrub *local = (struct local_scrub *)s;
@@ -76,6 +108,7 @@ static void scrubbed(struct rm_scrub *s)
     if (local->host->state == HOST_OPEN)
         rm_status(local->host->manager, &status);
     local->running = false;
+    note_outcome(local);
     local->compares = contract_is_lazy(contract)
                           ? s->compare_err != ERR_NOTSUP
                           : contract_traits(contract)->byzantine || !status.leads;
@@ -100,11 +133,6 @@ void host_scrub_free(struct host *host)
 bool host_scrubs(const struct host *host)
 {
     return host->scrub && host->scrub->running;
-}
-
-bool host_scrub_failed(const struct host *host)
-{
-    return host->scrub && !host->scrub->running && host->scrub->scrub.discard_err == ERR_CORRUPT;
 }
 
 /* What a run that has ended left undone, and why; NULL: nothing. */
