@@ -133,23 +133,10 @@ static uint64_t number_in(const char *dir, const char *name)
     return number;
 }
 
-/* 0: the directory has no label. */
-static uint32_t label_number(const char *path)
-{
-    uint32_t number = 0;
-    DIR *dir = opendir(join(&(struct path){""}, path, "chunks"));
-    for (const struct dirent *entry; dir && (entry = readdir(dir));)
-        if (strncmp(entry->d_name, "disk-", 5) == 0)
-            number = (uint32_t)strtoul(entry->d_name + 5, NULL, 16);
-    if (dir)
-        closedir(dir);
-    return number;
-}
-
 static enum err add_disk(json_t *facts, const char *path, struct store_error *error)
 {
     char name[32], cell[33] = "";
-    uint32_t number = label_number(path);
+    uint32_t number = disk_label_number(path);
     snprintf(name, sizeof name, "chunks/disk-%08x", number);
     char *label = whole_file_read(join(&(struct path){""}, path, name), NULL);
     const char *rest = label && strncmp(label, "cell ", 5) == 0 ? strstr(label, " node ") : NULL;
@@ -279,7 +266,7 @@ static enum err add_place(json_t *facts, const char *path, struct store_error *e
     enum home_kind kind = HOME_MISSING;
     if (has_file(path, CELL_FILE_NAME) || has_file(path, "volumes"))
         return add_cell_home(facts, path, error);
-    if (label_number(path))
+    if (disk_label_number(path))
         return add_disk(facts, path, error);
     enum err err = home_inspect(path, &kind, error);
     if (err == OK && kind == HOME_VOLUME)

@@ -4,18 +4,22 @@
  */
 #include "doctor/step.h"
 
-/* Bring all surviving data into the cell. A wrong clock comes first, as it makes nodes refuse each
- * other, and outdated homes stop before any node starts beside them. */
-static plan_rule *const harmless[] = {
-    plan_local_volume, plan_clocks,      plan_stop_old_homes, plan_start_nodes,
-    plan_addresses,    plan_await_nodes, plan_adopt_disks,    NULL};
+/* Bring all surviving data into the cell. Outdated homes stop before any node starts beside them. */
+static plan_rule *const harmless[] = {plan_local_volume,
+                                      plan_stop_old_homes,
+                                      plan_start_nodes,
+                                      plan_addresses,
+                                      plan_await_nodes,
+                                      plan_adopt_disks,
+                                      NULL};
 
 /* Go on with that data. Volumes need the registry. A node leaves only when its volumes serve, have
  * a place for new replicas, and may move their chunks. */
 static plan_rule *const remaining[] = {
-    plan_salvage,       plan_registry,       plan_rescue,        plan_scrub,        plan_add_node,
-    plan_lost_data,     plan_release,        plan_give_up_disks, plan_remove_nodes, plan_space,
-    plan_await_volumes, plan_read_set_aside, plan_certificates,  plan_upgrade,      NULL};
+    plan_salvage,      plan_registry,     plan_rescue,        plan_scrub,
+    plan_add_node,     plan_lost_data,    plan_release,       plan_give_up_disks,
+    plan_remove_nodes, plan_space,        plan_await_volumes, plan_read_set_aside,
+    plan_clocks,       plan_certificates, plan_upgrade,       NULL};
 
 static json_t *first_of(plan_rule *const *rules, const json_t *facts)
 {

@@ -296,6 +296,9 @@ json_t *plan_registry(const json_t *facts)
         return step_new("wait", "Wait: the nodes compact the registry, and clear the alarm.");
     if (current_node(facts))
         return NULL;
+    json_t *clocks = plan_clocks(facts); /* etcd checks certificates by the system's clock */
+    if (clocks)
+        return clocks;
     if (text_is(registry_status(facts), "kind", "external"))
         return step_or(step_new("repair-registry", "Bring back the cell's external etcd."),
                        rescue_registry(facts));

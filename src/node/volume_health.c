@@ -34,6 +34,12 @@ static const char *text(const json_t *object, const char *name)
     return value ? value : "";
 }
 
+/* A multi-site replica that takes changes pauses its reads for moments, to reorder updates. */
+static bool serves(const json_t *report)
+{
+    return json_get_true(report, "serves") || json_get_true(report, "writes");
+}
+
 bool volume_contract(const json_t *report, struct contract *out)
 {
     const char *written = text(report, "contract");
@@ -172,7 +178,7 @@ static bool calls_wait(struct subject *s)
         return decide(s, HEALTH_UNAVAILABLE, "CALLS WAIT: see pactfs volume show %s", s->name);
     if (!json_object_get(s->report, "serves")) /* VH1 */
         return decide(s, HEALTH_UNKNOWN, "unknown: its primary does NOT answer");
-    if (!json_get_true(s->report, "serves"))
+    if (!serves(s->report))
         return decide(s, HEALTH_UNAVAILABLE, "NO PRIMARY answers: calls wait");
     if (there < s->contract.least || !json_get_true(s->report, "writes"))
         return decide(s, HEALTH_UNAVAILABLE, "CHANGES WAIT: %u of %u replicas, least = %u", there,
@@ -301,7 +307,7 @@ struct volume_health volume_health(const json_t *report)
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
         if (rules[i](&s))
             return s.verdict;
-    INVARIANT(json_get_true(report, "serves")); /* VH1 */
+    INVARIANT(serves(report)); /* VH1 */
     const char *moved = json_get_string(json_object_get(report, "migration"), "text");
     decide(&s, HEALTH_HEALTHY, "%s", moved ? moved : "healthy");
     return s.verdict;

@@ -129,7 +129,10 @@ json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, con
     char uuid[33];
     record_uuid_print(volume->record.identity.uuid, uuid);
     json_t *own = volume->host ? report_volume(cell, volume) : NULL, *best = own, *replica;
-    for (uint32_t i = 0; i < count; i++) {
+    /* A multi-site replica speaks for itself: "safe to unplug" must be about this one. */
+    bool alone = json_object_get(own, "unsent") &&
+                 (json_get_true(own, "writes") || json_get_integer(own, "unsent"));
+    for (uint32_t i = 0; i < count && !alone; i++) {
         json_t *report = json_object_get(reports_of(evidence, nodes[i]), uuid);
         best = knows_better(report, best) ? report : best;
     }
