@@ -19,8 +19,6 @@
 #include "node/salvage/stopped.h"
 #include "node/saved_registry.h"
 
-#define BACKDATED_S 86400 /* a certificate is valid from a day before its issue */
-
 struct path {
     char text[HOME_PATH_MAX + 320];
 };
@@ -183,6 +181,19 @@ static void add_ports(json_t *home, const struct cell_file *file)
     }
 }
 
+/* Seconds since 1970; 0: not known. */
+static uint64_t valid_from(const char *path)
+{
+    BIO *file = BIO_new_file(path, "r");
+    X509 *certificate = file ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+    struct tm parts;
+    bool known = certificate && ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &parts) == 1;
+    time_t from = known ? timegm(&parts) : 0;
+    X509_free(certificate);
+    BIO_free(file);
+    return from > 0 ? (uint64_t)from : 0;
+}
+
 static void add_certificate(json_t *home, const struct cell_file *file)
 {
     struct store_error error = {""};
@@ -198,8 +209,7 @@ static void add_certificate(json_t *home, const struct cell_file *file)
     json_object_set_new(home, "revocation",
                         json_string(record_key_number(key, "revoked", identity.serial)));
     put_number(home, "not_after", (uint64_t)identity.not_after);
-    put_number(home, "not_before",
-               (uint64_t)(identity.not_after - identity_lasts(identity.role) - BACKDATED_S));
+    put_number(home, "not_before", valid_from(join(&(struct path){""}, path_of(home), name)));
 }
 
 static void describe_member(json_t *home, const struct cell_file *file)

@@ -4,7 +4,7 @@
  */
 #include "doctor/step.h"
 
-/* Bring all surviving data into the cell. Outdated homes stop before any node starts beside them. */
+/* Bring all surviving data into the cell. Outdated homes stop before any other starts. */
 static plan_rule *const harmless[] = {plan_local_volume,
                                       plan_stop_old_homes,
                                       plan_start_nodes,
