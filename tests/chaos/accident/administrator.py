@@ -111,6 +111,6 @@ class Administrator:
                 world.read_files()
                 if world.is_called_healthy() and not world.oracle.defects:
                     return
-            time.sleep(1)  # lint: sleep-ok doctor is asked again
+            time.sleep(min(time.monotonic() - self.acted + 1, 3))  # lint: sleep-ok doctor is asked again
         findings = '; '.join(finding['text'] for finding in report['findings'])
         raise Finding(f'no recovery in {self.recovery_s} s, after {" ".join(self.steps[:12])}: {findings}')
