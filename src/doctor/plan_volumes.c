@@ -166,6 +166,8 @@ json_t *plan_lost_data(const json_t *facts)
         const json_t *chunks = json_object_get(volume, "chunks");
         if (is_stranded(volume))
             return without_replica(facts, volume);
+        if (json_is_false(json_object_get(volume, "writes")))
+            continue; /* it counts its chunks only when the lost replicas are replaced */
         if (json_object_get(chunks, "s3_failure") && !answer_number(chunks, "lost_objects"))
             return step_new("repair-store", "Repair the S3 store of %s, or its definition: %s",
                             name_of(volume), answer_text(chunks, "s3_failure"));
