@@ -304,7 +304,7 @@ static uint32_t changed_files(uint64_t since)
 {
     request_end(&w->request);
     request_begin(&w->request);
-    w->request.op = (struct fs_op){.mask = OBJECT_BLOCK, .offset = since};
+    w->request.op = (struct fs_op){.changes = {.kind = OBJECT_BLOCK, .since = since}};
     assert_int_equal(changes_list(w->store, store_last_stamp(w->store), &w->request), OK);
     assert_int_equal(w->request.result.offset, 0);
     return w->request.result.entry_count;
