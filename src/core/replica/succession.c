@@ -42,7 +42,8 @@ static bool may_take_over(const struct succession *s, const struct lineage *cand
 {
     return candidate->view.number && primary->view.number &&
            s->view.lapse <= candidate->view.number && !primary->changed &&
-           is_later(candidate, primary) && lineage_covers(candidate, primary, UINT64_MAX) &&
+           is_later(candidate, primary) && !lineage_covers(primary, candidate, s->view.lapse) &&
+           lineage_covers(candidate, primary, UINT64_MAX) &&
            (!s->writable || lineage_lacks(primary, candidate->committed));
 }
 
@@ -80,6 +81,14 @@ enum succession_verdict succession_without_views(const struct succession *s)
         verdict = SUCCESSION_REDUNDANT;
     }
     return verdict;
+}
+
+bool succession_is_outvoted(const struct succession *s)
+{
+    uint32_t lacking = 0;
+    for (uint32_t i = 0; i < s->count; i++)
+        lacking += lineage_lacks(&s->peers[i].lineage, s->own->last);
+    return 2 * lacking > s->view.count;
 }
 
 /* SU4: the registry's history has the latest change. With a greater number this replica follows

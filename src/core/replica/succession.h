@@ -40,6 +40,8 @@ enum succession_verdict {
 enum succession_verdict succession_superseded(const struct succession *s, struct view *next);
 /* The same where the engine has no views, but one order of records. Never NEW_VIEW. */
 enum succession_verdict succession_without_views(const struct succession *s);
+/* Have most members started without the replica's last record, and not got it since? */
+bool succession_is_outvoted(const struct succession *s);
 /* The replica is ahead of `view`, which is the registry's. WAIT or NEW_VIEW. */
 enum succession_verdict succession_ahead(const struct succession *s, struct view *next);
 

@@ -119,6 +119,21 @@ static void image_of_the_same_view_erases_nothing(void **state)
     assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
 }
 
+static void backup_that_restarted_later_is_not_waited_for(void **state)
+{
+    struct scene *t = *state;
+    t->s.view = (struct view){.number = 3, .primary = 2, .count = 2, .members = {2, 3}};
+    t->s.writable = false;
+    t->own = (struct lineage){.last = {5, 1}, .changed = true}; /* of release 0.3 */
+    restart(t->other);
+    lineage_follow(t->other, &t->s.view);
+    commit(t->other, 20);
+    t->other->changed = false; /* that was a session */
+    t->s.peers[t->s.count++] = (struct succession_peer){3, *t->other};
+    restart(&t->s.peers[1].lineage);
+    assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
+}
+
 static void equal_views_of_two_histories_prove_nothing(void **state)
 {
     struct scene *t = *state;
@@ -170,7 +185,9 @@ static void gaps_decide_without_views(void **state)
     restart(t->other);
     append(t->other, 20);
     assert_int_equal(succession_without_views(&t->s), SUCCESSION_REDUNDANT);
+    assert_false(succession_is_outvoted(&t->s));
     append(&t->own, 15);
+    assert_true(succession_is_outvoted(&t->s));
     assert_int_equal(succession_without_views(&t->s), SUCCESSION_PRESERVE);
     append(&t->own, 25);
     assert_int_equal(succession_without_views(&t->s), SUCCESSION_PRESERVE);
@@ -184,6 +201,7 @@ int main(void)
         TEST(failover_drops_an_unacknowledged_tail),
         TEST(lagging_replica_is_redundant_after_a_power_cut),
         TEST(image_of_the_same_view_erases_nothing),
+        TEST(backup_that_restarted_later_is_not_waited_for),
         TEST(equal_views_of_two_histories_prove_nothing),
         TEST(forgotten_history_proves_nothing),
         TEST(old_registry_is_corrected),

@@ -23,12 +23,14 @@
 #include "node/cell/volumes/unregistered.h"
 #include "node/quarantine.h"
 
-#define AHEAD_TICKS   2u  /* the watch of the registry may lag */
-#define RESTART_TICKS 10u /* another replica may yet correct the registry */
-#define AGAIN_NS      (200 * CELL_MS)
-#define SLOWLY_NS     (10000 * CELL_MS)
+#define AHEAD_TICKS    2u  /* the watch of the registry may lag */
+#define RESTART_TICKS  10u /* another replica may yet correct the registry */
+#define POLL_TICKS     5u
+#define OUTVOTED_POLLS 3u /* after a power cut the others catch up sooner */
+#define AGAIN_NS       (200 * CELL_MS)
+#define SLOWLY_NS      (10000 * CELL_MS)
 
-enum concern { CONCERN_OVERWRITE, CONCERN_REMOVAL, CONCERN_AHEAD };
+enum concern { CONCERN_OVERWRITE, CONCERN_REMOVAL, CONCERN_AHEAD, CONCERN_OUTVOTED };
 
 struct guard {
     struct host *host;
@@ -36,7 +38,7 @@ struct guard {
     enum concern concern;
     bool outdated; /* the store was closed or opened since the work began */
     uint64_t next_ns;
-    uint32_t ahead_ticks;
+    uint32_t ahead_ticks, poll_ticks, outvoted_polls;
     struct stamp last; /* of the store, when the work began */
     bool permits;      /* that state may be overwritten */
     enum replica_fate fate;
@@ -196,6 +198,22 @@ static void correct(struct guard *guard)
 
 /* --- the verdict --- */
 
+/* PBFT believes no single replica, so the others cannot take back from it what they have lost. */
+static void note_outvoted(struct guard *guard, bool outvoted)
+{
+    struct host *host = guard->host;
+    if (!outvoted && guard->outvoted_polls >= OUTVOTED_POLLS)
+        host->trouble[0] = '\0';
+    guard->outvoted_polls = outvoted ? guard->outvoted_polls + 1 : 0;
+    if (guard->outvoted_polls != OUTVOTED_POLLS)
+        return;
+    snprintf(host->trouble, sizeof host->trouble,
+             "the replica on %s has changes that most others have lost; stop that node, and copy "
+             "the files out with pactfs salvage",
+             host->cell->file.self);
+    journal_error("volume %s: %s", host->volume->record.name, host->trouble);
+}
+
 static enum succession_verdict judge(struct guard *guard)
 {
     const struct succession *s = guard->succession;
@@ -204,6 +222,10 @@ static enum succession_verdict judge(struct guard *guard)
     if (guard->outdated || host->cell->stopping ||
         (guard->concern == CONCERN_OVERWRITE && !is_unchanged(guard)))
         return SUCCESSION_WAIT;
+    if (guard->concern == CONCERN_OUTVOTED) {
+        note_outvoted(guard, succession_is_outvoted(s));
+        return SUCCESSION_WAIT;
+    }
     if (guard->concern == CONCERN_AHEAD)
         return lineage_is_ahead(s->own, &s->view) ? succession_ahead(s, &guard->next)
                                                   : SUCCESSION_WAIT;
@@ -391,6 +413,9 @@ enum replica_fate guard_tick(struct guard *guard)
     const struct cell_volume *volume = host->volume;
     enum replica_fate fate = guard->fate;
     guard->fate = REPLICA_STAYS; /* GU2: evidence does not keep */
+    if (trusts_nobody(volume) && host->state == HOST_OPEN &&
+        ++guard->poll_ticks % POLL_TICKS == 0 && host_contents(host) == CONTENTS_WHOLE)
+        begin(guard, CONCERN_OUTVOTED);
     if (!host->cell->views_known || registry_trouble(host->cell)[0])
         return REPLICA_STAYS;
     if (volume->gone)
@@ -418,7 +443,7 @@ struct guard *guard_new(struct host *host)
 void guard_reset(struct guard *guard)
 {
     guard->outdated = true;
-    guard->next_ns = 0;
+    guard->next_ns = guard->outvoted_polls = 0;
     guard->fate = REPLICA_STAYS;
 }
 
