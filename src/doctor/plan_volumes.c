@@ -313,6 +313,11 @@ json_t *plan_await_volumes(const json_t *facts)
             return step_run_in_cell(
                 step_new("inspect-volume", "See what %s needs.", name_of(volume)), facts,
                 WORDS("volume", "show", name_of(volume)));
+        EACH (replica, volume, "evidence")
+            if (json_object_get(replica, "trouble"))
+                return step_new("repair-replica",
+                                "If this lasts a minute, the replica of %s on %s needs help: %s",
+                                name_of(volume), name_of(replica), answer_text(replica, "trouble"));
         return step_new("wait", "Wait while the cell repairs %s.", name_of(volume));
     }
     return NULL;

@@ -92,6 +92,7 @@ FAULTS = [
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk remove /d --home /2']),
     (lambda c: c.disks.append({'path': '/d', 'number': 7, 'node': 9}), ['disk add /d --home /1']),
+    (lambda c: damage(c, unrepaired=0, trouble='It cannot start.'), ['repair-replica']),
     (damage, ['scrub v --home /1']),
     (lambda c: damage(c, scrub_failed=True), [FILES]),
     (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1}, chunks_held=True), [FILES]),
