@@ -111,11 +111,19 @@ class Clones(site.Case):
             self.wait_named(n2, 'n1', address)
 
         # Without the original, a service manager still cannot start it, but a person can.
-        # It holds an older state of the only registry member, so the other node restarts too.
-        self.down(n1, n2)
+        # The registry then goes back by some changes, which the other node has to notice.
+        for _ in range(5):
+            until('the registry takes a change', lambda: n1.succeeds('invite'))
+        n1.down()
         self.assertIn('is a clone', clone.run('serve', clone.home, code=1).stderr)
-        self.up(clone, n2)
+        n2.pause()
+        clone.up()
+        self.wait_listed(clone, clone.address)
+        for _ in range(8):
+            until('the registry takes a change', lambda: clone.succeeds('invite'))
+        n2.resume()
         self.wait_listed(n2, clone.address)
+        until('n2 has the restored registry', lambda: clone.address in text_of(f'{n2.home}/registry.saved'))
 
     def test_stopped_when_the_original_returns(self):
         n1, n2, n3 = self.cell(3)

@@ -76,10 +76,11 @@ struct watching {
     bool syncing; /* a read of everything is under way */
     bool streaming, created;
     bool probing;
-    uint64_t probed_at; /* `revision` when the probe was sent */
-    unsigned ticks;     /* since the stream was asked for */
-    unsigned streams;   /* asked for so far */
-    size_t at;          /* endpoint of the stream */
+    unsigned verified, verifying; /* the streams that S6 holds for, and is checked for; 0: none */
+    uint64_t probed_at;           /* `revision` when the probe was sent */
+    unsigned ticks;               /* since the stream was asked for */
+    unsigned streams;             /* asked for so far */
+    size_t at;                    /* endpoint of the stream */
     uint64_t revision;
     struct entry *mirror; /* in the order of keys */
     size_t count, room;

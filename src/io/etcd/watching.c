@@ -14,6 +14,8 @@
  *       half deadline; else it is asked for at the next endpoint.
  *   S5  If that read shows another base or an earlier revision, etcd was rescued or restored: the
  *       same follows as in S3.
+ *   S6  A restored etcd may have passed our revision again, with other changes. So after a stream
+ *       was resumed, the mirror is compared with all keys once; if it differs, S3 follows too.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -188,6 +190,7 @@ static void sync_answered(struct ask *ask, enum err err, const struct etcd_answe
     w->revision = answer->revision;
     w->synced = true;
     stream_begin(client);
+    w->verified = w->streams;
     first_looks(client);
 }
 
@@ -337,6 +340,42 @@ static void stream_begin(struct client *client)
     http_begin(client->http, &w->stream);
 }
 
+/* --- S6 --- */
+
+/* Changes after the mirror's revision are still to come. */
+static bool mirror_agrees(const struct watching *w, const struct etcd_answer *all)
+{
+    INVARIANT(all->revision >= w->revision);
+    for (size_t i = 0; i < all->count; i++) {
+        const struct registry_item *item = &all->items[i];
+        bool there;
+        size_t at = mirror_find(w, item->key, &there);
+        if (item->revision > w->revision)
+            continue;
+        if (!there || w->mirror[at].revision != item->revision ||
+            w->mirror[at].len != item->value.len ||
+            memcmp(w->mirror[at].value, item->value.data, item->value.len) != 0)
+            return false;
+    }
+    return all->revision > w->revision || all->count == w->count;
+}
+
+static void verify_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    struct watching *w = &ask->client->watching;
+    unsigned stream = w->verifying;
+    w->verifying = 0;
+    if (err || !w->synced || answer->revision < w->revision)
+        return; /* the next probe tries again */
+    if (mirror_agrees(w, answer))
+        w->verified = stream;
+    else
+        sync_again(ask->client);
+}
+
+static const struct ask_kind verify_kind = {
+    .path = "/v3/kv/range", .build = sync_build, .answered = verify_answered};
+
 /* --- S4 --- */
 
 static void probe_build(struct ask *ask, struct text *body)
@@ -355,6 +394,9 @@ static void probe_answered(struct ask *ask, enum err err, const struct etcd_answ
     } else if (err && w->streaming && w->at == (size_t)ask->pinned) {
         stream_failed(client, "is not in touch");
         stream_begin(client);
+    } else if (!err && w->synced && !w->verifying && w->verified != w->streams) {
+        w->verifying = w->streams;
+        ask_pinned(client, &verify_kind, w->at, client->registry.deadline_ns);
     }
 }
 
