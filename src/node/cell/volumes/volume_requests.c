@@ -284,8 +284,9 @@ static void gather(struct env_timer *timer)
 {
     struct order *order = OWNER(timer, struct order, timer);
     struct cell *cell = order->ask->cell;
+    bool names_nodes = json_array_size(json_object_get(order->ask->json, "replicas")) > 0;
     if (cell_now(cell) < order->until_ns && !cell->stopping && some_begin(cell, &order->contract) &&
-        !all_ready(cell, &order->contract)) {
+        (names_nodes || !all_ready(cell, &order->contract))) {
         order->timer.fire = gather;
         cell->env->ops->timer_start(cell->env, &order->timer, CREATE_STEP);
     } else if (!choose(order)) {
