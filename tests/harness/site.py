@@ -175,6 +175,14 @@ class Machine:
     def log(self):
         return text_of(f'{self.home}/log')
 
+    def wait_for_nodes(self, count):
+        """Until this node knows that so many run, and that all have its version."""
+        def knows():
+            alive = [row for row in self.json('nodes', code=None).get('nodes', ()) if row['alive']]
+            wire = self.json('status', code=None).get('wire')
+            return wire and [wire['common'], *(row['wire_version'] for row in alive)] == [wire['version']] * (count + 1)
+        until(f'{self.name} knows {count} nodes', knows)
+
     def state(self, volume):
         """The state that `volume show` prints; empty if it prints none."""
         found = re.search(r'^state +(.*)', self.run('volume', 'show', volume, code=None).stdout, re.M)
@@ -243,18 +251,13 @@ class Site:
 
     def cell(self, count, disk=None):
         """The running nodes n1, n2, ... of a new cell, which all know each other and each other's version."""
-        def is_ready(node):
-            wire = node.json('status', code=None).get('wire')
-            alive = sum(row['alive'] for row in node.json('nodes', code=None).get('nodes', ()))
-            return alive == count and wire and wire['common'] == wire['version']
-
         nodes = [self.machine(f'n{number + 1}', disk=disk) for number in range(count)]
         with supervisor.setting_up():
             nodes[0].init()
             for node in nodes[1:]:
                 node.join(nodes[0])
             for node in nodes:
-                until(f'{node.name} knows all nodes', lambda: is_ready(node))
+                node.wait_for_nodes(count)
         return nodes
 
     def up(self, *nodes):

@@ -56,7 +56,7 @@ class Administrator:
             if words[1:3] == ['leave', node.name]:
                 node.expect_exit()
         line = shlex.join(self.fill_in(words))
-        done = self.console.shell(line, code=None)
+        done = self.console.shell(line, code=None, timeout=self.recovery_s)
         say(f'$ {line}\n{done.stdout}{done.stderr}[exit code {done.returncode}]')
         if 'invite' in words and not done.returncode:
             self.invitation = re.search(r'PF[0-9A-Z]{20,}', done.stdout)[0]

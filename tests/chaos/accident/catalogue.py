@@ -2,6 +2,7 @@
 """The accidents. None of them repairs its damage: that is left to `pactfs doctor`."""
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -187,7 +188,7 @@ class BadSectors(Accident, name='bad-sectors'):
         small = [data for data in world.oracle.files.values() if len(data) <= 8 * BLOCK]
         with world.oracle.destroying():
             for node, data in zip(world.holders(), world.rng.sample(small, len(small))):
-                for path in world.segments(node):
+                for path in filter(lambda path: os.access(path, os.W_OK), world.segments(node)):  # not on a read-only disk
                     with open(path, 'r+b') as file:
                         if (at := file.read().find(data[:BLOCK])) >= 0:
                             file.seek(at + world.rng.randrange(BLOCK - 512))

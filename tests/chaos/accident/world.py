@@ -62,7 +62,7 @@ class World(site.Site):
     def create_volume(self, keys):
         """On the last nodes, so that a large cell has replicas and registry apart. Chunks prefer the data disks, which are larger."""
         first = self.nodes[0]
-        until('all versions are known', lambda: (wire := first.json('status')['wire'])['common'] == wire['version'])
+        first.wait_for_nodes(len(self.nodes))
         for node in [first, *self.nodes[-2:]] if self.kind == 'chunks' else ():
             disk = self.disk(f'disk-{node.name}', '50g')
             self.disks[disk] = node
