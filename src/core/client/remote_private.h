@@ -8,6 +8,7 @@
  *   locks.c      locks of the programs here
  *   routing/     views (locate.h), and whom to ask (route.h)
  *   direct/      data that bypasses the primary
+ *   cache/       policy.h: which of the following a client uses
  *   leases.c     reads that are answered without asking, from cache.c
  *   write_back.c changes that are answered before they are made
  *   postponed.c  answers that wait for the machine's copy of the volume
@@ -68,7 +69,7 @@ struct slot {
     struct direct_read *download; /* direct/direct.h; or NULL */
     struct direct_write *upload;
     bool indirect; /* all its bytes pass the primary */
-    bool outdated; /* `head` does not say so yet */
+    bool outdated; /* `head` has to be encoded anew */
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
@@ -95,6 +96,7 @@ struct remote {
     uint64_t timer_at; /* UINT64_MAX: not running */
     struct arena scratch;
     enum err given_up; /* what ends whatever is asked; OK: nothing */
+    const struct cache_policy *policy;
     struct route route;
     uint64_t replied_ns;    /* a request was answered, last */
     bool full;              /* the transport took no more */

@@ -29,8 +29,8 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/cache/policy.h"
 #include "core/client/direct/direct.h"
-#include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 
 #define SLOTS_DEFAULT 64u
@@ -190,6 +190,15 @@ static const struct route_ops *route_of(const struct remote_options *options)
     return options->any || options->stateless ? &route_relay : &route_primary;
 }
 
+static const struct cache_policy *policy_of(const struct remote_options *options)
+{
+    bool remembers = options->alone || options->tokens;
+    INVARIANT(!options->lazy || !remembers);
+    if (options->lazy)
+        return &policy_gossip;
+    return remembers || options->hosted ? &policy_nearby : &policy_primary;
+}
+
 enum err remote_new(const struct remote_options *options, struct remote **out)
 {
     uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
@@ -211,6 +220,7 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
     remote->net = options->net;
     remote->timing = options->timing;
     remote->route.ops = route_of(options);
+    remote->policy = policy_of(options);
     if (options->lazy) {
         remote->sight = zalloc(sizeof *remote->sight);
         seen_init(remote->sight);

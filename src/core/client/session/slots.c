@@ -8,8 +8,8 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/cache/leased_reads.h"
+#include "core/client/cache/policy.h"
 #include "core/client/direct/direct.h"
-#include "core/client/remote_private.h"
 
 static struct remote *remote_of(struct executor *executor)
 {
@@ -52,20 +52,15 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
         waited_end(&slot->asked.request->waited, slot->first_ns);
         waited_begin(&slot->asked.request->waited, WAIT_ANSWER, slot->first_ns);
     }
-    if (remote->sight && to != slot->to)
-        slot->noted = *remote_noted(remote, to);
-    causal_wait_restore(remote);
-    message.body = remote_seen(remote);
     message.session = remote->session;
     message.slot = index_of(remote, slot);
     message.serial = slot->serial;
     message.request.seen = slot->seen;
-    message.request.caches = remote->options.caches && tokens_orders(remote, slot);
+    message.request.caches = remote->options.caches;
     message.request.epoch = slot->leased ? remote->leases.epoch : 0;
     message.request.durable = slot->asked.durable;
     message.visit.noted = slot->noted;
     message.visit.fence = slot->fence;
-    message.visit.txn_life = host_life(remote, op);
     if (remote->write_back.able)
         message.request.behind = (struct message_behind){.able = true,
                                                          .sequence = slot->asked.sequence,
@@ -74,6 +69,8 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.request.op = *op;
     if (!slot->asked.sequence)
         message.request.op.new_ino = 0;
+    if (remote->policy->describe)
+        remote->policy->describe(remote, slot, to, &message);
     arena_reset(&slot->arena);
     direct_encode(remote, slot, &message);
     slot->payload = op->code == FS_WRITE ? message.request.op.value : (struct bytes){NULL, 0};
@@ -88,9 +85,8 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 {
     INVARIANT(remote->session != 0 && !slot->sent);
     INVARIANT(!slot->head.data || slot->sum == slots_sum(slot)); /* R2 of remote.h */
-    if (!slot->head.data || slot->number != remote->route.view.number || slot->outdated ||
-        remote->sight)
-        encode(remote, slot, to); /* what was seen may be forgotten by now: NR4 of route_near.c */
+    if (!slot->head.data || slot->number != remote->route.view.number || slot->outdated)
+        encode(remote, slot, to);
     struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},
                                 {(void *)(uintptr_t)slot->payload.data, slot->payload.len}};
     if (remote->net->ops->send(remote->net, to, pieces, slot->payload.len ? 2 : 1) == ERR_LIMIT) {
@@ -111,11 +107,9 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 
 static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
 {
-    if (remote->full || now < slot->due_ns || remote->memo.promises.token)
+    if (remote->full || now < slot->due_ns)
         return;
-    tokens_choose(remote, slot);
-    uint32_t to = remote->route.ops->whom(remote, slot);
-    to = grantor_choose(remote, slot, to);
+    uint32_t to = remote->policy->whom(remote, slot);
     if (to != 0 && !direct_holds(remote, slot))
         send_to(remote, slot, to, now);
 }
@@ -285,8 +279,8 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
                           .durable = syncs_wait(remote, request)};
     struct slot *slot = remote->waiting_count ? NULL : free_slot(remote, &asked);
     INVARIANT(!sequence || sequence == remote->write_back.last); /* D2 of write_back.c */
-    if (!answer_is_read(&request->op))
-        promises_recall(remote);
+    if (remote->policy->changes && !answer_is_read(&request->op))
+        remote->policy->changes(remote);
     request->err = OK;
     waited_begin(&request->waited, WAIT_PRIMARY, asked.at_ns);
     if (request->op.txn)
@@ -301,27 +295,6 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
         serve_waiting(remote);
 }
 
-/* With the newest that there is: AQ4 of acquired.c. */
-static bool answered_under_leases(struct remote *remote, struct request *request)
-{
-    if (!leases_answer(remote, request) && !write_back_answer(remote, request) &&
-        !leased_read_answer(remote, request))
-        return false;
-    acquired_shown(remote, &request->op, &request->result, remote->seen);
-    return true;
-}
-
-/* The same question was answered a moment ago. */
-static bool answered_lately(struct remote *remote, struct request *request)
-{
-    if (!tokens_may_repeat(remote, &request->op) || !memo_answer(remote, request))
-        return false;
-    if (tokens_amend(remote, request))
-        return true;
-    request_again(request);
-    return false;
-}
-
 bool slots_execute(struct executor *executor, struct request *request)
 {
     struct remote *remote = remote_of(executor);
@@ -329,8 +302,7 @@ bool slots_execute(struct executor *executor, struct request *request)
         return true;
     if (causal_wait_applies(&request->op))
         return causal_wait_execute(remote, request);
-    if (!(request->durable && remote->options.synced) &&
-        (answered_under_leases(remote, request) || answered_lately(remote, request)))
+    if (!(request->durable && remote->options.synced) && remote->policy->answer(remote, request))
         return true;
     slots_ask(remote, request, 0);
     return false;
@@ -434,62 +406,31 @@ static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
     try_send(remote, slot, remote_now(remote));
 }
 
-/* What the replica nearby has told is not all that has to be seen here. */
-static void ask_primary(struct remote *remote, struct slot *slot)
-{
-    MARK(token_asks_primary);
-    request_again(slot->asked.request);
-    slots_take_back(remote, slot);
-    slot->hidden = true;
-    try_send(remote, slot, remote_now(remote));
-}
-
-/* Where both sides of a cut go on, who does not know of a transaction cannot say that it was not
- * committed: it may have been on the other side, which was asked before. */
-static bool is_in_doubt(const struct remote *remote, const struct slot *slot,
-                        const struct message *answer)
-{
-    return remote->options.lazy && remote->options.hosted && slot->tries > 1 &&
-           slot->asked.request->op.code == FS_COMMIT && answer->err == ERR_SNAPSHOT_GONE;
-}
-
 void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
                     const struct message *message)
 {
-    if (!remote->route.ops->counts(remote, slot, message) || !grantor_speaks(remote, from, message))
+    const struct cache_policy *policy = remote->policy;
+    if (!remote->route.ops->counts(remote, slot, message) ||
+        (policy->believes && !policy->believes(remote, from, message)))
         return;
     if (not_now(message->err)) {
         put_off(remote, slot, from);
         return;
     }
-    if (promises_delay(remote, slot, message))
+    if (policy->delays && policy->delays(remote, slot, message))
         return;
     bool others_may = remote->route.ops->answered(remote, slot, from);
     remote->replied_ns = remote_now(remote);
     drain_answered(&remote->drain, remote->on_way, slot->payload.len, remote->replied_ns);
     struct request *request = slot->asked.request;
     answer_take(request, message);
-    if (is_in_doubt(remote, slot, message))
-        request->err = ERR_UNSURE;
-    if (!tokens_orders(remote, slot) && !tokens_amend(remote, request)) {
-        ask_primary(remote, slot);
+    if (!policy->learn(remote, slot, from, message)) {
+        request_again(request);
+        slots_take_back(remote, slot);
+        try_send(remote, slot, remote_now(remote));
         return;
     }
-    if (tokens_orders(remote, slot)) /* a replica nearby notes nothing of slots */
-        leases_found(remote, slot);
-    leases_take(remote, slot, message);
-    leased_read_answered(remote, slot);
-    memo_keep(remote, slot, message);
-    host_answered(remote, slot, from, message);
-    if (remote->sight)
-        seen_add(remote->sight, message->body);
-    else if (stamp_compare(request->seen, remote->seen) > 0)
-        remote->seen = request->seen;
     syncs_note(remote, slot, message->number);
-    if (slot->read && slot->asked.durable)
-        acquired_sync(remote);
-    if (tokens_orders(remote, slot) && request->op.code != FS_LOCK)
-        acquired_shown(remote, &request->op, &request->result, remote->seen);
     finish(remote, slot);
     if (others_may)
         slots_send(remote);
@@ -500,7 +441,8 @@ static void fail(struct remote *remote, struct slot *slot)
 {
     enum err none = remote->given_up != OK ? remote->given_up : ERR_TIMEOUT;
     slot->asked.request->err = slot->tries > 0 && !slot->read ? ERR_IO : none;
-    host_ended(remote, &slot->asked.request->op);
+    if (remote->policy->failed)
+        remote->policy->failed(remote, &slot->asked.request->op);
     leases_astray(remote, slot);
     finish(remote, slot);
 }
@@ -589,8 +531,6 @@ void slots_give_up(struct remote *remote)
 
 /* --- time --- */
 
-#define SLOW_MOST 60u /* times the patience */
-
 /* `moved_ns`: when data last moved for it. */
 static bool too_long(const struct remote *remote, const struct asked *asked, uint64_t moved_ns)
 {
@@ -614,21 +554,6 @@ static void note_progress(struct remote *remote, struct slot *slot, uint64_t now
     progress->moved_ns = remote->drain.moved_ns = remote->asked_ns = now;
     if (remote->route.ops->speaks(remote, slot->to))
         remote->route.heard_ns = now;
-}
-
-/* The short patience of options.alone is for partitions. While a primary that takes changes is
- * heard, a request is only slow: the replicas are busy, or locks wait for a grace period. */
-static void note_working_primary(struct remote *remote, struct slot *slot, uint64_t now)
-{
-    const struct route *route = &remote->route;
-    INVARIANT(remote->options.alone);
-    if (!route->serves || route->cautious || route->refusing_ns ||
-        now - slot->asked.at_ns > SLOW_MOST * remote->options.patience_ns)
-        return;
-    if (slot->progress.moved_ns < route->heard_ns)
-        slot->progress.moved_ns = route->heard_ns;
-    if (remote->drain.moved_ns < route->heard_ns)
-        remote->drain.moved_ns = route->heard_ns;
 }
 
 /* Some may be behind changes that were answered, and wait for ever. `done` may ask for more. */
@@ -657,8 +582,8 @@ void slots_tick(struct remote *remote, uint64_t now)
             continue;
         if (slot->sent)
             note_progress(remote, slot, now);
-        if (remote->options.alone)
-            note_working_primary(remote, slot, now);
+        if (remote->policy->waits)
+            remote->policy->waits(remote, slot, now);
         if (too_long(remote, &slot->asked, slot->progress.moved_ns))
             fail(remote, slot);
         else if (slot->sent && now >= slot->due_ns && remote->route.ops->late(remote, slot))
