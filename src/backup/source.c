@@ -143,7 +143,7 @@ static void on_tick(uv_timer_t *timer)
     if (!source->of_cell)
         return;
     location_tick(&source->connection, now);
-    if (source->connection.remote)
+    if (source->connection.stack.remote)
         connection_tick(&source->connection, now);
 }
 
@@ -202,8 +202,8 @@ static enum err open_cell(struct source *source, const char *home, const char *v
         source->error = c->error;
         return err;
     }
-    whence_init(&source->whence, remote_executor(c->remote));
-    source->inner = c->judged ? &source->whence.executor : remote_executor(c->remote);
+    whence_init(&source->whence, remote_executor(c->stack.remote));
+    source->inner = c->judged ? &source->whence.executor : remote_executor(c->stack.remote);
     return OK;
 }
 
@@ -237,7 +237,7 @@ static struct view view_of(const struct source *source)
 {
     struct remote_status status = {.view = {0}};
     if (source->of_cell)
-        remote_status(source->connection.remote, &status);
+        remote_status(source->connection.stack.remote, &status);
     return status.view;
 }
 

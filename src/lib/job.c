@@ -90,7 +90,7 @@ uint32_t job_level(const struct job *job)
 
 void job_sync(struct job *job, void (*then)(struct job *job))
 {
-    struct executor *executor = remote_executor(job->volume->connection.remote);
+    struct executor *executor = remote_executor(job->volume->connection.stack.remote);
     job_op(job, FS_GETATTR, FS_ROOT_INO);
     job->then = then;
     if (executor->ops->sync(executor, &job->request))

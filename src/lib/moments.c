@@ -28,7 +28,7 @@ static struct moment *new_moment(struct job *job)
     struct env *env = volume->connection.env;
     struct pactfs_txn *txn = txn_new(volume);
     txn->earlier = true;
-    moment_init(&txn->moment, remote_executor(volume->connection.remote),
+    moment_init(&txn->moment, remote_executor(volume->connection.stack.remote),
                 env->ops->random(env) | 1);
     job->call->txn = txn;
     return &txn->moment;

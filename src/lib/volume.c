@@ -150,7 +150,7 @@ static void written_back(struct request *request)
 static void end(struct pactfs *volume)
 {
     struct request *last = &volume->last;
-    struct remote *remote = volume->connection.remote;
+    struct remote *remote = volume->connection.stack.remote;
     if (volume->ended)
         return;
     volume->ended = true;
@@ -190,7 +190,7 @@ static void on_tick(uv_timer_t *timer)
     if (volume->ended)
         return;
     location_tick(&volume->connection, now);
-    if (volume->connection.remote)
+    if (volume->connection.stack.remote)
         connection_tick(&volume->connection, now);
 }
 

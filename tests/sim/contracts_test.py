@@ -69,6 +69,12 @@ class Contracts(unittest.TestCase):
             self.assertIn(f'{check}: holds', said)
             self.assertNotIn(f'{lacks}: ', said)
 
+    def test_offline_clients_disconnect_and_lose_nothing(self):
+        said = sim(*contract('offline'), 'contract-sets', '--seed', '1', '--transcript')
+        self.assertEqual(said.returncode, 0, said.stdout[-2000:])
+        for words in (': disconnected', ': reintegrating', 'complete: holds'):
+            self.assertTrue(words in said.stdout, words)
+
     def test_the_output_names_the_checks(self):
         said = sim(*contract('edge'), 'contract-registers', '--seed', '1', '--set', 'length=1s', '--set', 'check=convergence, scrub')
         self.assertEqual(said.returncode, 0, said.stdout)

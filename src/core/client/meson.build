@@ -7,6 +7,7 @@ core_sources += files(
   'options.c',
   'refs.c',
   'snapshots.c',
+  'stack.c',
 )
 subdir('cache')
 subdir('direct')

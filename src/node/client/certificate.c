@@ -161,7 +161,7 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
         sentence,
         connection->guest ? "join with another code, if there is one where you got the first."
                           : "let this machine join anew, with a code of: pactfs invite --client");
-    remote_refuse(connection->remote, ERR_CERTIFICATE);
+    remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
 
 void certificate_accepted(struct connection *connection)
@@ -170,7 +170,7 @@ void certificate_accepted(struct connection *connection)
         return;
     connection_say(connection, "the cell accepts this machine's certificate again");
     connection->refused = false;
-    remote_hope(connection->remote);
+    remote_hope(connection->stack.remote);
 }
 
 void certificate_tick(struct connection *connection, uint64_t now)
@@ -195,6 +195,6 @@ void certificate_tick(struct connection *connection, uint64_t now)
     }
     connection_say(connection, "the certificate is another: connections show it from now on");
     if (connection->refused)
-        remote_hope(connection->remote);
+        remote_hope(connection->stack.remote);
     connection->refused = false;
 }

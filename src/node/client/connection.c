@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/client/routing/jury.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -38,14 +37,6 @@ void connection_say(const struct connection *connection, const char *format, ...
 
 /* --- messages --- */
 
-static void hear(void *ctx, uint32_t from, const struct message *message)
-{
-    struct connection *connection = ctx;
-    if (connection->heard)
-        connection->heard(connection->events.ctx, from, message);
-    remote_deliver(connection->remote, from, message);
-}
-
 static void called(struct connection *connection, uint32_t from, const struct message *message)
 {
     json_t *call =
@@ -70,12 +61,8 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
         location_answered(connection, &message);
     else if (message.kind == MESSAGE_CALL)
         called(connection, from, &message);
-    else if (!connection->remote || memcmp(message.volume, connection->uuid, 16) != 0)
-        ; /* it is about none of ours */
-    else if (connection->jury)
-        jury_deliver(connection->jury, from, &message);
-    else
-        hear(connection, from, &message);
+    else if (connection->stack.remote && memcmp(message.volume, connection->uuid, 16) == 0)
+        stack_deliver(&connection->stack, from, &message);
     arena_free(&connection->arena);
     connection->arena = answer;
 }
@@ -100,8 +87,7 @@ static void lost(void *ctx, uint32_t peer)
 {
     struct connection *connection = ctx;
     count_connections(connection);
-    if (connection->remote && !connection->jury) /* which asks all of them in any case */
-        remote_lost(connection->remote, peer);
+    stack_lost(&connection->stack, peer);
 }
 
 /* --- a cell that may be starting --- */
@@ -129,7 +115,7 @@ static void begun(void *ctx, enum err err)
     char view[256];
     if (connection->closing || !connection->awaited)
         return;
-    remote_status(connection->remote, &status);
+    remote_status(connection->stack.remote, &status);
     if (err == ERR_TIMEOUT)
         snprintf(connection->error.text, sizeof connection->error.text,
                  "no replica of the volume '%s' serves it (%s). See: pactfs explain %s",
@@ -156,69 +142,40 @@ struct volume_options connection_options(const struct connection *connection)
     return volume_options(&connection->contract, use, &connection->events);
 }
 
-static uint32_t still_known(void *ctx, uint64_t *inos, uint32_t count)
-{
-    const struct connection *connection = ctx;
-    return connection->events.holds(connection->events.ctx, inos, count);
-}
-
-/* The agent takes the jury for the one primary that there is. */
-static void ask_all(struct connection *connection, struct remote_options *options)
-{
-    struct pass pass;
-    connection->signer = signer_new();
-    INVARIANT(connection->signer != NULL);
-    pass_sign(connection->owner, connection->uuid, connection->signer->key, &pass);
-    struct jury_options jury = {.env = connection->env,
-                                .net = connection->net,
-                                .signer = connection->signer,
-                                .pass = &pass,
-                                .charter = &connection->charter,
-                                .timing = options->timing,
-                                .patience_ns = options->patience_ns,
-                                .heard = hear,
-                                .holds = options->holds ? still_known : NULL,
-                                .ctx = connection};
-    memcpy(jury.volume, connection->uuid, sizeof jury.volume);
-    connection->jury = jury_new(&jury);
-    options->net = jury_net(connection->jury);
-}
-
 static void end_remote(struct connection *connection)
 {
-    remote_free(connection->remote);
-    jury_free(connection->jury);
+    stack_close(&connection->stack);
     signer_free(connection->signer);
-    connection->remote = NULL;
-    connection->jury = NULL;
     connection->signer = NULL;
 }
 
 static void begin(struct connection *connection)
 {
-    const struct volume_options all = connection_options(connection);
-    struct remote_options options = all.client;
+    struct stack_options all = {.volume = connection_options(connection),
+                                .owner = connection->owner,
+                                .charter = &connection->charter,
+                                .heard = connection->heard};
+    struct remote_options *options = &all.volume.client;
     uint64_t within = CONNECTION_OPEN_MS * UINT64_C(1000000);
-    options.env = connection->env;
-    options.net = connection->net;
-    options.nodes = connection->replicas;
-    options.node_count = connection->replica_count;
-    options.near = connection->file->node;
-    options.direct &= !connection->guest && !connection->judged; /* chunk servers refuse them */
-    if (options.lazy)
-        options.seen = seen_file_read(connection);
-    memcpy(options.volume, connection->uuid, sizeof options.volume);
-    if (all.jury)
-        ask_all(connection, &options);
-    enum err err = remote_new(&options, &connection->remote);
-    INVARIANT(err == OK);
+    options->env = connection->env;
+    options->net = connection->net;
+    options->nodes = connection->replicas;
+    options->node_count = connection->replica_count;
+    options->near = connection->file->node;
+    options->direct &= !connection->guest && !connection->judged; /* chunk servers refuse them */
+    if (options->lazy)
+        options->seen = seen_file_read(connection);
+    memcpy(options->volume, connection->uuid, sizeof options->volume);
+    if (all.volume.jury)
+        all.signer = connection->signer = signer_new();
+    stack_open(&connection->stack, &all);
     whence_free(&connection->whence); /* of a try before */
-    whence_init(&connection->whence, remote_executor(connection->remote));
+    whence_init(&connection->whence, remote_executor(connection->stack.remote));
     connection->whence.holds = connection->knows ? connection->knows : connection->events.holds;
     connection->whence.ctx = connection->events.ctx;
     if (within < 2 * connection->contract.failover_ns)
         within = 2 * connection->contract.failover_ns;
-    remote_begin(connection->remote, within, begun, connection);
+    remote_begin(connection->stack.remote, within, begun, connection);
 }
 
 static void found(struct connection *connection, const json_t *answer);
@@ -380,13 +337,14 @@ enum err connection_begin(struct connection *connection)
 /* Replicas do not leave it to a guest to find only what it may use. */
 struct executor *connection_executor(struct connection *connection)
 {
-    return connection->guest ? &connection->whence.executor : remote_executor(connection->remote);
+    return connection->guest ? &connection->whence.executor
+                             : remote_executor(connection->stack.remote);
 }
 
 struct joint_part *connection_join(const struct connection *connection, struct joint *joint)
 {
     struct joint_part *part =
-        joint_add(joint, remote_executor(connection->remote), connection->uuid);
+        joint_add(joint, remote_executor(connection->stack.remote), connection->uuid);
     part->isolated.seals = connection_options(connection).seals;
     part->cell = connection->forward.cell;
     joint->three_phase &= connection->contract.commit == COMMIT_3PC;
@@ -403,14 +361,14 @@ void connection_tick(struct connection *connection, uint64_t now)
 
 void connection_give_up(struct connection *connection)
 {
-    if (connection->remote)
-        remote_give_up(connection->remote);
+    if (connection->stack.remote)
+        remote_give_up(connection->stack.remote);
 }
 
 bool connection_stalled(const struct connection *connection)
 {
-    return !connection->remote ||
-           remote_silent(connection->remote) > connection->contract.failover_ns + STALLED_NS;
+    return !connection->stack.remote ||
+           remote_silent(connection->stack.remote) > connection->contract.failover_ns + STALLED_NS;
 }
 
 void connection_close(struct connection *connection, void (*closed)(void *ctx), void *ctx)

@@ -21,6 +21,7 @@
 #include "core/client/offline/whence.h"
 #include "core/client/options.h"
 #include "core/client/session/remote.h"
+#include "core/client/stack.h"
 #include "core/client/transaction/joint.h"
 #include "core/contract/contract.h"
 #include "core/replica/pbft/charter.h"
@@ -35,7 +36,6 @@
 #define CONNECTION_OPEN_MS 6000u /* and its replicas to take us in */
 
 struct connection;
-struct jury;
 
 /* The search for a cell whose nodes are not where this machine knows them
  * (node/discovery/search.h). */
@@ -100,10 +100,9 @@ struct connection {
     json_t *told; /* what the nodes said of the volume last; NULL: nothing yet */
     uint32_t replicas[GROUP_MAX], replica_count;
     struct env_space space;
-    struct remote *remote;
+    struct client_stack stack;
     /* where replicas may lie: between the agent and them; the volume's first record; the keys of
      * its owner, and of this connection alone */
-    struct jury *jury;
     struct charter charter;
     struct signer *owner, *signer;
     struct whence whence; /* in front of it, of a guest */

@@ -38,7 +38,7 @@ static void not_there(struct connection *connection)
             "back: pactfs volume restore %s",
             connection->volume, connection->volume);
     connection_say(connection, "%s", deletion->trouble);
-    remote_refuse(connection->remote, ERR_SESSION);
+    remote_refuse(connection->stack.remote, ERR_SESSION);
 }
 
 static void there(struct connection *connection)
@@ -50,7 +50,7 @@ static void there(struct connection *connection)
     deletion->deleted = false;
     deletion->trouble[0] = 0;
     connection_say(connection, "the volume '%s' is there again", connection->volume);
-    remote_hope(connection->remote);
+    remote_hope(connection->stack.remote);
 }
 
 static void answered(struct connection *connection, const json_t *answer)
@@ -65,7 +65,7 @@ static void answered(struct connection *connection, const json_t *answer)
 static uint64_t pause_of(const struct connection *connection, uint64_t now)
 {
     const struct deletion *deletion = &connection->deletion;
-    uint64_t silent = remote_silent(connection->remote);
+    uint64_t silent = remote_silent(connection->stack.remote);
     if (deletion->deleted)
         return BACK_NS;
     if (deletion->suspected)

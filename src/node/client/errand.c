@@ -34,7 +34,7 @@ static void on_tick(uv_timer_t *timer)
     struct connection *connection = &errand->connection;
     uint64_t now = connection->env->ops->mono_ns(connection->env);
     location_tick(connection, now);
-    if (connection->remote && errand->ready)
+    if (connection->stack.remote && errand->ready)
         connection_tick(connection, now);
     if (errand->asked_ns && now - errand->asked_ns > PATIENCE_S * UINT64_C(1000000000))
         connection_give_up(connection);
@@ -90,7 +90,7 @@ static enum err run(struct errand *errand, bool (*what)(struct executor *, struc
     errand->request.done = answered;
     errand->request.ctx = &done;
     errand->asked_ns = env->ops->mono_ns(env);
-    done = what(remote_executor(errand->connection.remote), &errand->request);
+    done = what(remote_executor(errand->connection.stack.remote), &errand->request);
     wait_for(errand, &done);
     errand->asked_ns = 0;
     return errand->request.err;
@@ -98,7 +98,7 @@ static enum err run(struct errand *errand, bool (*what)(struct executor *, struc
 
 enum err errand_do(struct errand *errand)
 {
-    return run(errand, remote_executor(errand->connection.remote)->ops->execute);
+    return run(errand, remote_executor(errand->connection.stack.remote)->ops->execute);
 }
 
 /* --- beginning and ending --- */
@@ -128,7 +128,7 @@ enum err errand_close(struct errand *errand)
     if (!errand)
         return OK;
     errand_request(errand);
-    enum err err = run(errand, remote_executor(errand->connection.remote)->ops->sync);
+    enum err err = run(errand, remote_executor(errand->connection.stack.remote)->ops->sync);
     end(errand);
     return err;
 }

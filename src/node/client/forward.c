@@ -32,7 +32,7 @@ const char *forward_volume(const struct connection *connection)
 /* MG5 */
 static bool leads_on(const struct connection *connection, const struct ring_location *pointer)
 {
-    uint64_t passed = connection->remote ? remote_passed(connection->remote) : 0;
+    uint64_t passed = connection->stack.remote ? remote_passed(connection->stack.remote) : 0;
     return migration_follows(connection->forward.followed, pointer) &&
            migration_follows(passed, pointer);
 }
@@ -51,7 +51,7 @@ static struct connection *open_in(const struct connection *connection,
     enum err err = connection_open(other);
     other->home = NULL;
     *why = other->error;
-    if (err == OK && connection->remote &&
+    if (err == OK && connection->stack.remote &&
         (other->guest != connection->guest || other->judged != connection->judged))
         err = err_say(why, ERR_PERM,
                       "this machine has joined the cell '%s' with other rights than it mounted the "
@@ -80,10 +80,10 @@ static void relocate(struct connection *connection, const struct ring_location *
     connection->replica_count = 0;
     for (uint32_t i = 0; i < file->node_count && i < GROUP_MAX; i++) /* each knows the view */
         connection->replicas[connection->replica_count++] = file->nodes[i].number;
-    remote_relocate(connection->remote, connection->net, pointer->number, file->node);
-    remote_nodes(connection->remote, connection->replicas, connection->replica_count);
+    remote_relocate(connection->stack.remote, connection->net, pointer->number, file->node);
+    remote_nodes(connection->stack.remote, connection->replicas, connection->replica_count);
     if (connection->refused || connection->deletion.deleted)
-        remote_hope(connection->remote);
+        remote_hope(connection->stack.remote);
     connection->refused = false;
     connection->deletion = (struct deletion){.deleted = false};
 }
@@ -101,7 +101,7 @@ static bool follow(struct connection *connection, const struct ring_location *po
     if (!followed) {
         snprintf(trouble, sizeof trouble, "the volume '%s' has moved to the cell '%s', but %.480s",
                  connection->volume, pointer->name, why.text);
-        if (connection->remote && strcmp(trouble, forward->trouble) != 0)
+        if (connection->stack.remote && strcmp(trouble, forward->trouble) != 0)
             connection_say(connection, "%s", trouble);
         memcpy(forward->trouble, trouble, sizeof trouble);
         return false;
@@ -112,7 +112,7 @@ static bool follow(struct connection *connection, const struct ring_location *po
     forward->trouble[0] = '\0';
     forward->searched_ns = 0;
     pointer_volume(pointer, forward_volume(connection), forward->volume);
-    if (connection->remote)
+    if (connection->stack.remote)
         relocate(connection, pointer);
     remember(connection, pointer);
     connection_say(connection, "the volume '%s' has moved to the cell '%s'; this machine follows",
@@ -126,7 +126,7 @@ bool forward_holds(struct connection *connection, const char *volume, const json
     if (connection->closing)
         return false;
     if (!answer) {
-        if (connection->remote && forward->searched_ns &&
+        if (connection->stack.remote && forward->searched_ns &&
             now_of(connection) - forward->searched_ns < SEARCH_NS)
             return false;
         forward->searched_ns = now_of(connection);
@@ -141,7 +141,8 @@ bool forward_holds(struct connection *connection, const char *volume, const json
     forward->pending = pointer_read(json_object_get(answer, "moved"), &forward->next) &&
                        leads_on(connection, &forward->next);
     /* The new cell may take a moment longer than the old one to learn of the decision. */
-    bool early = !connection->remote && forward->followed && json_object_get(answer, "migration") &&
+    bool early = !connection->stack.remote && forward->followed &&
+                 json_object_get(answer, "migration") &&
                  now_of(connection) - forward->followed_ns < EAGER_NS;
     forward->again = early && !forward->pending;
     return forward->pending || forward->again;
@@ -173,7 +174,7 @@ enum forward_step forward_tick(struct connection *connection)
 bool forward_due(struct connection *connection, uint64_t now)
 {
     struct forward *forward = &connection->forward;
-    if (!remote_is_away(connection->remote)) {
+    if (!remote_is_away(connection->stack.remote)) {
         forward->away_ns = 0;
         return false;
     }

@@ -420,7 +420,7 @@ static void found_again(struct connection *connection, const json_t *answer)
         memcpy(connection->uuid, uuid, sizeof uuid);
         return;
     }
-    remote_nodes(connection->remote, connection->replicas, connection->replica_count);
+    remote_nodes(connection->stack.remote, connection->replicas, connection->replica_count);
     json_t *request = json_pack("{s:s}", "request", "nodes");
     if (connection->file->node == 0) /* a node keeps the file of its own home */
         ring_file_ask(connection->forward.home, request);
@@ -433,7 +433,7 @@ void location_follow(struct connection *connection, uint64_t now)
     char uuid[33];
     if (connection->question.text)
         return;
-    remote_status(connection->remote, &status);
+    remote_status(connection->stack.remote, &status);
     uint64_t since = now - connection->found_ns;
     bool silent = connection->refused || status.silent_ns > connection->contract.failover_ns;
     bool away = forward_due(connection, now);

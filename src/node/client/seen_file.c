@@ -71,7 +71,8 @@ static void write_down(struct connection *connection, struct bytes mine)
 
 void seen_file_write(struct connection *connection, uint64_t now)
 {
-    struct bytes seen = connection->remote ? remote_seen(connection->remote) : (struct bytes){0};
+    struct bytes seen =
+        connection->stack.remote ? remote_seen(connection->stack.remote) : (struct bytes){0};
     uint64_t sum = checksum64(seen.data, seen.len, 0);
     if (!seen.len || sum == connection->seen_sum || now < connection->seen_ns)
         return;

@@ -93,7 +93,7 @@ void as_of_begin(struct mounting *mounting)
 {
     struct as_of *as_of = zalloc(sizeof *as_of);
     struct env *env = mounting->connection.env;
-    struct executor *remote = remote_executor(mounting->connection.remote);
+    struct executor *remote = remote_executor(mounting->connection.stack.remote);
     mounting->as_of = as_of;
     moment_init(&as_of->moment, remote, env->ops->random(env) | 1);
     moment_init(&as_of->first, remote, env->ops->random(env) | 1);
@@ -117,7 +117,7 @@ void as_of_stop(struct mounting *mounting)
 {
     const struct as_of *as_of = mounting->as_of;
     if (as_of && (as_of->moment.asking || as_of->first.asking))
-        remote_give_up(mounting->connection.remote);
+        remote_give_up(mounting->connection.stack.remote);
 }
 
 void as_of_free(struct as_of *as_of)

@@ -60,8 +60,8 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
     struct remote_status remote = {0};
     struct agent_status agent = {0};
     struct mount_status mount = {0};
-    if (mounting->connection.remote)
-        remote_status(mounting->connection.remote, &remote);
+    if (mounting->connection.stack.remote)
+        remote_status(mounting->connection.stack.remote, &remote);
     if (mounting->agent)
         agent_status(mounting->agent, &agent);
     if (mounting->mount)
@@ -138,9 +138,9 @@ static void metrics(struct mounting *mounting, struct control_peer *peer, const 
     struct figures figures = {0};
     struct text text = {0};
     figures_of_process(&figures, labels);
-    if (mounting->connection.remote) {
+    if (mounting->connection.stack.remote) {
         struct remote_status remote;
-        remote_status(mounting->connection.remote, &remote);
+        remote_status(mounting->connection.stack.remote, &remote);
         figures_add_members(&figures, labels, of_remote, &remote);
         figures_add(&figures, &silent, labels, (double)remote.silent_ns / 1e9);
     }

@@ -228,7 +228,7 @@ static void void_caches(struct mounting *mounting)
 static void say_turn(struct copy_host *host, enum apart_state state)
 {
     struct apart_status status;
-    const struct remote *remote = owner_of(host)->connection.remote;
+    const struct remote *remote = owner_of(host)->connection.stack.remote;
     apart_status(host->agent, &status);
     if (state == APART_ALONE)
         journal("%s: programs go on with the copy that this machine hoards",
@@ -264,12 +264,6 @@ static void say(void *ctx, const char *line)
     journal_debug("copy: %s", line);
 }
 
-static struct bytes sent(void *ctx, uint64_t session, uint32_t slot, uint64_t serial)
-{
-    const struct mounting *mounting = ctx;
-    return remote_sent(mounting->connection.remote, session, slot, serial);
-}
-
 static void leave(struct copy_host *host, uint64_t until_ns);
 
 static void broke(void *ctx, enum err err)
@@ -293,12 +287,6 @@ static void broke(void *ctx, enum err err)
         leave(host, 0);
 }
 
-/* So long a failover may take, and the machine with the new primary be busy. */
-static uint64_t patience_ns(const struct contract *contract)
-{
-    return 2 * contract->failover_ns;
-}
-
 static void attach(struct mounting *mounting)
 {
     struct copy_host *host = &mounting->copy;
@@ -310,28 +298,19 @@ static void attach(struct mounting *mounting)
         memcpy(name, connection->file->self, sizeof name);
     else
         gethostname(name, sizeof name - 1);
-    host->follower =
-        follower_new(&(struct follower_options){.env = connection->env,
-                                                .net = connection->net,
-                                                .store = host->store,
-                                                .part = partial ? &part : NULL,
-                                                .timing = contract_timing(&connection->contract),
-                                                .sent = sent,
-                                                .say = say,
-                                                .failed = broke,
-                                                .ctx = mounting});
+    stack_attach_hoard(&connection->stack,
+                       &(struct hoard_options){.net = connection->net,
+                                               .store = host->store,
+                                               .part = partial ? &part : NULL,
+                                               .contract = &connection->contract,
+                                               .name = name,
+                                               .turned = turned,
+                                               .failed = broke,
+                                               .say = say});
     copy_part_free(&part);
+    host->follower = connection->stack.follower;
+    host->agent = connection->stack.offline;
     copy_looked_begin(host);
-    host->agent =
-        apart_new(&(struct apart_options){.env = connection->env,
-                                          .remote = connection->remote,
-                                          .follower = host->follower,
-                                          .store = host->store,
-                                          .name = name,
-                                          .patience_ns = patience_ns(&connection->contract),
-                                          .turned = turned,
-                                          .failed = broke,
-                                          .ctx = mounting});
     struct apart_status status;
     apart_status(host->agent, &status);
     host->side = status.state;
@@ -344,14 +323,6 @@ void copy_host_attach(struct mounting *mounting)
 {
     if (mounting->copy.state == COPY_OPEN && !mounting->copy.agent)
         attach(mounting);
-}
-
-void copy_host_hear(struct mounting *mounting, uint32_t from, const struct message *message)
-{
-    struct copy_host *host = &mounting->copy;
-    if (!host->agent || host->stopped)
-        return;
-    follower_deliver(host->follower, from, message);
 }
 
 bool copy_host_alone(const struct mounting *mounting)
@@ -670,8 +641,7 @@ static void close_store(struct copy_host *host)
         void_caches(owner_of(host));
     }
     copy_looked_end(host);
-    apart_free(host->agent);
-    follower_free(host->follower);
+    stack_detach_hoard(&owner_of(host)->connection.stack);
     host->agent = NULL;
     host->follower = NULL;
     host->stopped = false;
@@ -704,12 +674,8 @@ static void look(struct env_timer *timer)
         answer(host, json_refusal(ERR_BUSY, why));
         return;
     }
-    if (!host->stopped && host->under_way == 0) {
-        apart_stop(host->agent);
-        follower_hold(host->follower, true);
-        host->stopped = true;
-    }
-    if (host->stopped && !apart_busy(host->agent) && !follower_busy(host->follower))
+    host->stopped |= host->under_way == 0;
+    if (host->stopped && stack_stop_hoard(&mounting->connection.stack))
         close_store(host);
     else
         env->ops->timer_start(env, &host->timer, LOOK_NS);
@@ -801,14 +767,11 @@ void copy_host_tick(struct mounting *mounting)
     struct copy_host *host = &mounting->copy;
     struct connection *connection = &mounting->connection;
     struct store_error error = {""};
-    struct remote_status remote;
     if (host->asks && !connection->question.text)
         ask_cell(mounting);
     if (!host->agent || host->stopped)
         return;
-    remote_status(connection->remote, &remote);
-    if (remote.view.number)
-        follower_view(host->follower, &remote.view);
+    stack_tick(&connection->stack);
     note_number(host);
     copy_looked_tick(host, false);
     if (connection->told && copy_home_learn(&host->home, connection->told, &error) != OK)

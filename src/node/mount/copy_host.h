@@ -42,7 +42,7 @@ struct copy_host {
     struct copy_home home;
     struct store_identity identity;
     struct store *store;
-    struct follower *follower;
+    struct follower *follower; /* these two belong to the connection's stack */
     struct apart_agent *agent; /* NULL: what is asked goes to the session */
     enum apart_state side;     /* who answers, as it said last */
     uint32_t under_way;        /* asked of the agent */
@@ -77,8 +77,6 @@ void copy_host_begin(struct mounting *mounting);
 void copy_host_attach(struct mounting *mounting);
 /* From time to time. */
 void copy_host_tick(struct mounting *mounting);
-/* As connection.heard. */
-void copy_host_hear(struct mounting *mounting, uint32_t from, const struct message *message);
 /* At the end: nothing that the mount asked is under way any more. next(mounting) once, maybe at
  * once. */
 void copy_host_close(struct mounting *mounting, void (*next)(struct mounting *mounting));

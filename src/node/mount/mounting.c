@@ -127,7 +127,7 @@ static void written_back(struct request *request)
 static void decided(void *ctx)
 {
     struct mounting *mounting = ctx;
-    bool writes = mounting->connection.remote && !mounting->connection.guest;
+    bool writes = mounting->connection.stack.remote && !mounting->connection.guest;
     struct executor *executor = writes ? copy_host_executor(mounting) : NULL;
     struct request *last = &mounting->last;
     request_begin(last);
@@ -267,7 +267,7 @@ static void on_unmounted(void *ctx)
 static void space(void *ctx, struct env_space *out)
 {
     const struct connection *connection = ctx;
-    if (!connection->remote || !remote_space(connection->remote, out))
+    if (!connection->stack.remote || !remote_space(connection->stack.remote, out))
         *out = connection->space;
 }
 
@@ -353,8 +353,8 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
 static void forgotten(void *ctx, uint64_t token)
 {
     struct mounting *mounting = ctx;
-    if (mounting->connection.remote)
-        remote_forgotten(mounting->connection.remote, token);
+    if (mounting->connection.stack.remote)
+        remote_forgotten(mounting->connection.stack.remote, token);
 }
 
 void mounting_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t count,
@@ -410,11 +410,6 @@ static void failed(void *ctx, enum err err)
     journal_error("a change that programs took for made could not be made: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
                                 : err_text(err));
-}
-
-static void heard(void *ctx, uint32_t from, const struct message *message)
-{
-    copy_host_hear(ctx, from, message);
 }
 
 /* --- from time to time --- */
@@ -473,7 +468,7 @@ static enum err open_mount(struct mounting *mounting)
                                     : transacting_executor(mounting);
     copy_host_attach(mounting);
     if (mounting->options->committed) {
-        committed_init(&mounting->committed, remote_executor(mounting->connection.remote));
+        committed_init(&mounting->committed, remote_executor(mounting->connection.stack.remote));
         executor = &mounting->committed;
     } else if (!is_settled(mounting) && !mounting->editions && !mounting->connection.guest) {
         executor = snapshots_view_init(&mounting->snapshots,
@@ -533,7 +528,7 @@ bool mounting_mount(struct mounting *mounting)
         mounting_fail(mounting);
         return false;
     }
-    remote_status(mounting->connection.remote, &status);
+    remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
     journal("'%s' is mounted at %s: %s", mounting->connection.volume, mounting->options->dir,
             view_print(&status.view, view, sizeof view));
@@ -656,7 +651,6 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
     mounting->connection.loop = &mounting->loop;
     mounting->connection.isolated = options->transaction || options->at_ns;
     mounting->connection.ready = reached;
-    mounting->connection.heard = heard;
     mounting->connection.patience_ns = options->patience_ns;
     mounting->connection.waits = waits;
     mounting->connection.events = (struct remote_options){.failed = failed,

@@ -74,7 +74,7 @@ bool sharing_begin(struct mounting *mounting)
         return false;
     }
     options.editions.env = connection->env;
-    options.editions.inner = caching_executor(mounting, remote_executor(connection->remote));
+    options.editions.inner = caching_executor(mounting, remote_executor(connection->stack.remote));
     if (mounting->caching.files)
         options.editions.observer = file_cache_observer(mounting->caching.files);
     options.editions.machine = mounting->machine;

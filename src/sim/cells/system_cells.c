@@ -63,7 +63,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     enum err err = wire_decode(bytes, &client->agent->arena, &message);
     INVARIANT(err == OK);
     if (cell_of_node(client->cells, from) == client->cell) /* other connections are closed */
-        remote_deliver(client->agent->remote, from, &message);
+        remote_deliver(client->agent->stack.remote, from, &message);
 }
 
 /* CL2 */
@@ -84,7 +84,7 @@ static void look_for_pointer(struct env_timer *timer)
 {
     struct cells_client *client = OWNER(timer, struct cells_client, timer);
     const struct cells *cells = client->cells;
-    struct remote *remote = client->agent->remote;
+    struct remote *remote = client->agent->stack.remote;
     struct migration out, in;
     client->agent->env->ops->timer_start(client->agent->env, timer, LOOK_NS);
     bool asks =

@@ -23,11 +23,13 @@
 #ifndef PACTFS_SIM_CLUSTER_H
 #define PACTFS_SIM_CLUSTER_H
 
+#include "core/client/stack.h"
 #include "core/client/transaction/isolated.h"
 #include "core/replica/manager.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/share.h"
 #include "sim/cluster/cluster_chunks.h"
+#include "sim/cluster/cluster_hoard.h"
 #include "sim/cluster/cluster_kept.h"
 #include "sim/cluster/cluster_rot.h"
 #include "sim/cluster/cluster_turns.h"
@@ -62,6 +64,7 @@ struct cluster_node {
     uint32_t registry_fault, registry_cut;    /* bits: 1: the way there, 2: back */
     struct store_sync upkeep;
     bool upkeep_busy;
+    struct hoard_net hoard_net;
     struct cluster_rot rot;
     bool rotten;          /* a bit has flipped, and no scrub has found all clean since */
     bool witness;         /* it votes, and has no data */
@@ -76,7 +79,8 @@ struct cluster_agent {
     uint32_t number; /* in the network */
     struct env *env;
     struct net *net;
-    struct remote *remote;
+    struct client_stack stack;
+    struct cluster_hoard hoard;
     struct share *share; /* or NULL */
     struct arena arena;
     uint64_t held_inos[CLUSTER_HELD];

@@ -73,7 +73,7 @@ static void due(struct env_timer *timer)
     struct appender *a = OWNER(timer, struct appender, timer);
     struct appenders *all = a->all;
     struct run *run = cluster_run(all->cluster);
-    struct executor *executor = remote_executor(a->agent->remote);
+    struct executor *executor = remote_executor(a->agent->stack.remote);
     if (run->healed || all->cluster->gave_up || all->record_count == RECORDS_MOST)
         return;
     uint32_t length = RECORD_MOST - run_below(run, RECORD_MOST - 8);

@@ -7,12 +7,19 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/offline/hoard_read.h"
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
 
 #define ARRIVAL_NS 20000u
 #define BEGIN_NS   UINT64_C(60000000000)
+
+static struct executor *executor_of(const struct cluster_agent *agent)
+{
+    return agent->stack.offline ? apart_executor(agent->stack.offline)
+                                : remote_executor(agent->stack.remote);
+}
 
 /* --- one transaction --- */
 
@@ -110,7 +117,7 @@ static void client_synced(struct request *request)
 /* With write-back the answer is the client's own, and only fsync makes the change durable. */
 static void client_succeed(struct cluster_client *client)
 {
-    struct executor *executor = remote_executor(client->agent->remote);
+    struct executor *executor = executor_of(client->agent);
     struct request *request = &client->deed.request;
     if (!client->cluster->fsyncs || !client->durable || !act_modifies(deed_act(&client->deed))) {
         client_end(client, OUTCOME_DONE);
@@ -155,8 +162,7 @@ static void client_done(struct request *request)
 static void client_begin(struct cluster_client *client)
 {
     struct deed *deed = &client->deed;
-    struct executor *executor =
-        share_executor(client->agent->share, remote_executor(client->agent->remote));
+    struct executor *executor = share_executor(client->agent->share, executor_of(client->agent));
     bool over, asked = true;
     client->begun = true;
     if (client_isolates(client)) {
@@ -173,6 +179,8 @@ static void client_begin(struct cluster_client *client)
         over = !(asked = false);
     else if (deed_act(deed)->code == ACT_SYNC)
         over = executor->ops->sync(executor, &deed->request);
+    else if (client->agent->stack.offline)
+        over = hoard_execute(client->agent->stack.offline, &deed->request);
     else
         over = executor->ops->execute(executor, &deed->request);
     if (over)
@@ -197,7 +205,7 @@ static void room(void *ctx)
 static void client_wait(struct cluster_client *client)
 {
     struct cluster_agent *agent = client->agent;
-    struct executor *executor = remote_executor(agent->remote);
+    struct executor *executor = executor_of(agent);
     client->next = agent->waiting;
     agent->waiting = client;
     if (!agent->room_asked) {
@@ -209,7 +217,7 @@ static void client_wait(struct cluster_client *client)
 static void arrive(struct env_timer *timer)
 {
     struct cluster_client *client = OWNER(timer, struct cluster_client, arrival);
-    struct executor *executor = remote_executor(client->agent->remote);
+    struct executor *executor = executor_of(client->agent);
     if (executor->ops->has_room(executor))
         client_begin(client);
     else
@@ -236,11 +244,17 @@ void cluster_give_up(struct system *system)
     cluster->gave_up = true;
     for (uint32_t i = 0; i < cluster->agent_count; i++) {
         cluster->agents[i].waiting = NULL;
-        if (cluster->agents[i].remote)
-            remote_give_up(cluster->agents[i].remote);
+        if (cluster->agents[i].stack.offline)
+            sim_pause(cluster->agents[i].env); /* it would go on alone */
+        else if (cluster->agents[i].stack.remote)
+            remote_give_up(cluster->agents[i].stack.remote);
     }
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
         struct cluster_client *client = &cluster->clients[i];
+        if (client->busy && client->begun && client->agent->stack.offline) {
+            client->begun = false; /* the request is abandoned with its agent */
+            client_end(client, OUTCOME_UNKNOWN);
+        }
         INVARIANT(!client->busy || !client->begun); /* remote_give_up has ended those */
         if (client->busy) {
             client->agent->env->ops->timer_stop(client->agent->env, &client->arrival);
@@ -264,7 +278,7 @@ static bool none(struct cluster *cluster)
 enum err cluster_do(void *ctx, struct request *request)
 {
     struct cluster *cluster = ctx;
-    struct executor *executor = remote_executor(cluster->agents[0].remote);
+    struct executor *executor = remote_executor(cluster->agents[0].stack.remote);
     bool over = false;
     request->done = own_done;
     request->ctx = &over;
@@ -272,7 +286,7 @@ enum err cluster_do(void *ctx, struct request *request)
     if (executor->ops->execute(executor, request) ||
         cluster_wait(cluster, none, cluster_run(cluster)->scenario->heal_ns))
         return request->err;
-    remote_give_up(cluster->agents[0].remote);
+    remote_give_up(cluster->agents[0].stack.remote);
     return ERR_TIMEOUT;
 }
 
@@ -289,7 +303,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
                    err_name(err));
     else {
         cluster_trace(agent->cluster, agent->number, from, &message);
-        remote_deliver(agent->remote, from, &message);
+        stack_deliver(&agent->stack, from, &message);
     }
 }
 
@@ -305,7 +319,7 @@ static void on_failed(void *ctx, enum err err)
     struct cluster_agent *agent = ctx;
     run_say(cluster_run(agent->cluster), "agent", "%u: a change that was answered is lost",
             agent->number);
-    if (!agent->cluster->gave_up && !agent->cluster->fences)
+    if (!agent->cluster->gave_up && (!agent->cluster->fences || agent->stack.offline))
         run_broken(cluster_run(agent->cluster), "error",
                    "a change that was answered has failed: %s", err_name(err));
     for (uint32_t i = 0; i < cluster_run(agent->cluster)->scenario->clients; i++)
@@ -382,15 +396,20 @@ void agent_begin(struct cluster *cluster, uint32_t index)
     struct run *run = cluster_run(cluster);
     agent->cluster = cluster;
     agent->number = cluster->place.first_agent + index;
-    agent->env = sim_env_add(run->sim, NULL);
+    agent->hoard.disk = index && cluster_hoards(cluster) ? sim_disk_new() : NULL;
+    agent->env = sim_env_add(run->sim, agent->hoard.disk);
     agent->net = sim_net(agent->env, agent->number);
     arena_init(&agent->arena);
     const struct remote_options options = options_of(agent);
-    enum err err = remote_new(&options, &agent->remote);
-    INVARIANT(err == OK);
-    agent->share = share_new(run, agent->env, remote_executor(agent->remote), &cluster->options);
+    struct stack_options all = {.volume = cluster->options};
+    all.volume.client = options;
+    stack_open(&agent->stack, &all);
+    agent->share =
+        share_new(run, agent->env, remote_executor(agent->stack.remote), &cluster->options);
     agent->net->ops->listen(agent->net, deliver, agent);
-    remote_begin(agent->remote, BEGIN_NS, on_begun, agent);
+    remote_begin(agent->stack.remote, BEGIN_NS, on_begun, agent);
+    if (agent->hoard.disk)
+        hoard_begin(agent);
     cluster->acts.named = kernel_named;
 }
 
@@ -398,10 +417,11 @@ void agent_end(struct cluster_agent *agent)
 {
     if (agent->share) {
         agent->cluster->gave_up = true;
-        remote_give_up(agent->remote);
+        remote_give_up(agent->stack.remote);
     }
     share_free(agent->share);
     sim_stop(agent->env);
-    remote_abandon(agent->remote);
+    stack_abandon(&agent->stack);
+    hoard_end(agent);
     arena_free(&agent->arena);
 }

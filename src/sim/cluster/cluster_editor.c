@@ -155,7 +155,7 @@ static void begin_request(struct editor *e)
 static void due(struct env_timer *timer)
 {
     struct editor *e = OWNER(timer, struct editor, timer);
-    struct executor *executor = remote_executor(e->cluster->agents[0].remote);
+    struct executor *executor = remote_executor(e->cluster->agents[0].stack.remote);
     if (cluster_run(e->cluster)->healed || e->cluster->gave_up)
         return;
     begin_request(e);

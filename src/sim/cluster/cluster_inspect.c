@@ -184,14 +184,14 @@ static void compare_agents(struct cluster *cluster)
     for (uint32_t i = 0; i < cluster->agent_count && primary; i++) {
         struct cached cached = {&cluster->agents[i], primary->store};
         struct remote_status status;
-        remote_status(cluster->agents[i].remote, &status);
+        remote_status(cluster->agents[i].stack.remote, &status);
         run_say(cluster_run(cluster), "agent",
                 "%u: answered %llu of %llu by itself; %llu were recalled",
                 cluster->agents[i].number, (unsigned long long)status.answered,
                 (unsigned long long)(status.answered + status.requests),
                 (unsigned long long)status.recalled);
-        remote_check(cluster->agents[i].remote);
-        remote_each_cached(cluster->agents[i].remote, is_stored, &cached);
+        remote_check(cluster->agents[i].stack.remote);
+        remote_each_cached(cluster->agents[i].stack.remote, is_stored, &cached);
     }
 }
 

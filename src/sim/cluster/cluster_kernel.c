@@ -151,7 +151,7 @@ static void forget(struct env_timer *timer)
     memset(agent->kept, 0, sizeof agent->kept);
     memset(&agent->names, 0, sizeof agent->names);
     for (uint32_t i = 0; i < count; i++)
-        remote_forgotten(agent->remote, agent->tokens[i]);
+        remote_forgotten(agent->stack.remote, agent->tokens[i]);
 }
 
 /* Of all, whatever was asked for. */

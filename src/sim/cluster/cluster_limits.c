@@ -75,7 +75,7 @@ static void due(struct env_timer *timer)
 {
     struct cluster_limits *limits = OWNER(timer, struct cluster_limits, timer);
     struct cluster *cluster = limits->cluster;
-    struct executor *executor = remote_executor(cluster->agents[0].remote);
+    struct executor *executor = remote_executor(cluster->agents[0].stack.remote);
     if (cluster_run(cluster)->healed || cluster->gave_up)
         return;
     request_begin(&limits->request);

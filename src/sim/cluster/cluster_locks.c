@@ -44,7 +44,7 @@ struct machine {
     uint32_t number;
     struct env *env;
     struct net *net;
-    struct remote *remote;
+    struct client_stack stack;
     struct arena arena;
     struct program programs[PROGRAMS];
     struct env_timer timer; /* of the clients' env */
@@ -185,7 +185,7 @@ static void give(struct program *program, const struct lock *lock, bool waits)
 static void ask(struct program *program, const struct lock *lock)
 {
     struct machine *machine = program->machine;
-    struct executor *executor = remote_executor(machine->remote);
+    struct executor *executor = remote_executor(machine->stack.remote);
     struct request *request = &program->request;
     struct run *run = cluster_run(machine->cluster);
     bool waits = lock->type != LOCK_NONE &&
@@ -225,7 +225,7 @@ static void due(struct env_timer *timer)
 {
     struct program *program = OWNER(timer, struct program, timer);
     struct machine *machine = program->machine;
-    struct executor *executor = remote_executor(machine->remote);
+    struct executor *executor = remote_executor(machine->stack.remote);
     bool ends = cluster_run(machine->cluster)->healed;
     if (program->asks) { /* it has waited for long */
         if (run_below(cluster_run(machine->cluster), 2))
@@ -253,7 +253,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     arena_reset(&machine->arena);
     INVARIANT(wire_decode(bytes, &machine->arena, &message) == OK);
     cluster_trace(machine->cluster, machine->number, from, &message);
-    remote_deliver(machine->remote, from, &message);
+    stack_deliver(&machine->stack, from, &message);
 }
 
 static void begun(void *ctx, enum err err)
@@ -280,24 +280,25 @@ static void machine_start(struct machine *machine)
     options.patience_ns = 0; /* its programs wait for their locks, however long it is away */
     options.ctx = machine;
     memcpy(options.volume, cluster->identity.uuid, sizeof options.volume);
-    enum err err = remote_new(&options, &machine->remote);
-    INVARIANT(err == OK);
+    struct stack_options all = {.volume = cluster->options};
+    all.volume.client = options;
+    stack_open(&machine->stack, &all);
     machine->net->ops->listen(machine->net, deliver, machine);
-    remote_begin(machine->remote, UINT64_C(3600000000000), begun, machine);
+    remote_begin(machine->stack.remote, UINT64_C(3600000000000), begun, machine);
 }
 
 /* What its programs had, nobody has any more, though the cluster may not know yet. */
 static void machine_die(struct machine *machine)
 {
     sim_stop(machine->env);
-    remote_abandon(machine->remote);
+    stack_abandon(&machine->stack);
     for (uint32_t i = 0; i < PROGRAMS; i++) {
         struct program *program = &machine->programs[i];
         request_abandon(&program->request);
         *program =
             (struct program){.machine = machine, .owner = program->owner, .timer = {.fire = due}};
     }
-    machine->remote = NULL;
+    machine->stack.remote = NULL;
 }
 
 static void come_back(struct machine *machine)
@@ -398,7 +399,7 @@ void locks_end_all(struct cluster *cluster)
     for (uint32_t i = 0; i < cluster->locks->count; i++) {
         struct machine *machine = &cluster->locks->machines[i];
         env->ops->timer_stop(env, &machine->timer);
-        if (machine->remote)
+        if (machine->stack.remote)
             machine_die(machine);
         arena_free(&machine->arena);
     }

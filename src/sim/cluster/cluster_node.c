@@ -256,7 +256,7 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
     enum err err = node_open_store(node, error);
     if (err)
         return err;
-    struct net *net = sim_net(node->env, node->number);
+    struct net *net = hoard_net(node, sim_net(node->env, node->number));
     node->registry = sim_registry_open(cluster->registry, node->env, node->number);
     const struct rm_options options = {
         .env = node->env,

@@ -232,7 +232,7 @@ static void look(struct reader *reader, uint64_t time)
     struct cluster *cluster = reader->cluster;
     reader->hash = reader->count = reader->next = reader->pass = 0;
     reader->reads = true;
-    moment_init(&reader->moment, remote_executor(reader->agent->remote), ++cluster->isolated);
+    moment_init(&reader->moment, remote_executor(reader->agent->stack.remote), ++cluster->isolated);
     moment_begin_state(&reader->moment, time, begun, reader);
 }
 
@@ -242,7 +242,7 @@ static void say_named(struct reader *reader, enum fs_code code,
                       void (*answered_then)(struct request *request))
 {
     struct request *request = &reader->request;
-    struct executor *executor = remote_executor(reader->agent->remote);
+    struct executor *executor = remote_executor(reader->agent->stack.remote);
     request_begin(request);
     request->done = answered_then;
     request->op.code = code;

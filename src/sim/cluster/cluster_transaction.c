@@ -139,6 +139,7 @@ void client_begin_isolated(struct cluster_client *client)
     client->begun = true;
     client->deed.act = 0;
     client->deed.want = 0;
-    isolated_init(&client->isolated, remote_executor(client->agent->remote), ++cluster->isolated);
+    isolated_init(&client->isolated, remote_executor(client->agent->stack.remote),
+                  ++cluster->isolated);
     isolated_begin(&client->isolated, client->attempts >= ALONE_AFTER, begun, client);
 }

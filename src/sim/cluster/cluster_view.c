@@ -174,9 +174,11 @@ static const char *agents_unrest(const struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->agent_count; i++) {
         struct remote_status agent;
-        remote_status(cluster->agents[i].remote, &agent);
+        remote_status(cluster->agents[i].stack.remote, &agent);
         if (agent.in_flight)
             return "an agent has not written back";
+        if (!hoard_rests(&cluster->agents[i]))
+            return "an agent has not reintegrated, or its hoard lags";
     }
     return NULL;
 }

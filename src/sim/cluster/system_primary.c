@@ -240,8 +240,8 @@ static void set_contract(struct cluster *cluster, const struct scenario *s)
     cluster->fences = contract_has_tokens(&cluster->contract) ||
                       (cluster->options.client.behind && option(s, "away-ms", 0)) ||
                       (cluster->fsyncs && s->fault_count);
-    if (cluster->options.close_to_open || cluster->options.seals)
-        cluster->agent_count = s->clients; /* see sim/acts/share.h */
+    if (cluster->options.close_to_open || cluster->options.seals || cluster_hoards(cluster))
+        cluster->agent_count = s->clients; /* see sim/acts/share.h and cluster_hoard.h */
 }
 
 static void set_limits(struct store_limits *limits, const struct scenario *s)
@@ -352,7 +352,7 @@ static void cluster_free(struct system *system)
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
-        if (cluster->agents[i].remote)
+        if (cluster->agents[i].stack.remote)
             agent_end(&cluster->agents[i]);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);

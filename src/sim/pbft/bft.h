@@ -16,6 +16,7 @@
 #define PACTFS_SIM_BFT_H
 
 #include "core/client/routing/jury.h"
+#include "core/client/stack.h"
 #include "core/replica/pbft/byzantine.h"
 #include "core/replica/pbft/letter.h"
 #include "core/replica/pbft/liar.h"
@@ -52,8 +53,7 @@ struct bft_client {
     struct env *env;
     struct net *net;
     struct signer *signer;
-    struct jury *jury;
-    struct remote *remote;
+    struct client_stack stack;
     struct share *share; /* or NULL */
     struct arena arena;  /* of the message that is delivered */
 };

@@ -52,7 +52,8 @@ static void deed_over(struct request *request)
 
 static void operate(struct bft_client *client)
 {
-    struct executor *executor = share_executor(client->share, remote_executor(client->remote));
+    struct executor *executor =
+        share_executor(client->share, remote_executor(client->stack.remote));
     struct request *request = &client->deed.request;
     request_begin(request);
     request->op.cred = (struct fs_cred){.checked = true};
@@ -80,7 +81,7 @@ void bft_give_up(struct system *system)
     struct bft *bft = (struct bft *)(void *)system;
     bft->gave_up = true;
     for (uint32_t i = 0; i < bft->client_count; i++)
-        remote_give_up(bft->clients[i].remote);
+        remote_give_up(bft->clients[i].stack.remote);
 }
 
 /* --- requests of the system's own --- */
@@ -94,7 +95,7 @@ enum err bft_do(void *ctx, struct request *request)
 {
     struct bft *bft = ctx;
     struct run *run = bft_run(bft);
-    struct executor *executor = remote_executor(bft->clients[0].remote);
+    struct executor *executor = remote_executor(bft->clients[0].stack.remote);
     bool over = false;
     uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
     request->ctx = &over;
@@ -106,7 +107,7 @@ enum err bft_do(void *ctx, struct request *request)
             bft_node_stepped(&bft->nodes[i]);
     if (over)
         return request->err;
-    remote_give_up(bft->clients[0].remote);
+    remote_give_up(bft->clients[0].stack.remote);
     return ERR_TIMEOUT;
 }
 
@@ -118,13 +119,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct message message;
     arena_reset(&client->arena);
     if (wire_decode(bytes, &client->arena, &message) == OK)
-        jury_deliver(client->jury, from, &message);
-}
-
-static void heard(void *ctx, uint32_t from, const struct message *message)
-{
-    const struct bft_client *client = ctx;
-    remote_deliver(client->remote, from, message);
+        stack_deliver(&client->stack, from, &message);
 }
 
 /* No file stays open. */
@@ -143,27 +138,6 @@ static void on_begun(void *ctx, enum err err)
         run_broken(bft_run(client->bft), "start", "a client gets no session: %s", err_name(err));
 }
 
-static void begin_jury(struct bft_client *client)
-{
-    const struct bft *bft = client->bft;
-    struct signer *administrator = sim_signer_new(bft->world, 0);
-    struct pass pass;
-    pass_sign(administrator, bft->identity.uuid, client->signer->key, &pass);
-    free(administrator);
-    struct jury_options options = {.env = client->env,
-                                   .net = client->net,
-                                   .signer = client->signer,
-                                   .pass = &pass,
-                                   .charter = &bft->charter,
-                                   .timing = bft->options.client.timing,
-                                   .patience_ns = bft->options.client.patience_ns,
-                                   .heard = heard,
-                                   .holds = holds_none,
-                                   .ctx = client};
-    memcpy(options.volume, bft->identity.uuid, sizeof options.volume);
-    client->jury = jury_new(&options);
-}
-
 void bft_client_begin(struct bft *bft, uint32_t index)
 {
     struct bft_client *client = &bft->clients[index];
@@ -176,20 +150,25 @@ void bft_client_begin(struct bft *bft, uint32_t index)
     client->signer = sim_signer_new(bft->world, client->number);
     client->deed.acts = &bft->acts;
     arena_init(&client->arena);
-    begin_jury(client);
     for (uint32_t i = 0; i < bft->node_count; i++)
         nodes[i] = BFT_FIRST + i;
     options.env = client->env;
-    options.net = jury_net(client->jury);
+    options.net = client->net;
+    options.holds = holds_none;
     options.nodes = nodes;
     options.node_count = bft->node_count;
     memcpy(options.volume, bft->identity.uuid, sizeof options.volume);
-    enum err err = remote_new(&options, &client->remote);
-    INVARIANT(err == OK);
+    struct stack_options all = {.volume = bft->options,
+                                .signer = client->signer,
+                                .owner = sim_signer_new(bft->world, 0),
+                                .charter = &bft->charter};
+    all.volume.client = options;
+    stack_open(&client->stack, &all);
+    free(all.owner);
     client->share =
-        share_new(bft_run(bft), client->env, remote_executor(client->remote), &bft->options);
+        share_new(bft_run(bft), client->env, remote_executor(client->stack.remote), &bft->options);
     client->net->ops->listen(client->net, deliver, client);
-    remote_begin(client->remote, BEGIN_NS, on_begun, client);
+    remote_begin(client->stack.remote, BEGIN_NS, on_begun, client);
 }
 
 void bft_client_end(struct bft_client *client)
@@ -198,8 +177,7 @@ void bft_client_end(struct bft_client *client)
         return;
     sim_stop(client->env);
     share_free(client->share);
-    remote_abandon(client->remote);
-    jury_free(client->jury);
+    stack_abandon(&client->stack);
     deed_free(&client->deed);
     arena_free(&client->arena);
     free(client->signer);

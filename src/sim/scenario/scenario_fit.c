@@ -179,6 +179,20 @@ static void fit_tokens(struct fitting *f)
                               "Clients lock files, and read and write them."});
 }
 
+/* A client goes on alone after twice `failover`. Of a file that two have written, one version
+ * becomes a conflict copy. */
+static void fit_offline(struct fitting *f)
+{
+    offer_tree(f, "linearisable"); /* these two without hoards */
+    offer_transactions(f, "strict-serialisable");
+    scenario_set_option(&f->base, "away-ms", 5 * f->contract->failover_ns / 2000000);
+    set(&f->base, "length", "25s");
+    set(&f->base, "think", "150ms");
+    offer_registers(f, "convergence");
+    offer_lists(f, "convergence");
+    offer_sets(f, "complete, convergence");
+}
+
 /* Each operation opens its file and closes it. */
 static void fit_close_to_open(const struct fitting *f)
 {
@@ -260,6 +274,8 @@ void scenarios_of_contract(const struct contract *contract,
         fit_tokens(&f);
     else if (options.close_to_open)
         fit_close_to_open(&f);
+    else if (contract->apart && !options.seals)
+        fit_offline(&f);
     else
         fit_ordered(&f, &options);
 }

@@ -59,7 +59,7 @@ static struct attempt *attempt_new(struct volumes_client *client)
     attempt->joint.ctx = attempt;
     for (uint32_t i = 0; i < volumes->count; i++) {
         struct cluster *cluster = volumes->clusters[i];
-        joint_add(&attempt->joint, remote_executor(cluster->agents[client->number].remote),
+        joint_add(&attempt->joint, remote_executor(cluster->agents[client->number].stack.remote),
                   cluster->identity.uuid);
     }
     return attempt;
