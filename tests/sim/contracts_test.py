@@ -75,6 +75,10 @@ class Contracts(unittest.TestCase):
         for words in (': disconnected', ': reintegrating', 'complete: holds'):
             self.assertTrue(words in said.stdout, words)
 
+    def test_an_unanswered_append_hides_no_other_from_reintegration(self):
+        said = sim(*contract('offline'), 'contract-lists', '--seeds', '1-8', '--no-shrink')
+        self.assertEqual(said.returncode, 0, said.stdout[:2000])
+
     def test_the_output_names_the_checks(self):
         said = sim(*contract('edge'), 'contract-registers', '--seed', '1', '--set', 'length=1s', '--set', 'check=convergence, scrub')
         self.assertEqual(said.returncode, 0, said.stdout)

@@ -189,7 +189,7 @@ static void fit_offline(struct fitting *f)
     set(&f->base, "length", "25s");
     set(&f->base, "think", "150ms");
     offer_registers(f, "convergence");
-    offer_lists(f, "convergence");
+    offer_lists(f, "complete, convergence");
     offer_sets(f, "complete, convergence");
 }
 

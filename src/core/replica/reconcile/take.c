@@ -410,6 +410,25 @@ static enum err tell_version(const struct apart *apart, const struct fs_op *op,
     return err == OK ? version_shown(apart->ws, &result->version_ino) : err;
 }
 
+/* The author may never get the answer, and go on offline without the appends before its own. Their
+ * trace has to stay, as in version_note_contents: else its next appends would be put at the offsets
+ * that they have in its hoard, over other data. */
+static enum err note_append(const struct apart *apart, struct stamp when, const struct fs_op *op,
+                            const struct fs_result *result)
+{
+    struct trace last, mine = {.when = when, .order = apart->order, .fate = 1};
+    enum err err = trace_get(apart->ws, op->ino, TRACE_APPENDED, &last);
+    if (err != OK)
+        return err;
+    apart_note(apart, when, op, result);
+    bool of_another = trace_is(&last) && last.when.node != when.node;
+    if (of_another)
+        trace_put(apart->ws, op->ino, TRACE_APPENDS | last.when.node, &last);
+    if (of_another || last.fate)
+        trace_put(apart->ws, op->ino, TRACE_APPENDED, &mine);
+    return OK;
+}
+
 enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct fs_result *result)
 {
     if (op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES))
@@ -437,9 +456,12 @@ enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct f
     if (fs_settles(op->code))
         return settle(apart);
     const struct stamp when = {time_of(apart, op), op->life};
-    if (!fs_only_reads(op))
+    if (op->code == FS_WRITE && (op->flags & FS_WRITE_APPEND) && op->life && !apart->cause.time)
+        err = note_append(apart, when, &known, result);
+    else if (!fs_only_reads(op))
         apart_note(apart, when, &known, result);
-    err = op->code == FS_UNLINK ? version_note_unlink(apart, when, &known, &result->attr) : OK;
+    if (op->code == FS_UNLINK)
+        err = version_note_unlink(apart, when, &known, &result->attr);
     if (err != OK)
         ws_rollback(apart->ws, mark);
     return err;
