@@ -488,7 +488,8 @@ static const struct request *find_owed(const struct remote *remote, uint64_t seq
         if (!slot->asked.request || slot->asked.sequence != sequence)
             continue;
         if (slot->tries > 0)
-            *sent = (struct remote_identity){slot->asked.request, remote->session, slot->serial, i};
+            *sent = (struct remote_identity){slot->asked.request, remote->session, slot->serial, i,
+                                             slot->seen};
         return slot->asked.request;
     }
     for (uint32_t i = 0; i < remote->waiting_count; i++) {

@@ -233,6 +233,7 @@ void apart_part(struct apart_agent *a)
     follower_hold(a->options.follower, true);
     a->kept.alone = true;
     a->kept.life = a->life;
+    a->seen_before = a->kept.seen;
     if (!follower_has_own(last) || MUTANT(own_changes_seen_as_others))
         a->kept.seen = last.time;
     a->kept.last = a->kept.done = log_last(a);

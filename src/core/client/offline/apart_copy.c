@@ -12,6 +12,30 @@
 
 #define MAYBE 1u /* op.life: the primary may have carried it out */
 
+/* The kept answer goes with its session, but an append also leaves a trace. The kernel appends to a
+ * file one request at a time, so a trace that is later than all earlier answers, of the primary or
+ * found here, is this one's. */
+static bool find_append(struct apart_agent *a, struct request *request, struct stamp seen)
+{
+    const struct fs_op *op = &request->op;
+    struct object_version version;
+    struct trace trace;
+    struct inode inode;
+    if (op->code != FS_WRITE || !(op->flags & FS_WRITE_APPEND) || !seen.time)
+        return false;
+    const struct object_key key = trace_key(op->ino, TRACE_APPENDER | a->life);
+    if (store_get(a->options.store, key, STAMP_MAX, &version) != OK || !version.present ||
+        trace_decode(version.value, &trace) != OK || trace.order <= seen.time ||
+        trace.order <= a->seen_before)
+        return false;
+    if (store_get(a->options.store, key_inode(op->ino), STAMP_MAX, &version) != OK ||
+        !version.present || inode_decode(&request->ws.arena, op->ino, version.value, &inode) != OK)
+        return false;
+    request->err = OK;
+    request->result = (struct fs_result){.attr = inode_attr(&inode), .length = op->value.len};
+    return true;
+}
+
 /* P4: the primary keeps its answer with the change, and the copy may have both. */
 static bool find_answer(struct apart_agent *a, struct request *request,
                         const struct remote_identity *id)
@@ -26,6 +50,8 @@ static bool find_answer(struct apart_agent *a, struct request *request,
         MARK(apart_answer_found);
         return true;
     }
+    if (!MUTANT(answer_in_copy_ignored) && find_append(a, request, id->seen))
+        return true;
     MARK(apart_answer_unknown);
     request->err = OK;
     request->result = (struct fs_result){0};

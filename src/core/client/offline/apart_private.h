@@ -109,7 +109,8 @@ struct apart_agent {
     uint64_t born;        /* P5 */
     uint64_t told, tells; /* P5: what it has seen, as it said; as it says now */
     uint64_t tell_at;
-    uint64_t returned; /* apart_open.c: the place in the order of the last return, or start */
+    uint64_t seen_before; /* kept.seen of the previous disconnection */
+    uint64_t returned;    /* apart_open.c: the place in the order of the last return, or start */
     struct apart_round round;
     uint64_t fates[APART_FATE_COUNT];
     /* What was under way when it was cut off. */

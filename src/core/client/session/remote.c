@@ -309,8 +309,8 @@ uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *
     for (uint32_t i = 0; i < remote->slot_count && count < most; i++) {
         const struct slot *slot = &remote->slots[i];
         if (slot->asked.request && slot->tries > 0 && !slot->read)
-            out[count++] =
-                (struct remote_identity){slot->asked.request, remote->session, slot->serial, i};
+            out[count++] = (struct remote_identity){slot->asked.request, remote->session,
+                                                    slot->serial, i, slot->seen};
     }
     return count;
 }

@@ -138,6 +138,7 @@ struct remote_identity {
     const struct request *request;
     uint64_t session, serial;
     uint32_t slot;
+    struct stamp seen; /* all answers before it rested on no more; zero: unknown */
 };
 /* Those of all changes that have been sent and not answered; at most `most`. Returns how many. */
 uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *out, uint32_t most);
