@@ -71,13 +71,14 @@
 #include "sim/cluster/cluster_past.h"
 #include "sim/scenario/contract.h"
 
-#define MS           UINT64_C(1000000)
-#define SEGMENT_MIN  262144u /* a whole block and more */
-#define SEGMENT_MAX  (64u << 20)
-#define CUT_LATER    3u /* of four power cuts so many come within the next operations of the disk */
-#define CUT_WITHIN   40u
-#define ERROR_WITHIN 40u
-#define KEPT_NS      (3600000 * MS) /* versions, where somebody reads them */
+#define MS             UINT64_C(1000000)
+#define SEGMENT_MIN    262144u /* a whole block and more */
+#define SEGMENT_MAX    (64u << 20)
+#define SEGMENT_HOARDS (2u << 20) /* a reintegrated change must fit into one record */
+#define CUT_LATER      3u /* of four power cuts so many come within the next disk operations */
+#define CUT_WITHIN     40u
+#define ERROR_WITHIN   40u
+#define KEPT_NS        (3600000 * MS) /* versions, where somebody reads them */
 
 static uint64_t option(const struct scenario *s, const char *key, uint64_t otherwise)
 {
@@ -391,6 +392,9 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     cluster->registry = place->registry ? place->registry : sim_registry_new(run->sim, &options);
     for (uint32_t i = 0; i < SCENARIO_NODES_MAX; i++) {
         set_limits(&cluster->nodes[i].options.limits, s);
+        if (cluster_hoards(cluster) &&
+            cluster->nodes[i].options.limits.segment_bytes < SEGMENT_HOARDS)
+            cluster->nodes[i].options.limits.segment_bytes = SEGMENT_HOARDS;
         cluster->nodes[i].options.policy = cluster->options.versions;
     }
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
