@@ -99,6 +99,21 @@ class OldRegistry(Case):
     def test_running_replicas_correct_it(self):
         self.rescue_on_a_stale_member(others_run=True)
 
+    @soak
+    def test_lost_majority_returns(self):
+        *lost, last = nodes = self.cell(3)
+        last.create('v')
+        until('three members', lambda: len(last.json('status')['registry']['members']) == 3)
+        put(last, 'v', 'file')
+        self.kill(*nodes)
+        last.up('--rescue-registry')
+        last.run('volume', 'label', 'v', 'after=rescue')
+        self.up(*lost)
+        until('three members again', lambda: len(last.json('status')['registry']['members']) == 3)
+        for node in nodes:
+            until('one registry', lambda: 'after=rescue' in node.run('volume', 'label', 'v', code=None).stdout)
+        self.assertEqual(files(lost[0], 'v'), {'file'})
+
     def test_only_node_loses_registry_and_its_copy(self):
         node, = self.cell(1)
         node.run('volume', 'create', 'v', 'replicas=2', 'least=1')

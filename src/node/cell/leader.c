@@ -243,8 +243,8 @@ void leave_over(struct cell *cell)
     }
 }
 
-/* A dead node for which the running ones have no successor. Waiting for one would protect nothing,
- * and the node would keep its name and its vote in the registry. */
+/* A dead node for which the running ones have no successor, or whose volume has another dead
+ * replica. Waiting would protect nothing, and it would keep its vote in the registry. */
 static bool leaves_unreplaced(const struct cell *cell, uint32_t dead)
 {
     bool too_few = false;
@@ -260,6 +260,8 @@ static bool leaves_unreplaced(const struct cell *cell, uint32_t dead)
             running += !n->record.leaving && node_alive(cell, n->record.number) &&
                        placement_allows(&v->on, n->record.number);
         too_few |= running < v->contract.replicas || running < fragments;
+        for (uint32_t i = 0; i < v->record.replica_count; i++)
+            too_few |= v->record.replicas[i] != dead && !node_alive(cell, v->record.replicas[i]);
     }
     return too_few;
 }

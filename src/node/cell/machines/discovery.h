@@ -10,7 +10,7 @@
  *
  * Law
  *   W1  Who is believed is a matter of certificates: a node of this home's cell, wherever it is.
- *   W2  A node that has the registry in reach takes nothing over: the registry knows better.
+ *   W2  A node that has the registry in reach takes nothing over, unless a rescue has replaced it.
  *   W3  A node without the registry is believed only about its own address.
  */
 #ifndef PACTFS_NODE_CELL_DISCOVERY_H

@@ -9,10 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/machines/discovery.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager_private.h"
+#include "node/cell/registry/writeback.h"
 #include "node/cell/requests.h"
 
 #define PATIENCE_TICKS 5u  /* that a cell may need to start, before anybody complains */
@@ -56,9 +58,9 @@ static bool same_urls(const struct cell_file *a, const struct cell_file *b)
 }
 
 /* W2. Who only starts, and hears what it knows, is not disturbed. */
-static void take(struct cell *cell, const struct cell_file *found)
+static void take(struct cell *cell, const struct cell_file *found, bool supersedes)
 {
-    if (registry_in_reach(cell) || cell->stopping)
+    if ((registry_in_reach(cell) && !supersedes) || cell->stopping)
         return;
     nodes_learn(cell, found);
     if (same_urls(&cell->file, found))
@@ -108,7 +110,7 @@ static void sought(struct env_job *job)
     struct cell *cell = lost->cell;
     if (seeking->err == OK) {
         lost->trouble[0] = '\0';
-        take(cell, &seeking->file);
+        take(cell, &seeking->file, false);
     }
     if (seeking->ask && seeking->err == OK)
         ask_finish(seeking->ask,
@@ -151,12 +153,12 @@ static void told(void *ctx, enum err err, json_t *answer)
 
 static void call(struct cell *cell, uint32_t node)
 {
+    json_t *json =
+        json_pack("{s:s, s:o, s:o, s:o}", "request", "found", "nodes", cell_nodes_json(&cell->file),
+                  "registry", cell_registry_json(&cell->file), "rescue_base",
+                  json_number(writeback_rescue_base(cell)));
     call_node(cell, node,
-              &(struct call_options){.json = json_pack("{s:s, s:o, s:o}", "request", "found",
-                                                       "nodes", cell_nodes_json(&cell->file),
-                                                       "registry", cell_registry_json(&cell->file)),
-                                     .timeout_ms = CALL_MS,
-                                     .done = told});
+              &(struct call_options){.json = json, .timeout_ms = CALL_MS, .done = told});
 }
 
 static void call_absent(struct lost *lost)
@@ -181,7 +183,9 @@ void request_found(struct ask *ask)
     if (discovery_take(ask->json, file)) {
         if (lost_trouble(ask->cell->lost)[0])
             journal("a node of the cell says where the others are");
-        take(ask->cell, file);
+        take(ask->cell, file,
+             (uint64_t)json_get_integer(ask->json, "rescue_base") >
+                 writeback_rescue_base(ask->cell));
         ask_done(ask);
     } else {
         ask_fail(ask, ERR_USAGE, "The request does not say where the cell is.");

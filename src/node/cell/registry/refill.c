@@ -114,7 +114,6 @@ static void put_node(struct batch *batch, struct record_node node)
     node.registry = file->registry == CELL_REGISTRY_ETCD && node.number == file->node;
     put(batch, record_key_number(key, "node", node.number),
         record_encode_node(&node, batch->refill->arena));
-    put(batch, record_key_number(key, "alive", node.number), (struct bytes){NULL, 0});
 }
 
 /* A running node believes a registry that knows it, so the nodes follow the volumes. cell.json may
@@ -156,13 +155,12 @@ static struct bytes cell_record(const struct refill *r, const struct saved_regis
 enum err refill_write(struct refill *refill)
 {
     struct batch batch = {.refill = refill};
-    bool empty = !saved_registry_get(&refill->found, "cell");
-    const struct saved_registry *source = empty ? &refill->saved : &refill->found;
+    const struct saved_registry *source = &refill->saved;
     const struct rescue_mark mark = {raise_base(&batch), source->revision};
-    for (size_t i = 0; empty && i < source->count; i++) {
+    for (size_t i = 0; i < source->count; i++) {
         const char *key = source->items[i].key;
         if (strcmp(key, "cell") != 0 && strcmp(key, RESCUE_KEY) != 0 &&
-            !registry_key_begins(key, "node/"))
+            !registry_key_begins(key, "node/") && !registry_key_begins(key, "alive/"))
             put(&batch, key, source->items[i].value);
     }
     put(&batch, RESCUE_KEY, rescue_mark_encode(mark, refill->arena));

@@ -15,13 +15,13 @@ struct refill {
     struct registry *registry;
     struct arena *arena;
     const struct cell_file *file;
-    struct saved_registry saved; /* the home's; may be empty */
+    struct saved_registry saved; /* the newest that the home has; may be empty */
     struct saved_registry found; /* by refill_read */
 };
 
 /* Both run the loop until the registry has answered, and return its errors. */
 enum err refill_read(struct refill *refill);
-/* Fills it if it lacks the cell, makes this node its only member, and sets the rescue's mark. */
+/* Fills it from `saved`, makes this node its only member, and sets the rescue's mark. */
 enum err refill_write(struct refill *refill);
 
 #endif

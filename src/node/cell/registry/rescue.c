@@ -35,6 +35,8 @@ struct rescue {
     struct refill refill;
     struct etcd_child *child;
     unsigned falls;
+    bool from_member;              /* refill.saved has all that the member had */
+    struct quarantine_entry aside; /* of the former registry files */
     bool signalled;
     struct store_error *error;
 };
@@ -203,25 +205,37 @@ static bool has_cell(const struct rescue *r)
 static enum err put_aside(struct rescue *r)
 {
     const struct quarantine_item item = {.kind = QUARANTINE_REGISTRY,
-                                         .reason = "a rescue could not use these files"};
+                                         .reason = "a rescue has replaced these files"};
     disconnect(r);
-    return access(r->dir, F_OK) == 0 ? quarantine_put(r->home.path, &item, r->dir, "", r->error)
-                                     : OK;
+    if (access(r->dir, F_OK) != 0)
+        return OK;
+    enum err err = quarantine_begin(r->home.path, &item, &r->aside, r->error);
+    return err == OK ? quarantine_move(&r->aside, r->dir, "", r->error) : err;
+}
+
+/* RR5. On another port, so that no running node takes it for the registry. */
+static enum err read_member(struct rescue *r)
+{
+    uint16_t port = r->file.client_port;
+    r->file.client_port = ports_choose(1);
+    enum err err = start_member(r, true);
+    disconnect(r);
+    r->file.client_port = port;
+    r->from_member = err == OK && has_cell(r);
+    if (r->from_member && r->refill.found.revision >= r->refill.saved.revision)
+        r->refill.saved = r->refill.found;
+    bool damaged = err == ERR_REGISTRY && r->falls >= FALLS && port_free(r->file.peer_port);
+    return damaged ? OK : err;
 }
 
 static enum err open_member(struct rescue *r)
 {
-    if (etcd_data_there(r->dir)) {
-        if (r->file.url_count == 1 && start_member(r, false) == OK && has_cell(r))
-            return needless(r);
-        enum err err = start_member(r, true);
-        if (err != ERR_REGISTRY || r->falls < FALLS)
-            return err;
-        disconnect(r);
-        if (!port_free(r->file.client_port) || !port_free(r->file.peer_port))
-            return err; /* its data may not be the cause */
-    }
-    enum err err = put_aside(r);
+    bool member = etcd_data_there(r->dir);
+    if (member && r->file.url_count == 1 && start_member(r, false) == OK && has_cell(r))
+        return needless(r);
+    enum err err = member ? read_member(r) : OK;
+    if (err == OK)
+        err = put_aside(r);
     return err == OK ? start_member(r, true) : err;
 }
 
@@ -263,7 +277,7 @@ static enum err run(struct rescue *r, bool dry_run, enum rescue_source *source)
         err = clone_check(r->home.path, &r->file, r->error);
     if (err == OK && !dry_run && r->file.registry != CELL_REGISTRY_EXTERNAL)
         err = managed ? open_member(r) : open_embedded(r);
-    if (dry_run ? managed && etcd_data_there(r->dir) : has_cell(r))
+    if (dry_run ? managed && etcd_data_there(r->dir) : r->from_member)
         *source = RESCUE_FROM_MEMBER;
     else
         *source = r->refill.saved.count ? RESCUE_FROM_COPY : RESCUE_FROM_CELL_FILE;
@@ -273,6 +287,8 @@ static enum err run(struct rescue *r, bool dry_run, enum rescue_source *source)
     if (err != OK)
         return err_say(r->error, err, "cannot write the registry: %s. Repeat the command.",
                        err_text(err));
+    if (r->from_member)
+        quarantine_purge(r->home.path, r->aside.id, ERASE_REDUNDANT, NULL);
     return cell_file_save(r->home.path, &r->file, r->error);
 }
 

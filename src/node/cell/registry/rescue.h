@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * rescue.h: the registry has lost its majority or its data, and an administrator lets one stopped
- * node bring it back. A member goes on alone; any other node rebuilds it from its home. The other
+ * node bring it back. It fills a new registry from its member or its saved copy. The other
  * nodes then add what they know more (writeback.h, ../volumes/guard.h).
  *
  * Invariants
@@ -9,6 +9,8 @@
  *   RR2  Revisions in etcd are greater afterwards than any before, so running nodes read it anew.
  *   RR3  Registry files that cannot be used go into quarantine.
  *   RR4  The key "cell" is written last, so an interrupted rescue can be repeated.
+ *   RR5  A member that was forced to go on alone is only read. etcd then drops log entries that its
+ *        database may have applied, and new members, which replay the log, would diverge.
  */
 #ifndef PACTFS_NODE_CELL_REGISTRY_RESCUE_H
 #define PACTFS_NODE_CELL_REGISTRY_RESCUE_H

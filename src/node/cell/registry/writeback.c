@@ -17,6 +17,7 @@ struct writeback {
     struct cell *cell;
     struct registry_watch watch;
     bool rescued;
+    uint64_t base; /* of the last mark */
     enum { WRITEBACK_IDLE, WRITEBACK_DUE, WRITEBACK_RUNS } state;
     struct arena arena;
     struct saved_registry saved; /* from before the rescue, unless IDLE */
@@ -198,7 +199,9 @@ static void mark_changed(struct registry_watch *watch, const struct registry_ite
     w->rescued = true;
     w->state = WRITEBACK_DUE;
     saved_registry_load(w->cell->home.path, SAVED_REGISTRY, &w->arena, &w->saved, &error);
-    if (knows_more(&w->saved, item, &mark))
+    bool more = knows_more(&w->saved, item, &mark);
+    w->base = mark.base;
+    if (more)
         writeback_tick(w->cell);
     else
         forget(w);
@@ -227,4 +230,9 @@ bool writeback_busy(const struct cell *cell)
 bool writeback_was_rescued(const struct cell *cell)
 {
     return cell->writeback->rescued;
+}
+
+uint64_t writeback_rescue_base(const struct cell *cell)
+{
+    return cell->writeback->base;
 }

@@ -31,5 +31,7 @@ void writeback_tick(struct cell *cell); /* once a second */
 void writeback_end(struct cell *cell);
 bool writeback_busy(const struct cell *cell);
 bool writeback_was_rescued(const struct cell *cell); /* ever */
+/* Grows with each rescue of etcd; 0: there was none. */
+uint64_t writeback_rescue_base(const struct cell *cell);
 
 #endif
