@@ -23,7 +23,7 @@ _pactfs() {
     top) options='--sort --home --json --help' ;;
     metrics) options='--home --help' ;;
     log) options='--log --slow --home --help' ;;
-    scrub) options='--files --home --json --help' ;;
+    scrub) options='--files --snapshots --home --json --help' ;;
     status | doctor | explain | clean) options='--home --json --help' ;;
     mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;

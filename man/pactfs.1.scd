@@ -11,7 +11,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *status* [_HOME_] [*--json*]++
 *pactfs* *explain* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
 *pactfs* *doctor* [_HOME_|_DISK_]... [*--home* _HOME_] [*--json*]++
-*pactfs* *scrub* _VOLUME_|[_HOME_] [*--files*] [*--home* _HOME_] [*--json*]++
+*pactfs* *scrub* _VOLUME_|[_HOME_] [*--files* [*--snapshots*]] [*--home* _HOME_] [*--json*]++
 *pactfs* *mount* [_CELL_/]_VOLUME_ _DIR_ [*--at* _TIME_|_SNAPSHOT_ | *--committed*] [*--cache* _SIZE_] [*--home* _HOME_] [*--allow-other*]++
 *pactfs* *mount* _DIR_ [_HOME_] [*--allow-other*]++
 *pactfs* *mount* *--all* [_DIR_] [*--home* _HOME_]... [*--allow-other*]++
@@ -237,7 +237,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *scrub*
 	Verify every checksum while programs run, and list the damage by file and offset. A replicated volume also compares its
 	replicas and repairs them. A stopped local volume also gets a structural check. The exit code is 1 if a replica could not be checked.
-	With *--files*, read every file instead, and list the paths that cannot be read.
+	With *--files*, read every file instead, and list the paths that cannot be read; *--snapshots* includes each snapshot.
 
 *agree*
 	Compare the replicas' digests by Byzantine agreement, and identify a faulty replica. See _docs/guides/byzantine.md_.

@@ -265,15 +265,15 @@ static int scrub_home(const char *word, struct report *report)
     return code;
 }
 
-static int list_files(const struct cell_home *cell, const char *word, bool json)
+static int list_files(const struct cell_home *cell, const char *word, bool snapshots, bool json)
 {
     char home[HOME_PATH_MAX];
     struct store_error error = {""};
     if (cell)
-        return scrub_files(cell->path, word, json);
+        return scrub_files(cell->path, word, snapshots, json);
     if (resolve_home(word, home, &error) != OK)
         return complain("%s", error.text);
-    return scrub_files(home, NULL, json);
+    return scrub_files(home, NULL, snapshots, json);
 }
 
 int command_scrub(const struct arguments *arguments)
@@ -284,9 +284,11 @@ int command_scrub(const struct arguments *arguments)
     if (wrong)
         return EXIT_FAILED;
     struct report report = {.json = json, .bar = !json && on_terminal(), .problems = json_array()};
-    int code = option_given(arguments, "--files") ? list_files(cell, word, json)
-               : cell                             ? scrub_volume(cell, word, &report)
-                                                  : scrub_home(word, &report);
+    bool snapshots = option_given(arguments, "--snapshots");
+    int code = snapshots || option_given(arguments, "--files")
+                   ? list_files(cell, word, snapshots, json)
+               : cell ? scrub_volume(cell, word, &report)
+                      : scrub_home(word, &report);
     if (report.unrepaired && !json)
         say_hint("to list the files that cannot be read: pactfs scrub --files %s\n",
                  word ? shell_word(word) : "");

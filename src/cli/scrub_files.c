@@ -13,6 +13,8 @@
 #include "admin/admin.h"
 #include "backup/source.h"
 #include "core/base/assert.h"
+#include "core/client/snapshots.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
 
@@ -31,6 +33,7 @@ struct item {
 
 struct scan {
     struct source source;
+    struct snapshots_view view;
     struct item *stack; /* waiting for their next operation */
     json_t *list;       /* with --json */
     uint64_t files, bytes, unreadable, denied;
@@ -175,6 +178,20 @@ static void walk(struct scan *scan)
     }
 }
 
+static void add_snapshots(struct scan *scan)
+{
+    struct store_error why;
+    struct source *source = &scan->source;
+    const struct fs_entry entry = {.name = bytes_from(SNAPSHOTS_NAME), .cookie = UINT64_MAX};
+    if (contract_offers(&source->connection.contract, FEATURE_SNAPSHOTS, "", &why) != OK)
+        return;
+    struct item *root = zalloc(sizeof *root + 1);
+    root->op.ino = FS_ROOT_INO;
+    source->inner = snapshots_view_init(&scan->view, source->inner, 0);
+    push_entries(scan, root, &(struct fs_result){.entries = &entry, .entry_count = 1});
+    free(root);
+}
+
 static int conclude(const struct scan *scan)
 {
     bool complete = scan->err == OK && !scan->denied;
@@ -195,7 +212,7 @@ static int conclude(const struct scan *scan)
     return scan->unreadable ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 
-int scrub_files(const char *home, const char *volume, bool json)
+int scrub_files(const char *home, const char *volume, bool snapshots, bool json)
 {
     struct scan *scan = zalloc(sizeof *scan);
     uint64_t at;
@@ -203,9 +220,13 @@ int scrub_files(const char *home, const char *volume, bool json)
     enum err err = source_open(&scan->source, home, volume);
     if (err == OK && !volume) /* a local volume's process serves only held states */
         err = source_hold(&scan->source, &at);
+    if (err == OK && volume && snapshots)
+        add_snapshots(scan);
     if (err == OK)
         walk(scan);
     int code = err == OK ? conclude(scan) : complain_error(&scan->source.error, err);
+    if (err == OK && volume && !snapshots && !json)
+        printf("snapshots were not read; --snapshots includes them\n");
     source_free(&scan->source);
     json_decref(scan->list);
     free(scan);

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 /* Lists the paths that cannot be read, in `volume` of the cell of `home`, or with NULL in the
- * running local volume of `home`. Returns the exit code. */
-int scrub_files(const char *home, const char *volume, bool json);
+ * running local volume of `home`. `snapshots`: also in each of those. Returns the exit code. */
+int scrub_files(const char *home, const char *volume, bool snapshots, bool json);
 
 #endif

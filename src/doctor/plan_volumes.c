@@ -134,13 +134,15 @@ json_t *plan_scrub(const json_t *facts)
 
 static json_t *restore_files(const json_t *facts, const json_t *volume)
 {
-    json_t *step = step_new(
-        "restore-files",
-        "Put back any missing disk or S3 object of %s. Then list "
-        "the files that are still unreadable, and restore them from a backup or delete them.",
-        name_of(volume));
+    json_t *step =
+        step_new("restore-files",
+                 "Put back any missing disk or S3 object of %s. Then list the unreadable files, "
+                 "restore them from a backup or delete them, and delete the listed snapshots. "
+                 "Old versions of those files count as damage until they expire.",
+                 name_of(volume));
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
-    return step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files"));
+    step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files", "--snapshots"));
+    return step_loses(step, "the files and snapshots that you replace or delete");
 }
 
 static json_t *without_replica(const json_t *facts, const json_t *volume)

@@ -72,7 +72,7 @@ def damage(cell, **more):
 
 # Each fault, and the advice for it alone.
 JOIN = 'invite --home /1; join CODE HOME --listen ADDRESS'
-FILES = 'scrub v --home /1; scrub v --files --home /1'
+FILES = 'scrub v --home /1; scrub v --files --snapshots --home /1'
 FAULTS = [
     (lambda c: c.stop(3), ['up /3']),
     (lambda c: c.stop(3, foreign_address=True), ['up /3 --listen ADDRESS']),
@@ -124,7 +124,7 @@ class Diagnosis(unittest.TestCase):
             if not all('status' in node for node in cell.nodes.values()):
                 self.assertIsNone(steps[0]['loses'], steps)
             for step in steps:
-                self.assertEqual(bool(step['loses']), any(word in advice(step) for word in ('rescue', 'leave', 'purge')), step)
+                self.assertEqual(bool(step['loses']), any(word in advice(step) for word in ('rescue', 'leave', 'purge', '--files')), step)
 
     def test_dead_cell(self):
         cell = Cell()

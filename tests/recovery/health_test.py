@@ -28,8 +28,8 @@ def spoil(home, marker):
     return found
 
 
-def unreadable(machine, volume):
-    found = machine.json('scrub', volume, '--files', code=4)
+def unreadable(machine, volume, *words):
+    found = machine.json('scrub', volume, '--files', *words, code=4)
     assert found['complete'], found
     return sorted(row['path'] for row in found['unreadable'])
 
@@ -81,6 +81,7 @@ class Health(site.Case):
         sound[0].umount(where)
         self.assertEqual(bad.json('scrub', 'v', '--files')['files'], 3)
         until('the data is in chunks', lambda: bad.json('volume', 'show', 'v').get('chunks', {}).get('bytes', 0) >= 3 << 20)
+        bad.run('snapshot', 'v', 'one')
 
         def lose_chunks():
             for path in site.chunk_files(*(node.home for node in self.machines)):
@@ -88,6 +89,7 @@ class Health(site.Case):
             return not bad.succeeds('scrub', 'v', '--files')
         until('the chunks are lost', lose_chunks)
         self.assertEqual(unreadable(bad, 'v'), ['/dir/large', '/link'])
+        self.assertEqual(unreadable(bad, 'v', '--snapshots'), ['/.snapshots/one/dir/large', '/.snapshots/one/link', '/dir/large', '/link'])
 
     def test_local_volume(self):
         machine, where = self.machine('local'), self.path('mount')

@@ -16,7 +16,8 @@ static const struct option for_mount[] = {{"--at", "'10m ago'"},
                                           MOUNT_FLAGS,
                                           HELP,
                                           END};
-static const struct option for_scrub[] = {{"--files", NULL}, HOME_OPTION, JSON, HELP, END};
+static const struct option for_scrub[] = {
+    {"--files", NULL}, {"--snapshots", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_umount[] = {HOME_OPTION, FORCE, DRY_RUN, HELP, END};
 static const struct option for_down[] = {FORCE, DRY_RUN, HELP, END};
 static const struct option for_up[] = {MOUNT,
@@ -134,13 +135,14 @@ const struct command local_commands[] = {
      "  pactfs explain ~/vol\n"
      "  pactfs explain work             the volume 'work' of the cell",
      for_cell, 0, 1, command_explain},
-    {"scrub", "scrub VOLUME|[HOME] [--files] [--home HOME] [--json]", "verify every checksum",
+    {"scrub", "scrub VOLUME|[HOME] [--files [--snapshots]] [--home HOME] [--json]",
+     "verify every checksum",
      "Reads the whole volume: online if it is running, read-only if it is not. In a cell it\n"
      "checks all replicas, and repairs damaged data from another replica.\n" DEFAULTS "\n"
      "Exit code 4: damage was found; each place is listed. Exit code 1: a replica could not be\n"
      "verified or compared; the reason is printed.\n"
      "--files: instead, read every file of the running volume, also from S3, and list the\n"
-     "paths that cannot be read. Repairs nothing.\n"
+     "paths that cannot be read. Repairs nothing. --snapshots: read each snapshot, too.\n"
      "\n"
      "  pactfs scrub ~/vol",
      for_scrub, 0, 1, command_scrub},
