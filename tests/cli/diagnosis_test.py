@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-TOOL = sys.argv.pop(1)
+TOOL = subprocess.Popen([sys.argv.pop(1)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 NOW, DAY = 1_800_000_000, 86400
 
 
@@ -48,7 +48,8 @@ class Cell:
     def diagnose(self):
         facts = {'now_s': NOW, 'nodes': list(self.nodes.values()), 'homes': [home for home in self.homes.values() if 'lost' not in home],
                  'disks': self.disks, 'volumes': [self.volume]}
-        return json.loads(subprocess.check_output([TOOL], input=json.dumps(facts), text=True))
+        print(json.dumps(facts), file=TOOL.stdin, flush=True)
+        return json.loads(TOOL.stdout.readline())
 
     def steps(self):
         """The next step and its alternatives."""
@@ -105,6 +106,11 @@ FAULTS = [
 
 
 class Diagnosis(unittest.TestCase):
+    @classmethod
+    def tearDownClass(cls):
+        TOOL.communicate()
+        assert TOOL.returncode == 0
+
     def check(self, cell, *expected):
         self.assertEqual(list(map(advice, cell.steps())), list(expected))
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * doctor_tool.c: doctor's facts on standard input, its diagnosis on standard output.
+ * doctor_tool.c: answers each set of doctor's facts on standard input with a line of diagnosis.
  */
 #include "doctor/doctor.h"
 
@@ -8,9 +8,13 @@ int doctor_tool(void); /* the linker takes it for main */
 
 int doctor_tool(void)
 {
-    json_t *facts = json_loadf(stdin, 0, NULL), *diagnosis = doctor_diagnose(facts);
-    int code = json_dumpf(diagnosis, stdout, 0);
-    json_decref(diagnosis);
-    json_decref(facts);
-    return code != 0;
+    for (json_t *facts; (facts = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL));) {
+        json_t *diagnosis = doctor_diagnose(facts);
+        json_dumpf(diagnosis, stdout, 0);
+        putchar('\n');
+        fflush(stdout);
+        json_decref(diagnosis);
+        json_decref(facts);
+    }
+    return 0;
 }
