@@ -14,6 +14,7 @@
 #include "io/whole_file.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/revoked.h"
+#include "node/cell/registry/writeback.h"
 #include "node/saved_registry.h"
 
 #define PAUSE_NS (250 * CELL_MS) /* between two writes */
@@ -64,11 +65,8 @@ static bool is_leased(const char *key)
 static bool is_ahead(const struct saved_registry *saved, const struct mirror *mirror)
 {
     /* A rescue raises all revisions, but leaves its mark. */
-    const struct registry_item *known = saved_registry_get(saved, "rescued");
-    struct bytes rescue = mirror_get(mirror, "rescued")->value;
-    if (saved->revision && rescue.len &&
-        (!known || known->value.len != rescue.len ||
-         memcmp(known->value.data, rescue.data, rescue.len) != 0))
+    struct bytes rescue = mirror_get(mirror, RESCUE_KEY)->value;
+    if (saved->revision && saved->revision < rescue_mark_decode(rescue).base)
         return true;
     for (size_t i = 0; i < saved->count; i++) {
         const struct registry_item *item = &saved->items[i];

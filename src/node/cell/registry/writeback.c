@@ -46,14 +46,19 @@ struct bytes rescue_mark_encode(struct rescue_mark mark, struct arena *arena)
     return (struct bytes){arena_copy(arena, bytes, sizeof bytes), sizeof bytes};
 }
 
+struct rescue_mark rescue_mark_decode(struct bytes value)
+{
+    struct cursor c = cursor_over(value.data, value.len);
+    uint64_t base = get_u64(&c), known = get_u64(&c);
+    return c.bad ? (struct rescue_mark){0, 0} : (struct rescue_mark){base, known};
+}
+
 /* WB1 */
 static bool knows_more(const struct saved_registry *saved, const struct registry_item *item,
                        struct rescue_mark *mark)
 {
-    struct cursor c = cursor_over(item->value.data, item->value.len);
-    mark->base = get_u64(&c);
-    mark->known = get_u64(&c);
-    return !c.bad && saved->revision < mark->base && saved->revision > mark->known;
+    *mark = rescue_mark_decode(item->value);
+    return saved->revision < mark->base && saved->revision > mark->known;
 }
 
 /* --- the changes --- */

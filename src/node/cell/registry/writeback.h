@@ -25,6 +25,7 @@ struct rescue_mark {
     uint64_t known; /* the registry has the changes up to this one of them */
 };
 struct bytes rescue_mark_encode(struct rescue_mark mark, struct arena *arena);
+struct rescue_mark rescue_mark_decode(struct bytes value); /* zeros if it is none */
 
 void writeback_begin(struct cell *cell);
 void writeback_tick(struct cell *cell); /* once a second */
