@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -247,8 +248,17 @@ static enum err erase_entry(const char *root, const char *id, enum erase_cause c
                             struct store_error *error)
 {
     char path[QUARANTINE_PATH_MAX], gone[QUARANTINE_PATH_MAX];
-    if (rename(place(path, root, id, ""), place(gone, root, id, PURGING)) != 0)
-        return failure(error, "purge", path);
+    place(gone, root, id, PURGING);
+    enum err err = OK;
+    int fd = open(place(path, root, id, ""), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) /* QU4 */
+        err = err_say(error, ERR_BUSY, "the entry %s is mounted; unmount it first.", id);
+    else if (rename(path, gone) != 0)
+        err = failure(error, "purge", path);
+    if (fd >= 0)
+        close(fd);
+    if (err != OK)
+        return err;
     if (quarantine_erase(gone, cause) != OK)
         return err_say(error, ERR_IO, "cannot delete all of %.300s.", gone);
     return OK;

@@ -12,6 +12,7 @@
  *   QU2  An entry ages only while its node runs, by the monotonic clock. No date expires it.
  *   QU3  The description is durable before data enters. An entry whose description is unreadable is
  *        listed, and never expires.
+ *   QU4  A mounted entry is not deleted: its reader holds a shared flock on the entry's directory.
  *
  * All functions block, and may be called from any thread or process. Errors come with a sentence.
  */
@@ -72,7 +73,7 @@ json_t *quarantine_roots(const char *home);
  * path (of data/)}] */
 json_t *quarantine_list(const char *root);
 
-/* Deletes an entry; NOENT. One of QUARANTINE_OBJECTS only becomes `released`: the owner of the
+/* Deletes an entry; NOENT, BUSY. One of objects only becomes `released`: the owner of the
  * buckets then deletes the objects, and calls this with ERASE_REDUNDANT. */
 enum err quarantine_purge(const char *root, const char *id, enum erase_cause cause,
                           struct store_error *error);

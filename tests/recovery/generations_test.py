@@ -59,6 +59,7 @@ class Case(site.Case):
     def kept_files(self, node, volume):
         entry = until(f'{node.name} has {volume} in quarantine', lambda: quarantined(node, volume))[0]
         node.run('quarantine', 'mount', entry, self.path('kept'))
+        self.assertIn('is mounted', node.run('quarantine', 'purge', entry, '--yes', code=1).stderr)
         names = files_in(self.path('kept'))
         node.run('umount', self.path('kept'))
         return names

@@ -190,15 +190,24 @@ enum err findings_s3_store(const struct findings *found, const char *name, struc
     return err;
 }
 
-/* The lock is beside the store of a local volume or a hoard, and in the home of a node. No process
- * opens a store that was set aside or quarantined. */
+/* The lock is beside the store of a local volume or a hoard, and in the home of a node. A
+ * quarantine entry is its own lock (node/quarantine.h, QU4). */
+static bool find_lock(const char *store, char path[HOME_PATH_MAX])
+{
+    char dir[HOME_PATH_MAX];
+    snprintf(dir, sizeof dir, "%s", store);
+    if (!(is_named(dir, "volume") || is_named(dir, "store")) || !go_up(dir))
+        return false;
+    if (is_named(dir, "data") && has(dir, "../entry.json"))
+        return join(dir, "..", path);
+    return (has(dir, "lock") || (go_up(dir) && is_named(dir, "volumes") && go_up(dir))) &&
+           join(dir, "lock", path);
+}
+
 bool store_lock_owner(const char *store, int *fd)
 {
-    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX];
-    snprintf(dir, sizeof dir, "%s", store);
-    bool owned = (is_named(dir, "volume") || is_named(dir, "store")) && go_up(dir) &&
-                 (has(dir, "lock") || (go_up(dir) && is_named(dir, "volumes") && go_up(dir)));
-    *fd = owned && join(dir, "lock", path) ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+    char path[HOME_PATH_MAX];
+    *fd = find_lock(store, path) ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
     if (*fd < 0 || flock(*fd, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK)
         return true;
     close(*fd);
