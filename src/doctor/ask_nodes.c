@@ -44,10 +44,12 @@ static json_t *ask_address(struct route route, const json_t *request, int timeou
                                         .addresses = addresses,
                                         .text = question,
                                         .timeout_ms = (uint32_t)timeout_ms};
-    json_t *answer = transport_call(&call, &text, &error) == OK ? json_loads(text, 0, NULL) : NULL;
+    enum err err = transport_call(&call, &text, &error);
+    json_t *answer = err == OK ? json_loads(text, 0, NULL) : NULL;
     free(text);
     free(question);
-    return answer ? answer : json_refusal(ERR_UNREACHABLE, error.text);
+    return answer ? answer
+                  : json_refusal(err == ERR_CERTIFICATE ? err : ERR_UNREACHABLE, error.text);
 }
 
 /* Consumes `request`. */
@@ -107,6 +109,8 @@ static void note_visit(json_t *facts, const struct visit *visit)
     const json_t *self = json_object_get(status, "node");
     json_int_t now_ms = json_get_integer(json_object_get(status, "clock"), "system_ms");
     if (answer_number(self, "number") != answer_number(node, "number")) {
+        json_object_set_new(node, "certificate_refused",
+                            json_boolean(text_is(status, "code", err_name(ERR_CERTIFICATE))));
         json_object_set_new(
             node, "error",
             json_string(self ? "Another node listens there." : answer_text(status, "error")));

@@ -14,7 +14,7 @@ static void print_volume(const json_t *volume)
         printf("the newest data found, of %s, is in\n",
                print_moment(answer_number(first, "last_us"), time));
     else
-        printf("no complete replica was found\n");
+        printf("no complete replica has been seen so far\n");
     EACH (place, volume, "newest")
         printf("            %s%s%s\n", path_of(place), text_is(place, "node", "") ? "" : " of ",
                answer_text(place, "node"));

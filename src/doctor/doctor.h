@@ -18,7 +18,8 @@
  *             role: node, client, administrator, guest; "local" for a local volume; "remains" for
  *             replicas without a usable home. member: it has the files of a registry member.
  *   disks     [{path, number, node}]: data disks
- *   nodes     [{number, name, address, registry, leaving, alive, current, status, clock_ms, error}]
+ *   nodes     [{number, name, address, registry, leaving, alive, current, status, clock_ms, error,
+ *               certificate_refused}]
  *             status: its answer, if any. current: it has the registry. clock_ms: how far ahead.
  *   volumes   rows of volume-list or answers to volume-show, with "health"; and "rescue": what
  *             volume-rescue would do. volumes_error: why the list is incomplete.

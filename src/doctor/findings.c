@@ -130,6 +130,8 @@ static void check_node(struct findings *f, const json_t *node)
         find(f, WARNING, "node-leaving", "the node is leaving the cell");
     if (status_of(node))
         check_status(f, node);
+    else
+        check_space(f, best_home(f->facts, node));
 }
 
 static void check_local_volume(struct findings *f, const json_t *home)

@@ -212,6 +212,14 @@ static void add_certificate(json_t *home, const struct cell_file *file)
     put_number(home, "not_before", valid_from(join(&(struct path){""}, path_of(home), name)));
 }
 
+static bool knows_only_own_member(const struct cell_file *file)
+{
+    char host[RECORD_ADDR_MAX], url[CELL_URL_MAX];
+    cell_address_url_host(file->listen, host);
+    snprintf(url, sizeof url, "https://%s:%u", host, file->client_port);
+    return file->url_count == 1 && strcmp(file->urls[0], url) == 0;
+}
+
 static void describe_member(json_t *home, const struct cell_file *file)
 {
     const char *path = path_of(home);
@@ -227,7 +235,7 @@ static void describe_member(json_t *home, const struct cell_file *file)
     json_object_set_new(home, "quarantine", quarantine_list(path));
     put_number(home, "node", file->node);
     put_flag(home, "member", member);
-    put_flag(home, "sole_member", member && (embedded || file->url_count == 1));
+    put_flag(home, "sole_member", member && (embedded || knows_only_own_member(file)));
     put_flag(home, "removed", has_file(path, "tls/revoked"));
     put_flag(home, "clone", has_file(path, "clone"));
     add_ports(home, file);

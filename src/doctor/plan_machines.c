@@ -97,7 +97,7 @@ json_t *plan_start_nodes(const json_t *facts)
     EACH (node, facts, "nodes")
         if (node_condition(facts, node) == NODE_STOPPED && best_home(facts, node) != first)
             step_run(step, name_of(node), WORDS("up", path_of(best_home(facts, node))));
-    if (!json_get_true(first, "sole_member"))
+    if (!json_get_true(first, "sole_member") || current_node(facts))
         return step;
     json_t *rescue =
         step_new("rescue-registry", "If its registry is too damaged to start, rebuild it.");
@@ -203,6 +203,12 @@ json_t *plan_bring_back(const json_t *facts)
 {
     struct text absent = {0};
     const json_t *node;
+    EACH (one, facts, "nodes")
+        if (json_get_true(one, "certificate_refused") && node_condition(facts, one) == NODE_ABSENT)
+            return step_new(
+                "set-clock",
+                "%s runs, but a certificate is refused. Compare its clock with this machine's.",
+                name_of(one));
     if ((node = first_in(facts, NODE_PORT_TAKEN)))
         return step_new("free-port", "Stop the program that uses port %llu of %s.",
                         answer_number(best_home(facts, node), "busy_port"), name_of(node));

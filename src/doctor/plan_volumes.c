@@ -154,12 +154,14 @@ static json_t *without_replica(const json_t *facts, const json_t *volume)
         return step_new("wait", "Wait. %s", answer_text(refusal, "error"));
     json_t *step = salvage(facts, volume, NULL);
     step = step ? step : plan_read_set_aside(facts);
-    return step ? step
-                : step_loses(step_new("restore-backup",
-                                      "No complete replica of %s is left. "
-                                      "Delete the volume, and restore a backup.",
-                                      name_of(volume)),
-                             "the changes since that backup");
+    if (step)
+        return step;
+    step = step_new("restore-backup",
+                    "No complete replica of %s is left. Delete the volume, which keeps its lost "
+                    "nodes from leaving, and restore a backup later.",
+                    name_of(volume));
+    step_run_in_cell(step, facts, WORDS("volume", "delete", name_of(volume))); /* it asks first */
+    return step_loses(step, "the changes since that backup");
 }
 
 json_t *plan_lost_data(const json_t *facts)
