@@ -4,6 +4,7 @@
  */
 #include "cli/restore_volume.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include "admin/dry_run.h"
 #include "backup/settings.h"
 #include "cli/cli.h"
+#include "core/contract/contract.h"
 #include "io/json.h"
 #include "io/json_name.h"
 
@@ -116,6 +118,50 @@ static void note_existing(void *ctx, const char *path)
     printf("exists: %s\n", path);
 }
 
+static bool has_named(const json_t *rows, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (strcmp(answer_text(json_array_get(rows, i), "name"), name) == 0)
+            return true;
+    return false;
+}
+
+static int check_store(const struct cell_home *home, const char *text)
+{
+    struct contract contract;
+    struct contract_fault fault;
+    if (contract_parse(bytes_from(text), &contract, &fault) != OK)
+        return complain("the backup's contract is not valid: %s", fault.text);
+    if (contract.cold.kind != COLD_S3)
+        return EXIT_DONE;
+    json_t *answer = cell_ask(home, cell_request("s3-list", NULL, NULL), CELL_ASK_MS);
+    int code = answer_ok(answer) ? EXIT_DONE : complain("%s", answer_text(answer, "error"));
+    if (code == EXIT_DONE && !has_named(json_object_get(answer, "stores"), contract.cold.store))
+        code = complain("the contract needs the S3 store '%s'; define it with: pactfs s3 add",
+                        contract.cold.store);
+    json_decref(answer);
+    return code;
+}
+
+/* Placement is not tried. */
+static int preview_create(const struct arguments *arguments, const char *contract)
+{
+    const char *name = option_value(arguments, "--create");
+    if (!name)
+        return EXIT_DONE;
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    if (!home)
+        return EXIT_FAILED;
+    json_t *answer = cell_volumes(home, CELL_ASK_MS);
+    int code = answer_ok(answer) ? check_store(home, contract)
+                                 : complain("%s", answer_text(answer, "error"));
+    if (has_named(json_object_get(answer, "volumes"), name))
+        code = complain("the volume '%s' exists; mount it and leave --create out", name);
+    json_decref(answer);
+    free(home);
+    return code;
+}
+
 int restore_dry_run(const struct arguments *arguments, struct restore *r)
 {
     struct place place;
@@ -133,6 +179,11 @@ int restore_dry_run(const struct arguments *arguments, struct restore *r)
     size_t names = (size_t)r->chain->tree.file_count + r->chain->tree.link_count;
     if (applies)
         output_lines(stdout, answer_text(settings, "contract"));
+    if (preview_create(arguments, answer_text(settings, "contract")) != EXIT_DONE) {
+        json_decref(existing);
+        json_decref(settings);
+        return EXIT_FAILED;
+    }
     return dry_run_report(
         arguments, json_pack("{s:o, s:o?}", "existing", existing, "settings", settings),
         "add %zu files to %s, and %s %zu that exist%s", names - taken, r->dir,
