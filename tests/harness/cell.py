@@ -149,7 +149,7 @@ class Case(case.Case):
         self.wait_for('all nodes run', lambda: all(self.alive(node) == count for node in self.nodes))
         self.wait_for('all versions are known', lambda: len({row['wire_version'] for node in self.nodes for row in node.ask('nodes')['nodes']}) == 1)
         if count >= 3:  # of a registry with two members none can be spared
-            self.wait_for('three members', lambda: len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)
+            self.wait_for('three members', lambda: all(len(self.good(node, 'status')['registry']['members']) == 3 for node in self.nodes))
         return self.nodes
 
     def alive(self, node):

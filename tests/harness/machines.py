@@ -327,6 +327,8 @@ class Machines:
         made[0].init()
         for machine in made[1:]:
             machine.join(made[0])
+        if nodes >= 3:
+            until('the registry has three members', lambda: all(len(node.json('status')['registry']['members']) == 3 for node in made))
         for user in users:
             user.join(made[0], '--client')
         return made, users

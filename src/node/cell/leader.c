@@ -188,7 +188,7 @@ void request_volume_purge(struct ask *ask)
     const struct cell_volume *volume = ask_deleted_volume(ask);
     if (!volume)
         return;
-    struct purge *purge = edit_new(sizeof *purge, ask->cell, purge_make, purged_on_request);
+    struct purge *purge = edit_new_awaited(sizeof *purge, ask->cell, purge_make, purged_on_request);
     memcpy(purge->uuid, volume->record.identity.uuid, sizeof purge->uuid);
     purge->ask = ask;
     edit_begin(&purge->edit);

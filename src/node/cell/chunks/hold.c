@@ -99,7 +99,7 @@ void request_volume_release(struct ask *ask)
             volume->record.name);
         return;
     }
-    struct release *release = edit_new(sizeof *release, ask->cell, release_make, released);
+    struct release *release = edit_new_awaited(sizeof *release, ask->cell, release_make, released);
     release->ask = ask;
     memcpy(release->uuid, volume->record.identity.uuid, sizeof release->uuid);
     edit_begin(&release->edit);

@@ -194,7 +194,7 @@ static void labelling_done(struct edit *edit, enum err err)
 void request_label(struct ask *ask)
 {
     struct labelling *labelling =
-        edit_new(sizeof *labelling, ask->cell, labelling_make, labelling_done);
+        edit_new_awaited(sizeof *labelling, ask->cell, labelling_make, labelling_done);
     labelling->ask = ask;
     if (asked_key(ask, labelling->key, &labelling->node))
         edit_begin(&labelling->edit);

@@ -248,7 +248,9 @@ void request_revoke(struct ask *ask)
                  text);
         return;
     }
-    struct revocation *revocation = edit_new(sizeof *revocation, ask->cell, revoke_make, revoked);
+    struct revocation *revocation =
+        edit_new_awaited(sizeof *revocation, ask->cell, revoke_make, revoked);
+    revocation->edit.repeatable = true;
     revocation->ask = ask;
     revocation->serial = serial;
     revocation->read =

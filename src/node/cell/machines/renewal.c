@@ -174,7 +174,7 @@ void request_renew(struct ask *ask)
         guest_renew(ask, &identity, request);
         return;
     }
-    struct renewing *renewing = edit_new(sizeof *renewing, cell, renew_make, renewed);
+    struct renewing *renewing = edit_new_awaited(sizeof *renewing, cell, renew_make, renewed);
     renewing->old =
         (struct registry_read){.key = renewing->old_key, .done = old_read, .ctx = renewing};
     record_key_number(renewing->old_key, "issued", identity.serial);

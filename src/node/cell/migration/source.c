@@ -190,7 +190,7 @@ void request_migration_begin(struct ask *ask)
                      "No node that holds the key of the cell's authority runs.");
         return;
     }
-    struct beginning *beginning = edit_new(sizeof *beginning, cell, begin_make, begun);
+    struct beginning *beginning = edit_new_awaited(sizeof *beginning, cell, begin_make, begun);
     struct migration *record = &beginning->record;
     beginning->ask = ask;
     memcpy(record->name, volume->record.name, sizeof record->name);

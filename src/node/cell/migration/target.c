@@ -267,7 +267,7 @@ void request_volume_admit(struct ask *ask)
         ask_fail(ask, ERR_USAGE, "The request has no 'secret'.");
         return;
     }
-    struct admission *admission = edit_new(sizeof *admission, cell, admit_make, admitted);
+    struct admission *admission = edit_new_awaited(sizeof *admission, cell, admit_make, admitted);
     admission->ask = ask;
     admission->offer = json_object_get(ask->json, "offer");
     arena_init(&admission->arena);
@@ -324,7 +324,7 @@ void move_discard(struct ask *ask, const struct move *move)
         return;
     }
     struct discarding *discarding =
-        edit_new(sizeof *discarding, ask->cell, discard_make, discarded);
+        edit_new_awaited(sizeof *discarding, ask->cell, discard_make, discarded);
     discarding->ask = ask;
     discarding->move = move;
     discarding->edit.dry_run = ask->dry_run;

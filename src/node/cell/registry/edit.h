@@ -27,6 +27,7 @@ struct edit {
     /* Making it twice does no harm. It is then repeated when the connection to etcd breaks, as it
      * does after each revocation. */
     bool repeatable;
+    bool awaited; /* see edit_new_awaited */
     bool dry_run; /* `make` runs, but nothing is written */
     /* out, and private */
     struct arena arena;
@@ -38,11 +39,18 @@ struct edit {
     struct registry_condition conditions[EDIT_KEYS];
     struct registry_write writes[EDIT_KEYS];
     enum err outcome;
+    bool in_doubt;             /* an attempt may have taken effect */
+    struct registry_read read; /* of writes[verified] */
+    uint32_t verified;
 };
 
 /* Memory that begins with an edit of these, zeroed otherwise; the caller's, by free. */
 void *edit_new(size_t size, struct cell *cell, enum err (*make)(struct edit *edit),
                void (*done)(struct edit *edit, enum err err));
+/* The same for a request, which no later tick would try again. For CELL_REGISTRY_MS the edit
+ * outlasts a registry that is out of reach, and tries to learn an unknown outcome. */
+void *edit_new_awaited(size_t size, struct cell *cell, enum err (*make)(struct edit *edit),
+                       void (*done)(struct edit *edit, enum err err));
 void edit_begin(struct edit *edit);
 void edit_expect(struct edit *edit, const char *key, uint64_t revision);
 void edit_put(struct edit *edit, const char *key, struct bytes value);

@@ -79,7 +79,7 @@ static void changed(struct edit *edit, enum err err)
 static struct change *change_new(struct ask *ask, enum err (*make)(struct edit *edit),
                                  bool (*finish)(struct change *change))
 {
-    struct change *change = edit_new(sizeof *change, ask->cell, make, changed);
+    struct change *change = edit_new_awaited(sizeof *change, ask->cell, make, changed);
     change->ask = ask;
     change->finish = finish;
     return change;

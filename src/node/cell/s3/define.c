@@ -246,7 +246,7 @@ static void define(struct ask *ask, const enum step *plan, bool is_new, bool rem
     const char *name = ask_text(ask, "name", RECORD_NAME_MAX);
     if (!name)
         return;
-    struct defining *d = edit_new(sizeof *d, ask->cell, make, committed);
+    struct defining *d = edit_new_awaited(sizeof *d, ask->cell, make, committed);
     d->ask = ask;
     d->step = plan;
     d->removes = removes;

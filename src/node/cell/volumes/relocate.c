@@ -351,7 +351,7 @@ void request_volume_relocate(struct ask *ask)
     const struct cell_volume *volume = ask_volume(ask);
     if (!volume || !is_movable(ask, volume) || (!move.cancelled && !read_move(ask, volume, &move)))
         return;
-    struct relocation *r = edit_new(sizeof *r, ask->cell, relocation_make, relocation_done);
+    struct relocation *r = edit_new_awaited(sizeof *r, ask->cell, relocation_make, relocation_done);
     r->ask = ask;
     r->move = move;
     r->edit.dry_run = ask->dry_run;

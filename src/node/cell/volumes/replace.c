@@ -176,7 +176,8 @@ static void amended(struct edit *edit, enum err err)
 
 static void amend(struct ask *ask, const struct cell_volume *volume)
 {
-    struct amending *amending = edit_new(sizeof *amending, ask->cell, amending_make, amended);
+    struct amending *amending =
+        edit_new_awaited(sizeof *amending, ask->cell, amending_make, amended);
     struct signer *signer = trusted_signer(ask->cell);
     amending->ask = ask;
     bool read = signer && charter_json_read(ask->json, amending->bytes, &amending->len);

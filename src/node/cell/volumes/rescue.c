@@ -256,7 +256,7 @@ void request_volume_rescue(struct ask *ask)
     struct cell_node *node = json_object_get(ask->json, "node") ? ask_node(ask, "node") : NULL;
     if (!node && json_object_get(ask->json, "node"))
         return;
-    struct rescue *rescue = edit_new(sizeof *rescue, ask->cell, rescue_make, rescued);
+    struct rescue *rescue = edit_new_awaited(sizeof *rescue, ask->cell, rescue_make, rescued);
     rescue->ask = ask;
     memcpy(rescue->uuid, volume->record.identity.uuid, sizeof rescue->uuid);
     memcpy(rescue->name, volume->record.name, sizeof rescue->name);

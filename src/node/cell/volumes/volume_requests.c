@@ -58,7 +58,7 @@ static struct order *order_new(struct ask *ask, const struct cell_volume *volume
                                enum err (*make)(struct edit *edit),
                                void (*done)(struct edit *edit, enum err err))
 {
-    struct order *order = edit_new(sizeof *order, ask->cell, make, done);
+    struct order *order = edit_new_awaited(sizeof *order, ask->cell, make, done);
     order->ask = ask;
     if (volume)
         memcpy(order->uuid, volume->record.identity.uuid, sizeof order->uuid);
