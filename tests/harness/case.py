@@ -59,6 +59,7 @@ class Case(unittest.TestCase):
 
     def run(self, result=None):
         assert supervisor.folder, 'a test program begins with harness.main()'
+        self.setUp = supervisor.setting_up()(self.setUp)
         return super().run(result)
 
     def __finish(self, earlier_processes, earlier_reports):

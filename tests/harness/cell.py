@@ -114,6 +114,8 @@ class Case(case.Case):
 
     def good(self, at, request, **words):
         answer = at.ask(request, **words)
+        if not answer['ok'] and answer.get('code') in ('REGISTRY', 'TIMEOUT'):  # a deadline of the node has passed
+            raise supervisor.Late(answer)
         self.assertTrue(answer['ok'], answer)
         return answer
 

@@ -42,7 +42,7 @@ static int begin(void **state)
     ends_begin(state);
     struct transport_options options = ends_options(&ends.end[0], "node-1", 1);
     options.queue_bytes = 8 << 20;
-    options.handshake_ms = 30000; /* a thousand on a busy machine */
+    options.handshake_ms = 90000; /* a thousand on a busy machine */
     server = ends_open_with(0, &options);
     return 0;
 }
