@@ -21,7 +21,7 @@
 #define CELL_NODES_MAX  256u /* nodes of a cell that this version can name */
 #define CELL_URLS_MAX   16u
 #define CELL_URL_MAX    300u
-#define CELL_FIRST_KEYS 3u /* up to release 0.3, only so many nodes held the authority's key */
+#define CELL_FIRST_KEYS 3u /* so many nodes hold the authority's key; at first 1 to 3 */
 
 enum cell_registry { CELL_REGISTRY_EMBEDDED, CELL_REGISTRY_ETCD, CELL_REGISTRY_EXTERNAL };
 

@@ -456,10 +456,10 @@ class Four(cell.Case):
         self.assertNotIn('etcd ended', node.log())
 
     def inherit(self):
-        """The next node takes over the registry's member of one that leaves, and asks for the authority's key."""
+        """The next node takes over the registry and the authority's key of one that leaves."""
         new = self.join('e')
         key = os.path.join(new.home, 'tls', 'ca.key')
-        os.remove(key)  # release 0.3 gave it to three nodes only
+        self.assertFalse(os.path.exists(key))
         self.good(self.nodes[0], 'volume-delete', volume='v')
         self.nodes[2].expect_exit()
         self.assertTrue(self.good(self.nodes[0], 'leave', node=3)['left'])
@@ -467,7 +467,7 @@ class Four(cell.Case):
         self.wait_for('the key', lambda: os.path.exists(key))
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         for node in self.nodes[:2]:
-            self.assertIn('Only the nodes', node.ask('certificates', authority=True)['error'])
+            self.assertIn('first three', node.ask('certificates', authority=True)['error'])
 
     def switch_on_again(self, node):
         """A node that has left says so, and ends."""

@@ -27,7 +27,7 @@ class Certificates(cell.Case):
         self.assertEqual(b.end(signal.SIGTERM), 0)
         self.certify(b.home, 'node', -10)
         key = os.path.join(b.home, 'tls', 'ca.key')
-        os.rename(key, key + '.away')  # as on the fourth node of release 0.3
+        os.rename(key, key + '.away')  # as on the fourth node and those behind it
         said = b.refused_start()
         self.assertRegex(said, r"has expired on 20\d\d-\d\d-\d\d.*pactfs leave 2'.*join anew")
         self.assertEqual(a.end(signal.SIGTERM), 0)

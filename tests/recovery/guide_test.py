@@ -123,6 +123,21 @@ class Guide(site.Case):
         gamma.wait_healthy('large')
         self.assertEqual(site.read(gamma.mount('large') + '/file'), data)
 
+    def test_key_holders_are_lost(self):
+        *holders, rescuer, other = self.cell(5)
+        saved = f'{rescuer.home}/registry.saved'
+        until('it has saved the registry', lambda: os.path.exists(saved) and other.address.encode() in site.read(saved))
+        self.kill(*holders, rescuer, other)
+        rescuer.up('--rescue-registry')
+        other.up()
+        for node in holders:
+            rescuer.run('leave', node.name)
+        new = self.machine('new')
+        self.assertIn('tls/ca.key', new.run('join', rescuer.invite(), new.home, '--listen', new.address, code=1).stderr)
+        shutil.copy(f'{holders[0].home}/tls/ca.key', f'{rescuer.home}/tls')
+        until('the key is passed on', lambda: os.path.exists(f'{other.home}/tls/ca.key'))
+        new.join(rescuer)
+
     def test_cell_is_lost(self):
         nodes = alpha, _ = self.cell_of('alpha', 'beta')
         alpha.create('work', 'replicas=2')

@@ -183,6 +183,11 @@ class World(site.Site):
         """The system disks of these machines are gone for good. Their data disks survive."""
         nodes = self.expendable(nodes)
         say(f'lost: {nodes}')
+        holders = [node for node in self.nodes if os.path.exists(f'{node.home}/tls/ca.key')]
+        if holders and set(holders) <= set(nodes):
+            say("the authority's key is restored from a backup")
+            for node in set(self.nodes) - set(nodes):
+                subprocess.run(['cp', '-p', f'{holders[0].home}/tls/ca.key', f'{node.home}/tls'], check=False)  # its disk may refuse writes
         self.kill(*nodes)
         with self.oracle.destroying():
             for node in nodes:

@@ -2,8 +2,8 @@
  *
  * authority_key.c: the key of the cell's authority outlives the nodes that had it first.
  *
- * Every node holds it, because any may be the last one: without the key nobody could join any more,
- * and certificates would run out. Releases up to 0.3 gave it to three nodes, so the others ask.
+ * The first three nodes get it when they join. When one of them leaves, the next one in the order
+ * of numbers asks for it: without it nobody could join any more, and certificates would run out.
  */
 #include <openssl/crypto.h>
 #include <stdlib.h>
@@ -22,17 +22,11 @@ static void forget(char *text)
     free(text);
 }
 
-static bool stays(struct cell *cell, uint32_t number)
-{
-    const struct cell_node *node = cell_node(cell, number);
-    return node && node->revision && !node->record.leaving;
-}
-
 void authority_key_answer(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    if (ask->control || ask->role != GATE_NODE || !stays(cell, ask->peer)) {
-        ask_fail(ask, ERR_PERM, "Only the nodes of the cell get the authority's key.");
+    if (ask->control || ask->role != GATE_NODE || !certificate_key_holder(cell, ask->peer)) {
+        ask_fail(ask, ERR_PERM, "Only the first three nodes of the cell hold the authority's key.");
     } else if (!certificate_authority(cell)) {
         ask_fail(ask, ERR_NOENT, "This node does not hold the authority's key.");
     } else {
@@ -51,7 +45,7 @@ static void answered(void *ctx, enum err err, json_t *answer)
         return; /* the next one may have it */
     char *ca = certificate_text(cell, "ca.crt");
     if (authority_keep(cell->tls, ca, key, &error) == OK)
-        journal("this node holds the authority's key from now on");
+        journal("this node holds the authority's key from now on, in place of one that has left");
     else
         journal_error("the authority's key cannot be kept: %s", error.text);
     free(ca);
@@ -60,7 +54,7 @@ static void answered(void *ctx, enum err err, json_t *answer)
 void authority_key_tick(struct cell *cell, uint64_t turn)
 {
     if (cell->node_count == 0 || !cell->nodes_known || certificate_authority(cell) ||
-        !stays(cell, cell->file.node))
+        !certificate_key_holder(cell, cell->file.node))
         return;
     uint32_t number = cell->nodes[turn % cell->node_count].record.number;
     if (number == cell->file.node || !node_alive(cell, number))

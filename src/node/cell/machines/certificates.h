@@ -51,7 +51,7 @@ void certificates_tidy(struct cell *cell);
 
 /* Does this home hold the authority's key? */
 bool certificate_authority(const struct cell *cell);
-/* Is it one of the first three that stay? They hold the key whatever their release. */
+/* Shall this node hold it? The first three of those that stay do. */
 bool certificate_key_holder(const struct cell *cell, uint32_t number);
 /* A node that should hold it and runs, other than this one; 0: none is known. */
 uint32_t certificate_authority_node(const struct cell *cell);

@@ -89,7 +89,7 @@ static void answer(struct enrolling *e)
         json_object_set_new(json_object_get(json, "registry"), "urls", json_array());
     if (number > 0 && cell->file.registry == CELL_REGISTRY_EXTERNAL)
         json_object_set_new(json, "registry_tls", external_json(cell->home.path));
-    if (number > 0)
+    if (number > 0 && number <= (json_int_t)CELL_FIRST_KEYS)
         json_object_set_new(json, "ca_key", json_string(key));
     OPENSSL_cleanse(key, strlen(key));
     free(key);
@@ -404,11 +404,13 @@ void request_enrol(struct ask *ask)
         return;
     }
     if (!certificate_authority(cell)) {
-        if (to)
+        if (to && json_get_integer(ask->json, "forwarded") < 2) /* else heirs ask each other */
             ask_forward(ask, to, FORWARD_MS);
         else
             ask_fail(ask, ERR_UNREACHABLE,
-                     "No node that holds the key of the cell's authority runs.");
+                     "No node that holds the key of the cell's authority (the first three) runs. "
+                     "Start one. If all are lost, copy a backup of tls/ca.key into a surviving "
+                     "node's home; without one, use pactfs salvage.");
         return;
     }
     struct enrolling *e = edit_new(sizeof *e, cell, enrol_make, enrolled);
