@@ -259,6 +259,8 @@ static void conclude(struct guard *guard)
         guard->fate = REPLICA_REDUNDANT;
     else if (due && verdict == SUCCESSION_PRESERVE)
         guard->fate = REPLICA_SUPERSEDED;
+    if (guard->permits) /* an earlier failure to preserve it no longer matters */
+        guard->host->trouble[0] = '\0';
 }
 
 /* --- asking --- */
