@@ -35,7 +35,7 @@ class Doctor(site.Case):
         said = client.run('doctor', *homes, code=5).stdout
         self.assertEqual(files_in(homes), before)
         self.assertRegex(said, r'loses +nothing')
-        client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said, re.M)))
+        client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said.partition('\notherwise')[0], re.M)))
         until('the cell is healthy', lambda: client.succeeds('doctor', *homes))
 
     def test_other_paths(self):
