@@ -237,7 +237,7 @@ static int apply_quota(const json_t *quota, const struct tree *tree, int top)
     snprintf(value, sizeof value, "bytes=%llu files=%llu", answer_number(quota, "bytes"),
              answer_number(quota, "files"));
     int fd = restore_open_directory(top, dir), error = fd < 0 ? errno : EBUSY;
-    for (struct wait wait = {.interval_ms = 100, .deadline_ms = CELL_WORK_MS};
+    for (struct wait wait = {.interval_ms = 100, .deadline_ms = (uint64_t)CELL_WORK_MS};
          error == EBUSY && wait_next(&wait);) /* while the quota above it is being counted */
         error = fsetxattr(fd, name, value, strlen(value), 0) == 0 ? 0 : errno;
     if (fd >= 0)

@@ -59,7 +59,7 @@ static void write_store(struct sim_disk *disk, const char *path)
         struct store_sync sync = {.done = synced};
         struct write write = {.action = WRITE_PAGES,
                               .key = {OBJECT_BLOCK, i, 0},
-                              .value = {bytes, i % 2 ? 9 * i : sizeof bytes - i},
+                              .value = {bytes, i % 2 ? (size_t)9 * i : sizeof bytes - i},
                               .pages = 2 - i % 2};
         memset(bytes, (int)i, sizeof bytes);
         INVARIANT(sim_run_until(sim, has_room, store, UINT64_C(60000000000)));

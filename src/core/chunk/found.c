@@ -55,6 +55,7 @@ static bool apply_code(struct chunk_keeper *k, const struct chunk_finds *finds,
     INVARIANT(after.length >= record->length);
     widen(&after, code.data + 1, first->copy.node);
     for (const struct found_copy *f = first; f < finds->copies + finds->count; f++) {
+        INVARIANT(f->form.fragment < CHUNK_COPIES_MAX);
         if (f->form.data != code.data || f->form.pages != code.pages ||
             (readable >> f->form.fragment & 1))
             continue;

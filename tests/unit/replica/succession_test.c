@@ -40,6 +40,7 @@ static void commit(struct lineage *l, uint64_t time)
 /* As lineage_load leaves it. */
 static void restart(struct lineage *l)
 {
+    INVARIANT(l && l->tenure_count > 0);
     l->current = l->changed = false;
     l->start = l->tenures[l->tenure_count - 1].end;
     l->gaps[l->gap_count++] = (struct log_gap){l->last, STAMP_MAX};

@@ -245,7 +245,7 @@ static void conclude(struct guard *guard)
     host_recall(guard->host);
     enum succession_verdict verdict = judge(guard);
     bool registered = guard->succession->view.number == host->volume->view.number; /* GU3 */
-    bool due = cell_now(host->cell) - host->unwanted_ns > CELL_LEFT_S * (1000 * CELL_MS);
+    bool due = cell_now(host->cell) - host->unwanted_ns > (uint64_t)CELL_LEFT_S * (1000 * CELL_MS);
     free(guard->succession);
     guard->succession = NULL;
     pause_for(guard, guard->concern == CONCERN_REMOVAL ? SLOWLY_NS : AGAIN_NS);
