@@ -36,7 +36,7 @@ char *whole_file_read(const char *path, size_t *len)
     close(fd);
     text[used] = '\0';
     if (len)
-        *len = used;
+        *len = got == 0 ? used : 0; /* a file in /proc can fail after its first bytes */
     if (got == 0)
         return text;
     free(text);
