@@ -203,13 +203,14 @@ static bool choose(struct order *order)
 }
 
 /* A machine that has just joined counts as soon as the registry says that it runs, and which
- * version. */
+ * version. So do the others when this node has just started, as after a power failure. */
 static bool some_begin(const struct cell *cell, const struct contract *contract)
 {
+    bool started = cell_now(cell) - cell->started_ns < (uint64_t)BEGINS_NS;
     for (uint32_t i = 0; i < cell->node_count; i++) {
         const struct record_node *node = &cell->nodes[i].record;
         bool ready = node_alive(cell, node->number) && places_speaks(contract, node);
-        if (!node->leaving && !ready && cell_wall(cell) - node->joined < BEGINS_NS)
+        if (!node->leaving && !ready && (started || cell_wall(cell) - node->joined < BEGINS_NS))
             return true;
     }
     return false;
