@@ -360,13 +360,26 @@ static bool has_exited(pid_t pid)
     return exited;
 }
 
+struct replacement {
+    const char *home, *dir;
+    pid_t pid; /* of the new mount */
+};
+
+/* After a restart of the machine or container, its number may be another process's. */
+static bool is_gone(const struct mount_entry *entry, pid_t successor)
+{
+    char pid[24];
+    snprintf(pid, sizeof pid, "%ld", entry->pid);
+    return !entry->runs &&
+           (entry->pid == successor || has_exited((pid_t)entry->pid) || !is_pactfs(pid));
+}
+
 /* Its entry would advise to unmount the directory, where the new mount is now. Its log stays. */
 static void forget_replaced(void *ctx, const struct mount_entry *entry)
 {
-    const struct search *search = ctx;
-    bool gone = !entry->runs && has_exited((pid_t)entry->pid);
-    if (gone && strcmp(entry->dir, search->dir) == 0)
-        mounts_forget(search->home, entry);
+    const struct replacement *fresh = ctx;
+    if (strcmp(entry->dir, fresh->dir) == 0 && is_gone(entry, fresh->pid))
+        mounts_forget(fresh->home, entry);
 }
 
 static json_t *start_agent(const struct mount_start *start, const char *const *words, pid_t *pid)
@@ -381,7 +394,7 @@ static json_t *start_agent(const struct mount_start *start, const char *const *w
         *pid = process.pid;
     if (answer && answer_ok(answer))
         mounts_each(start->home, forget_replaced,
-                    &(struct search){.home = start->home, .dir = start->dir});
+                    &(struct replacement){start->home, start->dir, process.pid});
     return answer;
 }
 

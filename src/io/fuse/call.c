@@ -87,8 +87,11 @@ static struct call *take(struct mount *mount)
     call->follows = false;
     call->writes = 0;
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
+    call->opcode = ((const struct fuse_in_header *)(const void *)mount->current->data)->opcode;
     call->since_ns = mount->now_ns;
-    call->interrupted = call->answered = call->looks = call->opening = call->syncs = false;
+    call->interrupted_ns = 0;
+    call->in_outage = OUTAGE_WAITS;
+    call->interrupted = call->answered = call->opening = call->syncs = false;
     call->reads_pages = call->opens_pages = call->writes_page = call->closes_gates = false;
     memset(call->changes, 0, sizeof call->changes);
     shared_begun(call);
@@ -144,7 +147,7 @@ void call_name(struct call *call, const char *name)
 void call_groups(struct call *call)
 {
     gid_t some[64];
-    int count = fuse_req_getgroups(call->req, 64, some);
+    int count = caller_is_hidden(call->who) ? 0 : fuse_req_getgroups(call->req, 64, some);
     if (count <= 0)
         return;
     call->groups = allocated(calloc((size_t)count, sizeof *call->groups));
@@ -159,12 +162,19 @@ void call_groups(struct call *call)
 void call_run(struct call *call, void (*reply)(struct call *call))
 {
     call->reply = reply;
+    if (call->answered && call_only_reads(call)) {
+        call_reply(call);
+        return;
+    }
+    caller_complete(call);
     if (call->mount->options.shared)
         kept_begin(call);
     if (!agent_execute(call->mount->agent, &call->request))
         return;
     came_back(call);
-    if (!is_held(call))
+    if (call->answered)
+        call_reply(call);
+    else if (!is_held(call))
         reply(call);
 }
 
@@ -172,6 +182,7 @@ void call_sync(struct call *call, void (*reply)(struct call *call))
 {
     call->reply = reply;
     call->syncs = true;
+    caller_complete(call);
     if (agent_sync(call->mount->agent, &call->request))
         reply(call);
 }
@@ -184,6 +195,8 @@ static void count(struct call *call)
     mount->now_ns = uv_hrtime();
     if (!mount->options.activity)
         return;
+    if (mount->options.activity->busiest)
+        caller_identify(call); /* read-ahead answers calls that never run */
     waited_end(&request->waited, mount->now_ns);
     activity_note(mount->options.activity,
                   &(struct activity_event){.op = &request->op,

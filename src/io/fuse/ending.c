@@ -79,6 +79,7 @@ void mount_sever(struct mount *mount)
     replace_descriptor(mount->fd);
     replace_descriptor(fuse_session_fd(mount->mounter));
     agent_on_ready(mount->agent, NULL, NULL);
+    backlog_drop(mount);
     agent_forget_all(mount->agent);
     pages_sever(mount);
     dentries_sever(mount);
@@ -287,7 +288,7 @@ static void left(struct env_wait *work)
 static bool has_arrived(const struct mount *mount)
 {
     struct pollfd device = {.fd = mount->fd, .events = POLLIN};
-    return mount->calls < BACKGROUND && poll(&device, 1, 0) == 0;
+    return mount->calls < BACKGROUND && !mount->backlog.open && poll(&device, 1, 0) == 0;
 }
 
 void mount_settle(struct mount *mount)

@@ -35,10 +35,10 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info *fi);
 /* Does a file that is opened now, with these flags, need a FLUSH for each close(2)? */
 bool lock_needs_flush(const struct mount *mount, int flags);
+/* Has a program of this machine locked the inode, and not closed it since? */
+bool lock_is_used(struct mount *mount, uint64_t ino);
 void lock_users_free(struct mount *mount);
 /* What is told of a file that is opened: how it is used, and its number. */
 void shared_opened(struct mount *mount, struct fuse_file_info *fi);
-/* Nobody shall wait for this while there is no answer to be expected. */
-void shared_hurries(struct call *call);
 
 #endif

@@ -67,7 +67,7 @@ static void start_reading(struct mount *mount)
     mount->polling = true;
 }
 
-static void ready_again(void *ctx)
+void mount_resume_reading(void *ctx)
 {
     struct mount *mount = ctx;
     if (!mount->paused)
@@ -81,7 +81,8 @@ static void pause_reading(struct mount *mount)
     mount->paused = true;
     mount->status.pauses++;
     mount_stop_reading(mount);
-    agent_on_ready(mount->agent, ready_again, mount);
+    agent_on_ready(mount->agent, mount_resume_reading, mount);
+    interrupts_watch(mount);
 }
 
 /* A buffer that nobody else holds. */
@@ -109,7 +110,7 @@ static uint32_t drain(struct mount *mount)
 {
     uint32_t count = 0;
     while (count < DRAIN_MOST && !mount->severed) {
-        if (!agent_ready(mount->agent)) {
+        if (!agent_ready(mount->agent) && !mount->backlog.open) {
             pause_reading(mount);
             break;
         }
@@ -117,7 +118,8 @@ static uint32_t drain(struct mount *mount)
         ssize_t got = read(mount->fd, buffer->data, BUFFER_SIZE);
         if (got >= (ssize_t)sizeof(struct fuse_in_header)) {
             mount->now_ns = uv_hrtime();
-            wire_dispatch(mount, (size_t)got);
+            if (!backlog_takes(mount, (size_t)got))
+                wire_dispatch(mount, (size_t)got);
             count++;
         } else if (got < 0 && errno == EAGAIN) {
             break;

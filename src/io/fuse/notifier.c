@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
-#include "core/base/text.h"
 #include "io/fuse/notifier_process.h"
+#include "io/fuse/private.h"
 
 /* The connection to one process. */
 struct channel {
@@ -33,20 +33,23 @@ struct channel {
 struct notifier {
     uv_loop_t *loop;
     int device;
-    const char *dir;
+    struct entrance entrance;
     char secret[48];         /* a name is this, and a slot's digit */
     struct channel *channel; /* NULL: there is no process */
     struct notifier_job *slots[NOTIFIER_SLOTS];
     STAILQ_HEAD(jobs, notifier_job) queue;
 };
 
-struct notifier *notifier_new(uv_loop_t *loop, int device, const char *dir)
+struct notifier *notifier_new(const struct mount *mount)
 {
     struct notifier *notifier = zalloc(sizeof *notifier);
     uint64_t random[2];
     const ssize_t got = getrandom(random, sizeof random, 0);
     INVARIANT(got == (ssize_t)sizeof random);
-    *notifier = (struct notifier){.loop = loop, .device = device, .dir = dir};
+    *notifier = (struct notifier){.loop = mount->loop,
+                                  .device = mount->fd,
+                                  .entrance = {.major = mount->major, .minor = mount->minor}};
+    snprintf(notifier->entrance.path, sizeof notifier->entrance.path, "%s", mount->dir);
     snprintf(notifier->secret, sizeof notifier->secret, ".pactfs-%016" PRIx64 "%016" PRIx64 "-",
              random[0], random[1]);
     STAILQ_INIT(&notifier->queue);
@@ -122,13 +125,11 @@ static void readable(uv_poll_t *poll, int status, int events)
 
 int notifier_start(struct notifier *notifier)
 {
-    struct text path = {0};
     int fd = -1;
     if (notifier->channel)
         return 0;
-    text_add(&path, "%s/%s", notifier->dir, notifier->secret);
-    const int error = notifier_process_start(notifier->device, text_string(&path), &fd);
-    text_free(&path);
+    const int error =
+        notifier_process_start(notifier->device, &notifier->entrance, notifier->secret, &fd);
     if (error)
         return error;
     notifier->channel = zalloc(sizeof *notifier->channel);

@@ -19,11 +19,12 @@
 
 #define NOTIFIER_NAMES_MAX 4096u /* bytes */
 
+struct mount;
 struct notifier;
 
 enum notifier_task {
     NOTIFIER_DROP, /* the inode's pages and attributes; replies under way become void */
-    /* Looks up a secret name in the mount's root. The mount answers that LOOKUP with the inode (see
+    /* Looks up a secret name (entrance.h). The mount answers that LOOKUP with the inode (see
      * notifier_lookup), so the kernel takes its attributes from a reply that is not void. This
      * needs no privilege and no path of the file. */
     NOTIFIER_LOOK,
@@ -43,8 +44,8 @@ struct notifier_job {
     STAILQ_ENTRY(notifier_job) link;
 };
 
-/* For the mount on `dir` with the descriptor `device`; both must outlive it. No process yet. */
-struct notifier *notifier_new(uv_loop_t *loop, int device, const char *dir);
+/* The mount must outlive it. No process yet. */
+struct notifier *notifier_new(const struct mount *mount);
 /* Starts the process unless it runs. 0 or an errno. */
 int notifier_start(struct notifier *notifier);
 /* The process must have been started. */
@@ -52,7 +53,7 @@ void notifier_run(struct notifier *notifier, struct notifier_job *job);
 /* Ends the process. All jobs are done at once, with ECANCELED. */
 void notifier_free(struct notifier *notifier);
 
-/* Is this name in the root the notifier's? Then *job is the job to answer the LOOKUP for, or NULL
+/* Is this name the notifier's? Then *job is the job to answer the LOOKUP for, or NULL
  * if the answer is ENOENT: each job is answered once, and the next LOOKUP removes the name. */
 bool notifier_lookup(struct notifier *notifier, const char *name, struct notifier_job **job);
 

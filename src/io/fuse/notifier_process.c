@@ -37,26 +37,33 @@
 
 struct process {
     int channel, device;
-    const char *path;
+    const struct entrance *entrance;
+    const char *secret;
     pid_t mount;
     atomic_uint workers;
 };
 
 /* The first walk makes the kernel take the attributes; the second gets ENOENT, so that the name
  * does not keep the inode in the kernel. */
-static int look(const struct process *process, struct notifier_message *job)
+static int look(const struct process *process, struct entrance *entrance,
+                struct notifier_message *job)
 {
-    char path[PATH_MAX];
+    char name[NAME_MAX];
     struct statx kernel, gone;
     const int flags = AT_STATX_DONT_SYNC | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
     INVARIANT(job->slot < NOTIFIER_SLOTS);
-    if (snprintf(path, sizeof path, "%s%u", process->path, job->slot) >= (int)sizeof path)
-        return ENAMETOOLONG;
-    if (statx(AT_FDCWD, path, flags, STATX_SIZE, &kernel) != 0)
-        return errno;
-    job->size = kernel.stx_size;
-    (void)statx(AT_FDCWD, path, flags, 0, &gone);
-    return 0;
+    snprintf(name, sizeof name, "%s%u", process->secret, job->slot);
+    const int dir = entrance_open(entrance);
+    if (dir < 0)
+        return ENOENT;
+    const bool found = statx(dir, name, flags, STATX_SIZE, &kernel) == 0;
+    const int error = found ? 0 : errno;
+    if (found) {
+        job->size = kernel.stx_size;
+        (void)statx(dir, name, flags, 0, &gone);
+    }
+    close(dir);
+    return error;
 }
 
 /* Waits for the directory's lock. 0 or an errno; ENOENT: the kernel has no such entry. */
@@ -88,12 +95,13 @@ static int expire(const struct process *process, const struct notifier_message *
 static void *work(void *argument)
 {
     struct process *process = argument;
+    struct entrance entrance = *process->entrance;
     struct notifier_message job;
     char names[NOTIFIER_NAMES_MAX];
     const struct iovec parts[2] = {{&job, sizeof job}, {names, sizeof names}};
     while (readv(process->channel, parts, 2) >= (ssize_t)sizeof job) {
         job.error = job.task == NOTIFIER_DROP   ? wire_invalidate_on(process->device, job.ino, 0)
-                    : job.task == NOTIFIER_LOOK ? look(process, &job)
+                    : job.task == NOTIFIER_LOOK ? look(process, &entrance, &job)
                                                 : expire(process, &job, names);
         (void)send(process->channel, &job, sizeof job, MSG_NOSIGNAL);
     }
@@ -194,9 +202,10 @@ static int fork_away(struct process *process)
     _exit(grandchild < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
 }
 
-int notifier_process_start(int device, const char *path, int *channel)
+int notifier_process_start(int device, const struct entrance *entrance, const char *secret,
+                           int *channel)
 {
-    struct process process = {.path = path, .mount = getpid()};
+    struct process process = {.entrance = entrance, .secret = secret, .mount = getpid()};
     int ends[2];
     int error = clone_device(device, &process.device);
     if (error)

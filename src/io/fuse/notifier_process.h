@@ -7,6 +7,7 @@
 
 #include <stdint.h>
 
+#include "io/fuse/entrance.h"
 #include "io/fuse/notifier.h"
 
 /* Jobs at once: one slow file does not delay the others. A slot's number is one digit. */
@@ -22,8 +23,9 @@ struct notifier_message {
 
 /* Forks a process that serves the jobs from *channel, a SOCK_SEQPACKET socket, until the caller
  * closes that. It is not the caller's child, and its command line is "pactfs-notifier" and the
- * caller's process ID. NOTIFIER_LOOK uses `path` followed by the slot's
+ * caller's process ID. NOTIFIER_LOOK looks up `secret` followed by the slot's
  * digit. Returns 0 or an errno. */
-int notifier_process_start(int device, const char *path, int *channel);
+int notifier_process_start(int device, const struct entrance *entrance, const char *secret,
+                           int *channel);
 
 #endif

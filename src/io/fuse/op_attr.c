@@ -40,7 +40,7 @@ static void reply_lookup(struct call *call)
 
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-    if (handle_looks(req, parent, name) || pages_lookup(req, parent, name))
+    if (handle_looks(req, parent, name) || pages_lookup(req, name))
         return;
     struct call *call = call_new(req, FS_LOOKUP, parent);
     call_name(call, name);
@@ -69,7 +69,7 @@ static void run_getattr(struct call *call)
 
 static void describe_by_name(struct call *call)
 {
-    shared_looks(call);
+    interrupt_spare_root(call);
     own_version_describe(call, NULL, run_getattr);
 }
 

@@ -127,21 +127,6 @@ void op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_in
         sync_published(call);
 }
 
-void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,
-                  struct fuse_file_info *fi) /* lint: parameters-ok: libfuse calls it */
-{
-    if (refuse_change(req, ino, fi))
-        return;
-    struct call *call = call_new(req, FS_FALLOCATE, ino);
-    struct fs_op *op = &call->request.op;
-    op->offset = (uint64_t)offset;
-    op->length = (uint64_t)length;
-    op->flags = (uint32_t)mode;
-    op->cred.cap_fsetid = op->cred.uid == 0;
-    session_through(call, fi);
-    opened_change(call, fi, reply_status);
-}
-
 static void reply_lseek(struct call *call)
 {
     if (reply_failed(call))
@@ -199,6 +184,7 @@ void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_fil
     op->ino2 = to;
     op->offset2 = (uint64_t)to_offset;
     op->length = length < FS_COPY_MAX ? length : FS_COPY_MAX;
+    caller_identify(call);
     op->cred.cap_fsetid = op->cred.uid == 0;
     if (flags) {
         call->request.err = ERR_INVAL;

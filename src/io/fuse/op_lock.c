@@ -117,6 +117,11 @@ bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info
     return false;
 }
 
+bool lock_is_used(struct mount *mount, uint64_t ino)
+{
+    return user_of(mount, ino) != NULL;
+}
+
 /* --- asking --- */
 
 static struct call *locking(fuse_req_t req, const struct lock *lock, uint32_t flags)
@@ -235,7 +240,7 @@ static struct call *giving_back(fuse_req_t req, const struct lock_user *user)
     struct lock lock = {
         .ino = user->version, .owner = user->owner, .last = LOCK_END, .whole = user->whole};
     struct call *call = locking(req, &lock, 0);
-    shared_hurries(call);
+    interrupt_hurry(call);
     return call;
 }
 

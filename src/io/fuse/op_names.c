@@ -75,6 +75,8 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
         fuse_reply_err(req, ENOSYS);
         return;
     }
+    if (session_refuses(req, fi->flags))
+        return;
     struct call *call = making(req, FS_MKNOD, parent, name);
     call->request.op.mode = S_IFREG | (mode & ~(mode_t)S_IFMT);
     call->opens = fi->flags;

@@ -11,18 +11,43 @@
 #include "io/fuse/private.h"
 #include "io/fuse/volume_attribute.h"
 
+/* Linux passes trusted.* on only for a caller with CAP_SYS_ADMIN. */
+static void name_attribute(struct call *call, const char *name)
+{
+    struct fs_cred *cred = &call->request.op.cred;
+    call_name(call, name);
+    if (cred->uid == CALLER_NO_ID && strncmp(name, "trusted.", strlen("trusted.")) == 0)
+        cred->uid = 0;
+}
+
+/* Setting an ACL drops the set-group-ID bit unless the caller is in the file's group. */
+static void judge_set_id(struct call *call, const struct fuse_setxattr_in *in)
+{
+    struct fs_cred *cred = &call->request.op.cred;
+    if (call->mount->kill_acl && !call->mount->options.judged) {
+        cred->cap_fsetid = !(in->setxattr_flags & FUSE_SETXATTR_ACL_KILL_SGID);
+        return;
+    }
+    if (cred->uid != 0)
+        call_groups(call);
+}
+
 void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size,
                  int flags) /* lint: parameters-ok: libfuse calls it */
 {
     struct call *call = call_new(req, FS_SETXATTR, ino);
     struct fs_op *op = &call->request.op;
-    call_name(call, name);
+    const struct fuse_setxattr_in *in = wire_arguments(call->mount);
+    if (call->mount->kill_acl) { /* libfuse does not know that the arguments are longer */
+        name = (const char *)(in + 1);
+        value = name + strlen(name) + 1;
+    }
+    name_attribute(call, name);
     op->value = (struct bytes){(const uint8_t *)value, size};
     op->flags = (uint32_t)flags;
     op->cred.cap_fsetid = op->cred.uid == 0;
-    /* Setting an ACL drops the set-group-id bit unless the caller is in the file's group. */
-    if (op->cred.uid != 0 && strcmp(name, "system.posix_acl_access") == 0)
-        call_groups(call);
+    if (strcmp(name, "system.posix_acl_access") == 0)
+        judge_set_id(call, in);
     session_through(call, NULL);
     call_run(call, reply_status);
 }
@@ -87,7 +112,7 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
         return;
     }
     struct call *call = call_new(req, FS_GETXATTR, ino);
-    call_name(call, name);
+    name_attribute(call, name);
     call->room = size;
     session_through(call, NULL);
     call_run(call, strcmp(name, "security.selinux") == 0 ? reply_label : reply_value);
@@ -104,7 +129,7 @@ void op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
     struct call *call = call_new(req, FS_REMOVEXATTR, ino);
-    call_name(call, name);
+    name_attribute(call, name);
     session_through(call, NULL);
     call_run(call, reply_status);
 }

@@ -301,13 +301,12 @@ bool pages_may_list(const struct mount *mount, const struct fs_attr *attr)
     return file ? round_covers(file, attr->ctime, false) : !outdated(mount, attr); /* PG2 */
 }
 
-bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name)
+bool pages_lookup(struct fuse_req *req, const char *name)
 {
     struct mount *mount = fuse_req_userdata(req);
     struct notifier_job *job = NULL;
     struct fuse_entry_param entry;
-    if (parent != FS_ROOT_INO || !mount->rounds.notifier ||
-        !notifier_lookup(mount->rounds.notifier, name, &job))
+    if (!mount->rounds.notifier || !notifier_lookup(mount->rounds.notifier, name, &job))
         return false;
     if (!job) {
         fuse_reply_err(req, ENOENT);
@@ -332,7 +331,7 @@ struct notifier *pages_notifier(struct mount *mount)
 {
     INVARIANT(!mount->severed);
     if (!mount->rounds.notifier)
-        mount->rounds.notifier = notifier_new(mount->loop, mount->fd, mount->dir);
+        mount->rounds.notifier = notifier_new(mount);
     return mount->rounds.notifier;
 }
 

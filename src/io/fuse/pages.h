@@ -52,7 +52,7 @@ bool pages_may_list(const struct mount *mount, const struct fs_attr *attr);
 /* The kernel is about to be told these attributes; it counts as knowing the inode already. */
 void pages_told(struct mount *mount, const struct fs_attr *attr);
 /* Answers a LOOKUP of the notifier's. False: it is an ordinary one. */
-bool pages_lookup(struct fuse_req *req, uint64_t parent, const char *name);
+bool pages_lookup(struct fuse_req *req, const char *name);
 
 /* Also in a mount without the key; its process may not have been started. */
 struct notifier *pages_notifier(struct mount *mount);

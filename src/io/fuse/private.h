@@ -14,9 +14,12 @@
 #include "core/fs/stat.h"
 #include "io/fuse/accessed.h"
 #include "io/fuse/ahead.h"
+#include "io/fuse/backlog.h"
 #include "io/fuse/buffers.h"
+#include "io/fuse/callers.h"
 #include "io/fuse/dentries.h"
 #include "io/fuse/ending.h"
+#include "io/fuse/interrupts.h"
 #include "io/fuse/judged.h"
 #include "io/fuse/kept.h"
 #include "io/fuse/listings.h"
@@ -56,6 +59,12 @@ struct session_looked {
     uint8_t length, name[FS_NAME_MAX];
 };
 
+/* From protocol 7.39 on; the kernel headers of Debian 12 are of 7.38. */
+#define OPCODE_STATX 52u
+
+/* What a call does while the volume is unreachable, without a signal: see interrupts.h. */
+enum in_outage { OUTAGE_WAITS, OUTAGE_SUCCEEDS, OUTAGE_SHOWS_ROOT };
+
 /* One request of the kernel under way. */
 struct call {
     struct request request;
@@ -73,9 +82,11 @@ struct call {
     size_t room;     /* bytes the kernel has for the answer, where that counts */
     struct call *next;
     struct call *live_next, *live_prev; /* of all under way */
-    bool interrupted, answered;         /* answered before its end, see shared.c */
+    bool interrupted, answered;         /* answered before its end, see interrupts.c */
+    uint64_t interrupted_ns;            /* 0: it was not */
+    uint32_t opcode;                    /* FUSE_* */
     uint8_t writes;                     /* 1 + the turn of a write; 0: it is none */
-    bool looks;                         /* at the attributes of the root */
+    enum in_outage in_outage;           /* see interrupts.c */
     bool syncs;                         /* it only asks that all is on the disks */
     uint64_t parent2;                   /* of a rename: see places.c */
     uint64_t victim;                    /* the directory that the kernel takes a name from */
@@ -112,7 +123,8 @@ struct mount {
     uv_poll_t poll;
     uv_idle_t idle;
     uv_timer_t deadline;
-    uv_timer_t interrupts; /* runs while a call is interrupted and not answered */
+    uv_timer_t interrupts; /* see interrupts.c */
+    struct backlog backlog;
     struct call *live;
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */
     struct locks locks;  /* see lock.h */
@@ -126,6 +138,7 @@ struct mount {
     bool polling, spinning, paused, started;
     bool direct;    /* shared: reads and writes of files go past the kernel's pages */
     bool kill_priv; /* the kernel leaves the clearing of set-id bits to us, and says when */
+    bool kill_acl;  /* it says when a new ACL clears set-group-ID */
     bool severed;   /* nothing is read or answered any more */
     bool closing, unmounting, told, freeing;
     struct ending ending;
@@ -210,10 +223,7 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /* A call has begun, has ended. */
 void shared_begun(struct call *call);
 void shared_ended(struct call *call);
-/* FUSE_INTERRUPT. */
-void shared_interrupt(struct mount *mount, uint64_t unique);
-/* Before a GETATTR is run; before its result is answered. */
-void shared_looks(struct call *call);
+/* Before the result of a GETATTR is answered. */
 void shared_looked(struct call *call);
 /* The flags of a write. */
 uint32_t shared_write_flags(const struct fuse_file_info *fi);
@@ -221,6 +231,8 @@ uint32_t shared_write_flags(const struct fuse_file_info *fi);
 /* --- mount.c --- */
 
 void mount_stop_reading(struct mount *mount);
+/* Ends a pause for lack of room. `ctx` is the mount. */
+void mount_resume_reading(void *ctx);
 void mount_destroy_sessions(struct mount *mount);
 /* Called before an answer that took a while: whoever waited for it may soon ask for more. */
 void mount_answers(struct mount *mount);

@@ -13,9 +13,15 @@
  * is not found there (a descriptor that was handed on to a third process, or one of very many)
  * publishes more than once, each time what there is. Whatever is left is published by RELEASE,
  * whose answer nobody hears.
+ *
+ * Of a hidden caller (callers.h) only RELEASE tells the last close, so that publishes: never half a
+ * file, but a moment after close(2). A file that was locked cannot wait so long, and is published
+ * by each close. With share = transaction close(2) must report the commit, so a hidden caller
+ * may not write.
  */
 #include <ctype.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,7 +96,7 @@ static bool has_open(struct mount *mount, uint32_t pid, uint64_t ino)
 static void place(struct mount *mount, struct edition *edition, uint32_t who, uint64_t ino)
 {
     const struct session_looked *looked = &mount->session_looked[who & (LOSERS - 1)];
-    if (who && looked->who == who && looked->ino == ino)
+    if (looked->who == who && looked->ino == ino)
         edition_place(edition, looked->parent, (struct bytes){looked->name, looked->length});
 }
 
@@ -146,6 +152,7 @@ static void settled(struct call *call)
         opened->writes = true; /* the first change of the session */
         op->code = FS_SETATTR;
         op->set = FS_SET_SIZE | FS_SET_MTIME_NOW;
+        caller_identify(call);
         op->cred.cap_fsetid = op->cred.uid == 0;
         run_next(call, truncated);
     } else {
@@ -171,11 +178,27 @@ static void look(struct call *call)
     run_next(call, looked);
 }
 
+bool session_refuses(fuse_req_t req, int flags)
+{
+    struct mount *mount = fuse_req_userdata(req);
+    if (!mount->options.editions || mount->options.share != SHARE_TRANSACTION ||
+        !(flags & (O_ACCMODE | O_TRUNC)) || !caller_is_hidden((uint32_t)fuse_req_ctx(req)->pid))
+        return false;
+    mount->env->ops->log(mount->env,
+                         "a program outside the mount's PID namespace may not write: with share = "
+                         "transaction its close could not report a conflict. Mount the volume in "
+                         "the host's PID namespace");
+    fuse_reply_err(req, EOPNOTSUPP);
+    return true;
+}
+
 bool session_opens(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
     if (!mount->options.editions)
         return false;
+    if (session_refuses(req, fi->flags))
+        return true;
     struct call *call = call_new(req, FS_GETATTR, ino);
     call->file = opened_number(mount, fi->flags);
     call->opens = fi->flags;
@@ -270,6 +293,8 @@ static void published(struct publishing *publishing, enum err err)
 
 bool session_goes_on(struct mount *mount, const struct opened *opened, uint32_t who)
 {
+    if (caller_is_hidden(who))
+        return !lock_is_used(mount, opened->ino);
     return has_open(mount, who, opened->ino) ||
            (opened->pid != who && has_open(mount, opened->pid, opened->ino));
 }

@@ -14,6 +14,8 @@ struct call;
 struct mount;
 struct opened;
 
+/* True if it has refused an OPEN or CREATE with these O_* flags. */
+bool session_refuses(fuse_req_t req, int flags);
 /* Answers an OPEN. False: it is up to the caller. */
 bool session_opens(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /* A CREATE has made an inode, and is about to be answered. */
@@ -29,7 +31,7 @@ void session_looked(const struct call *call);
 bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool closes,
                        void (*next)(struct call *call));
 /* Has the process that closes a descriptor, or the one that opened it, the file open for writing
- * otherwise? */
+ * otherwise? A hidden one may have. */
 bool session_goes_on(struct mount *mount, const struct opened *opened, uint32_t who);
 /* In a RELEASE: no descriptor of the open file is left. */
 void session_closed(struct mount *mount, uint64_t file);

@@ -25,12 +25,6 @@
  * With options.expire_ms the kernel keeps names, attributes and data by itself for so long, reads
  * and writes go through its pages, and nobody calls anything back: others' changes are seen late.
  *
- * A program that is killed while the volume is out of reach goes: the kernel lets it only when what
- * it asked for has been answered, so it is, with EINTR.
- *
- * umount(8) asks for the attributes of the mount's root first: while the volume is out of reach,
- * these are answered as they last were.
- *
  * A kernel before 6.6 cannot map a file shared that is read past its pages. There, files are read
  * and written through them, under FUSE_AUTO_INVAL_DATA: each read(2) asks for the attributes first
  * and drops what is old. The difference: a program may see a write of another program on its own
@@ -149,9 +143,7 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     fuse_reply_err(req, 0);
 }
 
-/* --- programs that are interrupted --- */
-
-#define INTERRUPT_MS 200u /* between two looks */
+/* --- calls under way --- */
 
 void shared_begun(struct call *call)
 {
@@ -171,60 +163,6 @@ void shared_ended(struct call *call)
         call->mount->live = call->live_next;
     if (call->live_next)
         call->live_next->live_prev = call->live_prev;
-}
-
-static void look_at_interrupted(uv_timer_t *timer)
-{
-    struct mount *mount = timer->data;
-    bool stalled = mount->options.stalled(mount->options.ctx);
-    uint32_t left = 0;
-    for (struct call *call = mount->live; call; call = call->live_next) {
-        bool known = call->looks && mount->root.ino != 0;
-        if ((!call->interrupted && !known) || call->answered)
-            continue;
-        left += !stalled;
-        call->answered = stalled;
-        if (stalled && known)
-            wire_answer_attr(call, &mount->root);
-        else if (stalled)
-            wire_answer_error(call, EINTR);
-    }
-    if (left)
-        uv_timer_start(timer, look_at_interrupted, INTERRUPT_MS, 0);
-}
-
-void shared_interrupt(struct mount *mount, uint64_t unique)
-{
-    struct call *call = mount->live;
-    while (call && call->unique != unique)
-        call = call->live_next;
-    if (!call || !mount->options.stalled)
-        return; /* it has been answered */
-    call->interrupted = true;
-    if (!uv_is_active((uv_handle_t *)&mount->interrupts))
-        uv_timer_start(&mount->interrupts, look_at_interrupted, 0, 0);
-    if (call->request.op.code == FS_LOCK)
-        agent_cancel(mount->agent, &call->request); /* the call may have ended then */
-}
-
-void shared_hurries(struct call *call)
-{
-    struct mount *mount = call->mount;
-    if (!mount->options.stalled)
-        return;
-    call->interrupted = true;
-    if (!uv_is_active((uv_handle_t *)&mount->interrupts))
-        uv_timer_start(&mount->interrupts, look_at_interrupted, INTERRUPT_MS, 0);
-}
-
-void shared_looks(struct call *call)
-{
-    struct mount *mount = call->mount;
-    if (!mount->options.stalled || call->request.op.ino != FS_ROOT_INO)
-        return;
-    call->looks = true;
-    if (!uv_is_active((uv_handle_t *)&mount->interrupts))
-        uv_timer_start(&mount->interrupts, look_at_interrupted, INTERRUPT_MS, 0);
 }
 
 void shared_looked(struct call *call)

@@ -22,9 +22,6 @@
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 
-/* From protocol 7.39 on; the kernel headers of Debian 12 are of 7.38. */
-#define OPCODE_STATX 52u
-
 #define STATX_BITS_BASIC 0x7ffu
 #define STATX_BITS_BTIME 0x800u
 
@@ -203,7 +200,7 @@ static void run_statx(struct call *call)
 
 static void describe_statx(struct call *call)
 {
-    shared_looks(call);
+    interrupt_spare_root(call);
     own_version_describe(call, NULL, run_statx);
 }
 
@@ -307,11 +304,11 @@ void wire_dispatch(struct mount *mount, size_t size)
         do_statx(mount);
         break;
     case FUSE_INTERRUPT:
-        if (mount->options.shared)
-            shared_interrupt(mount,
-                             ((const struct fuse_interrupt_in *)wire_arguments(mount))->unique);
-        else
-            fuse_session_process_buf(mount->session, &buf);
+        interrupt_request(mount, ((const struct fuse_interrupt_in *)wire_arguments(mount))->unique);
+        break;
+    case FUSE_FLUSH:
+        interrupts_watch(mount);
+        fuse_session_process_buf(mount->session, &buf);
         break;
     case FUSE_NOTIFY_REPLY:
         settled_heard(mount, in->unique);
@@ -341,6 +338,9 @@ static void complete_init(struct mount *mount, struct fuse_init_out *out)
     }
     out->flags |= in->flags & FUSE_PARALLEL_DIROPS; /* or a lookup waits for another's answer */
     out->flags |= in->flags & handle_flags(mount);
+    out->flags |= in->flags & FUSE_SETXATTR_EXT;
+    mount->kill_acl = in->flags & FUSE_SETXATTR_EXT;
+    callers_init(mount, in, out);
     if (mount->options.shared)
         shared_init(mount, in, out);
     mount->started = true;

@@ -39,6 +39,7 @@ bool mount_entry_parse(char *line, struct mount_entry *entry)
     if (!dash)
         return false;
     *dash = '\0';
+    const bool shared = strstr(line, " shared:") != NULL;
     if (!split(line, mount, 6) || !split(dash + strlen(" - "), fs, 3))
         return false;
     uint32_t major = (uint32_t)strtoul(mount[2], &colon, 10);
@@ -52,7 +53,8 @@ bool mount_entry_parse(char *line, struct mount_entry *entry)
                                   .options = mount[5],
                                   .type = fs[0],
                                   .source = unescape(fs[1]),
-                                  .fs_options = fs[2]};
+                                  .fs_options = fs[2],
+                                  .shared = shared};
     return true;
 }
 

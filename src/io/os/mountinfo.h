@@ -16,6 +16,7 @@ struct mount_entry {
     uint32_t major, minor;
     const char *dir, *options;              /* of this mount */
     const char *type, *source, *fs_options; /* of its file system */
+    bool shared;                            /* mounts below it propagate to its peers */
 };
 
 struct mount_table {

@@ -47,6 +47,18 @@ static bool is_utf8(const char *name)
     return json != NULL;
 }
 
+/* In a container that starts again, processes get the same IDs again. */
+static void choose_id(struct entry *entry, const char *dir)
+{
+    char log[80];
+    unsigned tag = (unsigned)checksum32(dir, strlen(dir));
+    do {
+        snprintf(entry->id, sizeof entry->id, "%08x-%ld", tag++, (long)getpid());
+        snprintf(log, sizeof log, "%s.log", entry->id);
+    } while (faccessat(entry->folder, entry->id, F_OK, 0) == 0 ||
+             faccessat(entry->folder, log, F_OK, 0) == 0);
+}
+
 enum err entry_open(struct mounting *mounting)
 {
     struct entry *entry = &mounting->entry;
@@ -61,9 +73,7 @@ enum err entry_open(struct mounting *mounting)
     entry->folder = open_named(path, O_RDONLY | O_DIRECTORY, 0);
     if (entry->folder < 0)
         return refuse(mounting, "open");
-    snprintf(entry->id, sizeof entry->id, "%08x-%ld",
-             (unsigned)checksum32(mounting->options->dir, strlen(mounting->options->dir)),
-             (long)getpid());
+    choose_id(entry, mounting->options->dir);
     entry->background = mounting->options->background;
     if (entry->background && redirect(entry, O_EXCL) != 0)
         return refuse(mounting, "write a log in");

@@ -301,6 +301,12 @@ static const char *lock_gap(void *ctx)
     return contract_lock_gap(&((const struct connection *)ctx)->contract);
 }
 
+static bool merges(void *ctx)
+{
+    const struct contract *contract = &((const struct connection *)ctx)->contract;
+    return contract->apart || contract_traits(contract)->independent;
+}
+
 static bool is_nolock(const struct mounting *mounting)
 {
     return mounting->options->flags && mount_option(mounting->options->flags, MOUNT_NOLOCK);
@@ -326,6 +332,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .space = space,
                                   .stalled = stalled,
                                   .give_up = give_up,
+                                  .merges = merges,
                                   .lock_gap = lock_gap,
                                   .ctx = connection};
 }

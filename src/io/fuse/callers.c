@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * callers.c: see callers.h.
+ */
+#include "io/fuse/callers.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/client/snapshots.h"
+#include "core/fs/quota.h"
+#include "core/metrics/activity.h"
+#include "io/fuse/private.h"
+#include "io/os/mountinfo.h"
+#include "io/whole_file.h"
+
+#define INIT2_ALLOW_IDMAP   (1u << 8)   /* from protocol 7.41 on; bit 40 of the flags */
+#define FIRST_PID_NAMESPACE 0xeffffffcu /* its inode number */
+#define STAT_FLAGS          9u          /* fields of /proc/PID/stat */
+#define STAT_PENDING        31u
+#define THREAD_SIGNALED     0x400u /* in STAT_FLAGS */
+
+/* A /proc of another PID namespace shows other processes under the same numbers. */
+static bool proc_is_ours(void)
+{
+    char self[16] = "";
+    return readlink("/proc/self", self, sizeof self - 1) > 0 && strtol(self, NULL, 10) == getpid();
+}
+
+bool caller_is_hidden(uint32_t who)
+{
+    return who == 0 || !proc_is_ours();
+}
+
+static char *read_thread(uint32_t who, const char *file)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%u/task/%u/%s", who, who, file);
+    return caller_is_hidden(who) ? NULL : whole_file_read(path, NULL);
+}
+
+static uint64_t stat_field(const char *text, uint32_t number)
+{
+    const char *at = strrchr(text, ')'); /* ends field 2, which may hold anything */
+    for (uint32_t field = 2; at && field < number; field++)
+        at = strchr(at + 1, ' ');
+    return at ? strtoull(at, NULL, 10) : 0;
+}
+
+/* Linux turns a signal that ends a process into SIGKILL for each of its threads. */
+enum caller_fate caller_fate(uint32_t who)
+{
+    char *text = read_thread(who, "stat");
+    if (!text)
+        return CALLER_HIDDEN;
+    const bool killed = (stat_field(text, STAT_PENDING) & 1u << (SIGKILL - 1)) ||
+                        (stat_field(text, STAT_FLAGS) & THREAD_SIGNALED);
+    free(text);
+    return killed ? CALLER_KILLED : CALLER_LIVES;
+}
+
+/* --- user and group --- */
+
+/* The line has the real, effective, saved and file system IDs. */
+static uint32_t file_system_id(char *status, const char *label)
+{
+    char *at = strstr(status, label);
+    if (!at)
+        return CALLER_NO_ID;
+    at += strlen(label);
+    for (int skipped = 0; skipped < 3; skipped++)
+        (void)strtoul(at, &at, 10);
+    return (uint32_t)strtoul(at, NULL, 10);
+}
+
+void caller_identify(struct call *call)
+{
+    struct fs_cred *cred = &call->request.op.cred;
+    char *status = cred->uid == CALLER_NO_ID ? read_thread(call->who, "status") : NULL;
+    /* A thread of the NFS server shows as root, whomever it acts for. */
+    if (status && !strstr(status, "\nKthread:\t1")) {
+        cred->uid = file_system_id(status, "\nUid:");
+        cred->gid = file_system_id(status, "\nGid:");
+    }
+    free(status);
+}
+
+/* The kernel has checked all permissions but those for quotas, snapshots and listing trusted.*. */
+static bool depends_on_user(const struct fs_op *op)
+{
+    switch (op->code) {
+    case FS_SETXATTR:
+    case FS_GETXATTR:
+    case FS_REMOVEXATTR:
+        return quota_is_attribute(op->name);
+    case FS_LISTXATTR:
+        return true;
+    case FS_RMDIR:
+        return op->ino >> SNAPSHOTS_SHIFT == SNAPSHOTS_SLOTS;
+    default:
+        return false;
+    }
+}
+
+static bool merges(const struct mount_options *options)
+{
+    return options->merges && options->merges(options->ctx);
+}
+
+void caller_complete(struct call *call)
+{
+    const struct mount_options *options = &call->mount->options;
+    const struct fs_op *op = &call->request.op;
+    if (op->cred.uid != CALLER_NO_ID)
+        return;
+    const bool watched = options->activity && options->activity->busiest;
+    if (depends_on_user(op) || watched || merges(options)) /* the contract may have changed */
+        caller_identify(call);
+}
+
+/* --- ID mappings --- */
+
+/* Does a mount on `dir` also appear in other mount namespaces? */
+static bool propagates(const char *dir)
+{
+    struct mount_table table;
+    size_t longest = 0;
+    bool shared = true;
+    mount_table_open(&table, 0);
+    for (struct mount_entry entry; mount_table_next(&table, &entry);) {
+        const size_t length = strlen(entry.dir);
+        if (length >= longest && strncmp(dir, entry.dir, length) == 0 &&
+            (length == 1 || dir[length] == '/' || !dir[length])) {
+            longest = length;
+            shared = entry.shared;
+        }
+    }
+    mount_table_close(&table);
+    return shared;
+}
+
+static bool sees_all_callers(const struct mount *mount)
+{
+    struct stat space;
+    return proc_is_ours() && stat("/proc/self/ns/pid", &space) == 0 &&
+           (space.st_ino == FIRST_PID_NAMESPACE || !propagates(mount->dir));
+}
+
+void callers_init(struct mount *mount, const struct fuse_init_in *in, struct fuse_init_out *out)
+{
+    const struct mount_options *options = &mount->options;
+    if (!(in->flags & FUSE_INIT_EXT) || !(in->flags2 & INIT2_ALLOW_IDMAP) || geteuid() != 0 ||
+        options->judged || merges(options) || !sees_all_callers(mount))
+        return;
+    out->flags |= FUSE_INIT_EXT;
+    out->flags2 |= INIT2_ALLOW_IDMAP;
+}

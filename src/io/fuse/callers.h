@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * callers.h: what a request does not say about the thread that made it.
+ *
+ * The only source is /proc, which does not show a caller outside the mount's PID namespace: such a
+ * caller is *hidden*. Whoever asks here must be safe without an answer.
+ */
+#ifndef PACTFS_IO_FUSE_CALLERS_H
+#define PACTFS_IO_FUSE_CALLERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct call;
+struct fuse_init_in;
+struct fuse_init_out;
+struct mount;
+
+/* Once a mount allows ID mappings, only requests that create an inode carry user and group IDs.
+ * All others carry this one, which has no privilege and owns nothing. */
+#define CALLER_NO_ID UINT32_MAX
+
+enum caller_fate { CALLER_HIDDEN, CALLER_LIVES, CALLER_KILLED };
+
+/* `who` is the thread ID in a request. */
+bool caller_is_hidden(uint32_t who);
+/* KILLED: a fatal signal is pending or delivered, so the program will never see a reply. */
+enum caller_fate caller_fate(uint32_t who);
+
+/* Replaces CALLER_NO_ID in the call's credentials by the caller's IDs, unless it is hidden. No ID
+ * mapping applies, so a container's root is not the volume's. Takes some microseconds. */
+void caller_identify(struct call *call);
+/* Before a call runs: the same, if its operation or `pactfs top` needs the user. */
+void caller_complete(struct call *call);
+
+/* Adds to the answer to FUSE_INIT: allows ID mappings if no caller is expected to be hidden. */
+void callers_init(struct mount *mount, const struct fuse_init_in *in, struct fuse_init_out *out);
+
+#endif

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""System calls that depend on who makes them: signals in an outage, containers, ID mappings, and fallocate."""
+import ctypes
+import errno
+import os
+import platform
+import re
+import signal
+import struct
+import subprocess
+import sys
+import unittest
+
+import harness
+from harness import PACTFS, PATIENCE_S, site
+from harness.processes import is_mounted, libc, run, text_of
+
+KERNEL = tuple(map(int, re.findall(r'\d+', platform.release())[:2]))
+OPEN_TREE, MOVE_MOUNT, MOUNT_SETATTR = 428, 429, 442
+AT_FDCWD, AT_EMPTY_PATH, MOUNT_ATTR_IDMAP = -100, 0x1000, 0x100000
+CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
+# Python repeats a write after EINTR, as most runtimes do.
+APPENDER = '''
+import os, signal, sys
+file = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND | os.O_SYNC)
+signal.signal(signal.SIGALRM, lambda *_: None)
+input('open\\n')
+signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+os.write(file, b'once')
+signal.setitimer(signal.ITIMER_REAL, 0)
+'''
+
+
+def as_user(*words, groups='1000'):
+    return subprocess.run(['setpriv', '--reuid=1000', '--regid=1000', f'--groups={groups}', *words], capture_output=True, text=True, check=False)
+
+
+def mode_of(path):
+    return os.stat(path).st_mode & 0o7777
+
+
+class Calls(site.Case):
+    def setUp(self):
+        super().setUp()
+        os.chmod(self.top, 0o755)
+        self.node, = self.cell(1)
+
+    def volume(self, *keys, name='v'):
+        self.node.run('volume', 'create', name, 'replicas=2', *keys)
+        return self.node.mount(name)
+
+    def ready(self, *words, **options):
+        """A program that prints a line, and then waits for one."""
+        child = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, **options)
+        self.addCleanup(child.stdin.close)
+        self.addCleanup(child.stdout.close)
+        self.assertTrue(child.stdout.readline(), words)
+        return child
+
+    def block(self, *programs):
+        for program in programs:
+            program.stdin.write(b'\n')
+        for program in programs:
+            self.wait_for('the program waits', lambda: text_of(f'/proc/{program.pid}/wchan').startswith(('request_wait', 'fuse_', '__fuse_')))
+
+    def test_signals_in_an_outage(self):
+        here = self.volume('cache=write-through+invalidate')
+        for name in ('sent', 'queued'):
+            site.write(f'{here}/{name}', b'')
+        sent, queued = (self.ready(sys.executable, '-c', APPENDER, f'{here}/{name}') for name in ('sent', 'queued'))
+        crowd = [self.ready('sh', '-c', f'exec 3>>{here}/{number}; echo; read go; echo once >&3') for number in range(300)]
+        self.node.pause()
+        sent.stdin.write(b'\n')
+        self.block(*crowd)
+        queued.stdin.write(b'\n')
+        spared, killed = crowd[::30], [program for number, program in enumerate(crowd) if number % 30]
+        for number, program in enumerate(killed):
+            program.send_signal(signal.SIGKILL if number % 2 else signal.SIGTERM)
+        self.wait_for('the killed programs end', lambda: all(program.poll() for program in killed))
+        site.file_command(['df', here], b'', PATIENCE_S)
+        self.node.resume()
+        for program in (sent, queued, *spared):
+            self.assertEqual(program.wait(PATIENCE_S), 0)
+        self.assertEqual([site.read(f'{here}/{name}') for name in ('sent', 'queued')], [b'once'] * 2)
+        for number in range(len(crowd)):
+            self.assertIn(text_of(f'{here}/{number}'), ('once\n', '') if number % 30 else ('once\n',))
+
+    def mount_in_container(self, volume):
+        """This process is outside the mount's PID namespace."""
+        shared = self.disk(f'shared-{volume}')
+        os.chmod(shared, 0o755)
+        run('mount', '--make-shared', shared)
+        self.ready(*CONTAINER, '--propagation', 'unchanged', 'sh', '-c', '"$0" mount "$@" >/dev/null && echo && exec sleep infinity',
+                   PACTFS, volume, f'{shared}/m', '--home', self.node.home)
+        return f'{shared}/m'
+
+    def test_callers_outside_the_container(self):
+        other, here = self.volume('share=session'), self.mount_in_container('v')
+        site.write(f'{here}/file', b'old')
+        with open(f'{here}/file', 'wb', 0) as file:
+            file.write(b'half')
+            os.close(os.dup(file.fileno()))
+            self.assertEqual(site.read(f'{other}/file'), b'old')
+            file.write(b' and rest')
+        self.wait_for('the file is published', lambda: site.read(f'{other}/file') == b'half and rest')
+
+        os.mkdir(f'{here}/dir')
+        os.chown(f'{here}/dir', 1000, 2000)
+        for groups, mode in (('2000', 0o2755), ('1000', 0o755)):
+            os.chmod(f'{here}/dir', 0o2755)
+            as_user('setfacl', '-m', f'u:{groups}:r', f'{here}/dir', groups=groups).check_returncode()
+            self.assertEqual(mode_of(f'{other}/dir'), mode)
+
+        self.volume('share=transaction', name='t')
+        with self.assertRaisesRegex(OSError, os.strerror(errno.EOPNOTSUPP)):
+            os.open(self.mount_in_container('t') + '/file', os.O_WRONLY | os.O_CREAT)
+
+    def test_a_container_starts_again(self):
+        self.node.run('volume', 'create', 'v', 'replicas=2')
+        for _ in range(3):
+            self.node.execute([*CONTAINER, 'sh', '-c', '"$0" mount v "$1" && ls "$1"', PACTFS, self.path('m')])
+        self.assertEqual(len([name for name in os.listdir(f'{self.node.home}/mounts') if '.' not in name]), 1)
+
+    def test_a_bind_mount_outlives_the_mount_point(self):
+        other, here, bind = self.volume(), self.node.mount('v'), self.path('bind')
+        os.mkdir(bind)
+        os.mkdir(f'{other}/dir')
+        site.write(f'{other}/dir/log', b'one')
+        self.wait_for('the file may be cached', lambda: int(run('date', '+%s')) - os.stat(f'{here}/dir/log').st_ctime > 2)
+        box = self.ready('unshare', '--mount', 'sh', '-c', f'mount --bind {here}/dir {bind} && umount -i {here} && echo && exec sleep infinity')
+        run('umount', '-i', here)
+        self.assertFalse(is_mounted(here))
+        with open(f'/proc/{box.pid}/root{bind}/log', 'rb', 0) as file:
+            self.assertEqual(file.read(), b'one')
+            run('sh', '-c', f'printf two >>{other}/dir/log')
+            self.assertEqual(file.read(), b'two')
+
+    def map_ids(self, source):
+        """A bind mount that shows the files of root as those of user 1000."""
+        box, target = self.ready('unshare', '--user', 'sh', '-c', 'echo; read end'), self.path('mapped')
+        for kind in ('uid', 'gid'):
+            run('sh', '-c', f'echo 0 1000 1 >/proc/{box.pid}/{kind}_map')
+        os.mkdir(target)
+        tree = libc.syscall(OPEN_TREE, AT_FDCWD, source.encode(), 1 | os.O_CLOEXEC)
+        with open(f'/proc/{box.pid}/ns/user', 'rb') as space:
+            attributes = struct.pack('4Q', MOUNT_ATTR_IDMAP, 0, 0, space.fileno())
+            self.assertEqual(libc.syscall(MOUNT_SETATTR, tree, b'', AT_EMPTY_PATH, attributes, ctypes.c_size_t(len(attributes))), 0)
+        self.assertEqual(libc.syscall(MOVE_MOUNT, tree, b'', AT_FDCWD, target.encode(), 4), 0)
+        os.close(tree)
+        return target
+
+    @unittest.skipIf(KERNEL < (6, 12), 'needs Linux 6.12')
+    def test_id_mapping(self):
+        here = self.volume()
+        mapped = self.map_ids(here)
+        as_user('sh', '-ec', f'cd {mapped}; mkdir d; echo text >d/a; mv d/a d/b; chmod 600 d/b; cat d/b').check_returncode()
+        self.assertEqual([os.stat(f'{top}/d/b')[4:6] for top in (here, mapped)], [(0, 0), (1000, 1000)])
+        os.setxattr(f'{here}/d', 'trusted.note', b'root only')
+        self.assertEqual(os.listxattr(f'{here}/d'), ['trusted.note'])
+        self.assertNotIn('trusted', as_user('getfattr', '-m-', f'{mapped}/d').stdout)
+        os.setxattr(f'{here}/d', 'system.pactfs.limit', b'bytes=1000000')
+        self.assertIn('not permitted', as_user('setfattr', '-x', 'system.pactfs.limit', f'{mapped}/d').stderr)
+        os.mkdir(f'{here}/.snapshots/s')
+        self.assertIn('not permitted', as_user('rmdir', f'{mapped}/.snapshots/s').stderr)
+        os.rmdir(f'{here}/.snapshots/s')
+
+    def test_fallocate(self):
+        here = self.volume()
+        os.mkdir(f'{here}/small')
+        for where, account in (('small', ''), ('', '.user.7'), ('', '.group.8')):
+            os.setxattr(f'{here}/{where}', f'system.pactfs.limit{account}', b'bytes=3000000')
+        for name, owner, size, error in (('small/file', (0, 0), 4 << 20, errno.EDQUOT), ('user', (7, 0), 4 << 20, errno.EDQUOT),
+                                         ('group', (0, 8), 4 << 20, errno.EDQUOT), ('huge', (0, 0), 1 << 49, errno.ENOSPC)):
+            with self.subTest(name), open(f'{here}/{name}', 'wb', 0) as file:
+                os.fchown(file.fileno(), *owner)
+                file.write(b'x' * 2000000)
+                os.posix_fallocate(file.fileno(), 0, 2500000)  # what it has counts only once
+                with self.assertRaisesRegex(OSError, os.strerror(error)):
+                    os.posix_fallocate(file.fileno(), 0, size)
+                self.assertEqual(os.fstat(file.fileno()).st_size, 2500000)
+        for before, groups, after in ((0o6666, '1000', 0o666), (0o6666, '8', 0o2666), (0o2676, '8', 0o676)):
+            os.chmod(f'{here}/group', before)
+            run('fallocate', '-l', '1', f'{here}/group')
+            self.assertEqual(mode_of(f'{here}/group'), before)
+            as_user('fallocate', '-l', '1', f'{here}/group', groups=groups).check_returncode()
+            self.assertEqual(mode_of(f'{here}/group'), after)
+
+
+if __name__ == '__main__':
+    harness.main(warnings='ignore')
