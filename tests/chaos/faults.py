@@ -7,10 +7,12 @@ import contextlib
 import glob
 import os
 import shutil
+import signal
 import threading
 
 import shell
 from deployment import mm
+from harness.processes import signal_all
 
 NODE_PORT = '4700'
 SLOW_RATE = '20mbit'
@@ -26,6 +28,7 @@ class Fault:
     halts = False  # no program runs on the victim
     at_rest = False  # it strikes before the programs start
     forgets = False  # the victim loses what it had stored
+    signals = False  # appenders handle a signal ten times a second
     large_files = 0  # so many are written before it ends
 
     def __init__(self, deployment, name, target, options):
@@ -67,6 +70,45 @@ class Stop(Fault):
         self.victim.go_on()
 
 
+class MountFault(Fault):
+    targets, local = ('client',), False
+
+    def processes(self):
+        return self.victim.agents(self.deployment.users[0].mount)
+
+
+class KillMount(MountFault):
+    """SIGKILL for a mount's process, each second"""
+    large_files = 1
+
+    def strike(self):
+        self.over = threading.Event()
+        self.thread = threading.Thread(target=self.repeat, daemon=True)
+        self.thread.start()
+
+    def repeat(self):
+        while not self.over.wait(1):
+            killed = self.processes()
+            signal_all(killed, signal.SIGKILL)
+            shell.within(self.options.recovery, lambda: self.processes() not in ([], killed))
+
+    def heal(self):
+        self.over.set()
+        self.thread.join()
+
+
+class StopMount(MountFault):
+    """SIGSTOP for a mount's process, for 10 s or more"""
+    harmless = False  # the other user wants its locks and files
+
+    def strike(self):
+        self.hold_s = max(self.hold_s, 10)
+        signal_all(self.processes(), signal.SIGSTOP)
+
+    def heal(self):
+        signal_all(self.processes(), signal.SIGCONT)
+
+
 class NetworkFault(Fault):
     local, harmless = False, False
 
@@ -103,6 +145,11 @@ class Absence(Partition):
     def heal(self):
         super().heal()
         self.set_replace('10m')
+
+
+class Signals(Partition):
+    """a partition, while handled signals interrupt the appenders' calls"""
+    targets, signals = ('client',), True
 
 
 class Deaf(NetworkFault):
@@ -227,7 +274,7 @@ class Restore(NetworkFault):
 
 FAULTS = {'none': Fault, 'kill': Kill, 'stop': Stop, 'partition': Partition, 'deaf': Deaf, 'mute': Mute, 'deaf-node': DeafNode,
           'mute-node': MuteNode, 'slow-link': SlowLink, 'starve': Starve, 'full-disk': FullDisk, 'wipe': Wipe, 'restore': Restore,
-          'absence': Absence}
+          'absence': Absence, 'kill-mount': KillMount, 'stop-mount': StopMount, 'signals': Signals}
 
 
 def plan(words):

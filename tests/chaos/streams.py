@@ -1,11 +1,21 @@
 # SPDX-License-Identifier: MIT
 """Steady work: large files, lines appended to a shared log, and a user who looks at everything."""
 import os
+import sys
 
 import content
 import oracle
 import shell
 from activity import Activity, Wrong
+
+# Python repeats a call after EINTR, as most runtimes do.
+SIGNALLED_APPEND = """import os, signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+log = os.open("../log", os.O_WRONLY | os.O_APPEND | os.O_SYNC)
+for line in open(0, "rb"):
+    os.write(log, line)
+signal.setitimer(signal.ITIMER_REAL, 0)"""
 
 
 class LargeFiles(Activity):
@@ -43,7 +53,10 @@ class Appender(Activity):
     def step(self):
         line = f'{self.name}-{len(self.attempted)}'
         self.attempted.append(line)
-        self.sh(f'echo {line} | dd of=../log oflag=append conv=notrunc,fsync status=none')
+        if self.round.fault.signals:  # the fault mostly finds the file open, so that the write waits
+            self.sh(f"(sleep 1; echo {line}) | {sys.executable} -ISc '{SIGNALLED_APPEND}'")
+        else:
+            self.sh(f'echo {line} | dd of=../log oflag=append conv=notrunc,fsync status=none')
         self.acknowledged.append(line)
 
     def verify(self, copy, strays):
