@@ -518,9 +518,9 @@ static int back_up(struct making *m)
     int code = open_target(m);
     if (code == EXIT_DONE)
         code = write_all(m);
-    if (code == EXIT_DONE && m->omitted.len)
-        code =
-            complain("the backup has all files, but not all settings.%s", text_string(&m->omitted));
+    if (code == EXIT_DONE && m->omitted.len) /* scripts for release 0.3 rely on code 0 */
+        (void)complain("warning: the backup has all files, but not all settings.%s",
+                       text_string(&m->omitted));
     m->begin.settings = (struct bytes){NULL, 0};
     text_free(&m->omitted);
     free(settings);

@@ -134,6 +134,13 @@ char *settings_collect(const struct place *place, struct source *source, struct 
 
 /* --- applying --- */
 
+/* All that the backup has is restored, so this is no failure. */
+static int lacks(const char *what)
+{
+    (void)complain("warning: the backup lacks %s", what);
+    return EXIT_DONE;
+}
+
 static enum err change_cell(const struct place *place, json_t *request, struct store_error *why)
 {
     json_t *answer = ask_cell(place, request);
@@ -190,7 +197,7 @@ int settings_apply_contract(const json_t *settings, const struct place *place)
     struct store_error why = {""};
     const char *wanted = json_get_string(settings, "contract");
     if (!wanted)
-        return complain("the backup lacks the contract; compare it with your records");
+        return lacks("the contract; compare it with your records");
     json_t *was = contract_of_place(place, &why);
     bool applied =
         json_is_string(was) && change_contract(place, json_string_value(was), wanted, &why) == OK;
@@ -208,7 +215,7 @@ int settings_apply_labels(const json_t *settings, const struct place *place)
     json_t *labels = json_object_get(settings, "labels"), *value;
     const char *key;
     if (!labels)
-        return complain("the backup lacks the labels; set them again with pactfs volume label");
+        return lacks("the labels; set them again with pactfs volume label");
     if (!json_object_size(labels) || !place->of_cell)
         return EXIT_DONE;
     json_t *request = cell_request("label", "volume", place->volume), *changes = json_array();
@@ -250,7 +257,7 @@ int settings_apply_quotas(const json_t *settings, const struct tree *tree, const
     const json_t *quotas = json_object_get(settings, "quotas");
     size_t count = json_array_size(quotas), failed = 0;
     if (!quotas)
-        return complain("the backup lacks the quotas; set them again with pactfs quota");
+        return lacks("the quotas; set them again with pactfs quota");
     int top = open(mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error = 0;
     if (top < 0)
         return complain("%s cannot be opened: %s", mount, strerror(errno));

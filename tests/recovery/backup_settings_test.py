@@ -48,7 +48,9 @@ class Settings(site.Case):
 
         bound = self.machine('bound')
         bound.start('join', node.invite('--client', '--uid', 4321), bound.home)
-        self.assertIn('lacks the quotas', bound.run('backup', 'v', self.path('partial'), code=1).stderr)
+        self.assertIn('lacks the quotas', bound.run('backup', 'v', self.path('partial')).stderr)
+        restore = 'backup', '--restore', self.path('partial'), self.path('unlimited'), '--create', 'unlimited'
+        self.assertIn('lacks the quotas', node.run(*restore).stderr)
 
     def test_local_volume_and_dry_runs(self):
         machine, where, target = self.machine('local'), self.path('mount'), self.path('backups')
