@@ -103,7 +103,8 @@ enum pactfs_op {
 /* Of BEGIN: calls with this txn read the volume as it was at `offset`, nanoseconds since 1970 (0:
  * the earliest state that is kept; then offset says of when it is), and get -EROFS when they would
  * change something. It lasts until COMMIT or ROLLBACK, also when the volume's primary changes.
- * -ESTALE: that is not kept; -EINVAL: it is in the future. With a path, which is the name of a
+ * -ESTALE: that is not kept, or the clocks were wrong then; -EAGAIN: no node can tell now;
+ * -EINVAL: it is in the future. With a path, which is the name of a
  * snapshot: as it was then (-ENOENT: there is none). docs/guides/snapshots.md */
 #define PACTFS_AT 2
 /* Of BEGIN: it goes over all volumes that are connected beside each other, 16 at most (-EINVAL).

@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "lib/job.h"
+#include "node/client/dated.h"
 
 static void begun(void *ctx, enum err err)
 {
@@ -34,14 +35,25 @@ static struct moment *new_moment(struct job *job)
     return &txn->moment;
 }
 
+static void time_checked(void *ctx, enum err err)
+{
+    struct job *job = ctx;
+    if (err == OK)
+        moment_begin(new_moment(job), job->call->offset, begun, job);
+    else
+        job_finish(job, err == ERR_AGAIN ? -EAGAIN : -err_errno(err));
+}
+
 void moment_open(struct job *job)
 {
     struct env *env = job->volume->connection.env;
     uint64_t ns = job->call->offset;
     if (ns > env->ops->wall_ns(env))
         job_finish(job, -EINVAL);
+    else if (ns)
+        dated_check(&job->volume->connection, ns, time_checked, job);
     else
-        moment_begin(new_moment(job), ns, begun, job);
+        time_checked(job, OK);
 }
 
 void moment_open_snapshot(struct job *job, uint64_t number)

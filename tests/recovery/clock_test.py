@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A wrong clock locks nobody out, expires nothing, and does not make `restore --at` return other contents."""
+import errno
+import os
+import subprocess
 import time
 
 import harness
@@ -76,6 +79,8 @@ class Clock(site.Case):
         undated = moment()
         site.write(file, b'last')
         self.assertIn('a clock was wrong', laptop.run('restore', file, '--at', undated, '--over', code=1).stderr)
+        for at, result in ((undated, -errno.ESTALE), (before, 0)):
+            self.assertEqual(int(subprocess.check_output([os.environ['BEGIN_AT'], laptop.home, 'v', at[1:]])), result)
         laptop.run('restore', file, '--at', before, '--over')
         self.assertEqual(site.read(file), b'before')
         laptop.umount(where)

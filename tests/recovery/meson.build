@@ -13,7 +13,8 @@ recovery_tests += 'doctor'
 recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
 
+begin_at = executable('begin_at', 'begin_at.c', dependencies: libpactfs_dep)
 foreach name : recovery_tests
-  test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: pactfs,
-    env: {'PACTFS': pactfs.full_path()}, timeout: 600)
+  test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: [pactfs, begin_at],
+    env: {'PACTFS': pactfs.full_path(), 'BEGIN_AT': begin_at.full_path()}, timeout: 600)
 endforeach
