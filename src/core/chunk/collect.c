@@ -357,7 +357,8 @@ void collect_tick(struct chunk_keeper *k)
         list_next(k);
     }
     delete_next(k);
-    compact_sparse(k);
+    if (!k->replica_away) /* K10 */
+        compact_sparse(k);
 }
 
 /* What is not deleted yet is a stray for the next primary. */

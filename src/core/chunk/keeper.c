@@ -24,7 +24,8 @@ struct chunk_limits chunk_limits_default(void)
                                  .inventory_ns = 86400 * SECOND,
                                  .scrub_ns = 86400 * SECOND * 30,
                                  .scrub_slices = 30 * 24,
-                                 .direct_bytes = 64u << 10};
+                                 .direct_bytes = 64u << 10,
+                                 .marker_ns = 600 * SECOND};
 }
 
 /* --- for the parts --- */

@@ -25,6 +25,8 @@
  *   K7  While the volume is held, after a rescue, no copy is deleted.
  *   K8  A stray with a foreign id is never deleted. It goes into quarantine.
  *   K9  A stray of a chunk that lacks copies is not deleted either.
+ *   K10 Nothing is compacted while a replica is outside the view. A rescue may promote that one,
+ *       and it could not find the unchanged pages in their new chunk.
  */
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H
@@ -49,6 +51,7 @@ struct chunk_limits {
     uint64_t scrub_ns;      /* every copy is verified once in this time; 0: only on request */
     uint32_t scrub_slices;  /* in so many parts */
     uint32_t direct_bytes;  /* clients may transfer so many directly (direct.h); 0: they may not */
+    uint64_t marker_ns;     /* between two generation markers in an S3 store; 0: none is stored */
 };
 struct chunk_limits chunk_limits_default(void);
 
@@ -60,6 +63,7 @@ struct chunk_servers {
     uint64_t racks[CHUNK_SERVERS_MAX]; /* any number for each rack; 0: the node is its own domain */
     uint64_t replace_ns;               /* a disk that is away so long is lost; 0: never */
     bool holds;                        /* K7 */
+    bool replica_away;                 /* K10 */
     struct cold_policy cold;
 };
 

@@ -163,6 +163,10 @@ static enum err commit_extents(struct job *job)
 static void try_commit(struct job *job)
 {
     struct chunk_keeper *k = job->keeper;
+    if (job->source && k->replica_away) { /* K10 */
+        job_end(job, true);
+        return;
+    }
     bool locked = k->options.owner->is_locked(k->options.ctx, job->record.ino);
     enum err err = locked ? ERR_AGAIN : commit_extents(job);
     if (err == OK)

@@ -105,6 +105,7 @@ void placement_tick(struct chunk_keeper *k)
     bool changed = copies != k->copies;
     k->copies = copies;
     k->replace_ns = servers.replace_ns;
+    k->replica_away = servers.replica_away;
     follow_hold(k, servers.holds);
     cold_set_policy(k->cold, &servers.cold);
     for (uint32_t i = 0; i < servers.count; i++) {

@@ -121,7 +121,7 @@ struct chunk_keeper {
     struct search *search; /* NULL: every chunk is readable */
     uint64_t first_id;     /* that this reign has issued; 0: none */
     uint64_t replace_ns;   /* of chunk_servers */
-    bool holds;
+    bool holds, replica_away;
     uint64_t backlog_pages; /* the limit, for the disk here */
     uint64_t progress_ns;   /* when migration last got on */
     uint64_t probed_ns;     /* when the first answers of the servers are due */

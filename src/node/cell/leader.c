@@ -144,7 +144,7 @@ static enum err purge_make(struct edit *edit)
     if (!view_is_away(&volume->view)) /* else transactions in doubt may still ask for it */
         edit_delete(edit, record_key_uuid(key, "view", purge->uuid));
     edit_delete(edit, record_key_uuid(key, "on", purge->uuid));
-    cell_s3_purge(edit, volume);
+    cell_s3_purge(edit, volume, purge->ask != NULL);
     return OK;
 }
 
@@ -155,8 +155,17 @@ static void purged(struct edit *edit, enum err err)
     free(edit);
 }
 
+/* A registry that was rescued meanwhile tells the returning members of the old one within seconds (registry/lost.c). Their expired volumes may have been restored there. */
+static bool may_be_superseded(const struct cell *cell)
+{
+    const uint64_t notice_ns = 15000 * CELL_MS;
+    return cell->node_count > 1 && cell_now(cell) - cell->started_ns < notice_ns;
+}
+
 static void purge_volumes(struct cell *cell)
 {
+    if (may_be_superseded(cell))
+        return;
     for (const struct cell_volume *v = cell->volumes; v && !cell->purging; v = v->next) {
         if (!overdue(cell, v))
             continue;

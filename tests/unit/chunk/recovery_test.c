@@ -197,6 +197,55 @@ static void a_store_that_is_ahead_keeps_objects_until_they_are_discarded(void **
     assert_int_equal(w->s3.count, 0);
 }
 
+static void store_markers(void)
+{
+    world_free(w);
+    world_new_marking(w, 30 * FAILOVER);
+    ino = world_file(w, "file");
+    world_write(w, ino, 0, (struct bytes){data, SIZE});
+    become(in_s3);
+    sim_advance(w->sim, 200 * FAILOVER);
+    assert_in_range(w->s3.count, 2, 3);
+}
+
+static void markers_go_with_the_last_object(void **state)
+{
+    (void)state;
+    store_markers();
+    w->reign++;
+    world_truncate(w, ino, 0);
+    sim_advance(w->sim, 60 * FAILOVER);
+    assert_int_equal(w->s3.count + w->kept_objects, 0);
+}
+
+static void an_old_replica_keeps_objects_although_it_knows_all(void **state)
+{
+    (void)state;
+    store_markers();
+    struct chunk_record record = become(in_s3);
+    go_back_to(&record);
+    world_truncate(w, ino, 0);
+    sim_advance(w->sim, 60 * FAILOVER);
+    char key[BUCKET_KEY_MAX];
+    uint32_t found = 0;
+    bucket_key(store_identity(w->store)->uuid, (struct chunk_name){record.id, record.object}, key);
+    for (uint32_t i = 0; i < w->s3.count; i++)
+        found += strcmp(w->s3.objects[i].key, key) == 0;
+    assert_int_equal(found, 1);
+    assert_int_equal(w->kept_objects, w->s3.count);
+}
+
+static void compaction_waits_for_a_replica_that_is_away(void **state)
+{
+    uint64_t known = become(none).id;
+    (void)state;
+    w->replica_away = true;
+    world_truncate(w, ino, SIZE / 4);
+    assert_int_equal(become(none).id, known);
+    w->replica_away = false;
+    assert_int_not_equal(become(none).id, known);
+}
+
 /* --- the search --- */
 
 static void find_after(struct cold_policy first, struct cold_policy second, bool holds)
@@ -280,6 +329,9 @@ int main(void)
         TEST(a_chunk_that_another_history_has_filled_is_kept),
         TEST(a_disk_that_is_ahead_keeps_copies_and_gives_them_back),
         TEST(a_store_that_is_ahead_keeps_objects_until_they_are_discarded),
+        TEST(markers_go_with_the_last_object),
+        TEST(an_old_replica_keeps_objects_although_it_knows_all),
+        TEST(compaction_waits_for_a_replica_that_is_away),
         TEST(an_old_record_finds_its_chunk_in_any_encoding),
         TEST(enough_fragments_are_found_and_the_others_rebuilt),
         TEST(a_lost_object_is_counted_until_it_is_back),

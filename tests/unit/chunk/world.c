@@ -74,8 +74,11 @@ static const struct chunk_owner owner = {reign,     yes,       commit, new_id, s
 static void list_servers(void *ctx, struct chunk_servers *out)
 {
     const struct world *w = ctx;
-    *out = (struct chunk_servers){
-        .copies = w->copies, .replace_ns = w->replace_ns, .holds = w->holds, .cold = w->cold};
+    *out = (struct chunk_servers){.copies = w->copies,
+                                  .replace_ns = w->replace_ns,
+                                  .holds = w->holds,
+                                  .replica_away = w->replica_away,
+                                  .cold = w->cold};
     for (uint32_t i = 0; i < w->count && !w->logs; i++) {
         out->nodes[out->count] = i + 1;
         out->racks[out->count] = w->servers[i].rack;
@@ -177,6 +180,11 @@ void world_crash_servers(struct world *w, uint64_t seed)
 
 void world_new(struct world *w)
 {
+    world_new_marking(w, 0);
+}
+
+void world_new_marking(struct world *w, uint64_t marker_ns)
+{
     struct store_options options = {.path = "/volume", .node = SELF};
     *w = (struct world){
         .disk = sim_disk_new(), .copies = COPIES, .reign = 1, .tick = {.fire = tick}};
@@ -197,6 +205,7 @@ void world_new(struct world *w)
                                   .first_block = 1,
                                   .backlog_bytes = 1u << 20,
                                   .rest_ns = FAILOVER / 4,
+                                  .marker_ns = marker_ns,
                                   .inventory_ns = 2 * FAILOVER,
                                   .scrub_ns = 200 * FAILOVER,
                                   .scrub_slices = 4,

@@ -41,7 +41,7 @@ struct world {
     struct server servers[SERVERS_MOST];
     uint32_t count, copies; /* SERVERS and COPIES at first */
     uint64_t replace_ns;
-    bool holds;
+    bool holds, replica_away;
     struct cold_policy cold;
     struct sim_s3 s3;
     struct sim_buckets buckets;
@@ -54,6 +54,7 @@ struct world {
 };
 
 void world_new(struct world *w);
+void world_new_marking(struct world *w, uint64_t marker_ns); /* see chunk_limits */
 /* The next node joins, with a disk of so many bytes; 0: a large one. */
 struct server *world_add_server(struct world *w, uint64_t bytes);
 /* Its process starts anew. */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "core/chunk/copy_file.h"
 
 #define PREFIX_LEN 33u
@@ -23,15 +24,33 @@ void bucket_prefix(const uint8_t volume[16], char out[BUCKET_KEY_MAX])
 void bucket_key(const uint8_t volume[16], struct chunk_name name, char out[BUCKET_KEY_MAX])
 {
     bucket_prefix(volume, out);
-    snprintf(out + PREFIX_LEN, BUCKET_KEY_MAX - PREFIX_LEN, "%016" PRIx64 "-%016" PRIx64,
-             name.chunk, name.copy);
+    if (name.chunk == BUCKET_MARKER)
+        snprintf(out + PREFIX_LEN, BUCKET_KEY_MAX - PREFIX_LEN, "0-%016" PRIx64 "/marker",
+                 name.copy);
+    else
+        snprintf(out + PREFIX_LEN, BUCKET_KEY_MAX - PREFIX_LEN, "%016" PRIx64 "-%016" PRIx64,
+                 name.chunk, name.copy);
+}
+
+static bool marker_parse(const uint8_t volume[16], const char *key, struct chunk_name *out)
+{
+    char expected[BUCKET_KEY_MAX];
+    *out = (struct chunk_name){BUCKET_MARKER, 0};
+    for (const char *digit = key + PREFIX_LEN + 2; hex_digit(*digit) >= 0; digit++)
+        out->copy = out->copy << 4 | (uint64_t)hex_digit(*digit);
+    bucket_key(volume, *out, expected);
+    return out->copy && strcmp(key, expected) == 0;
 }
 
 bool bucket_key_parse(const uint8_t volume[16], const char *key, struct chunk_name *out)
 {
     char prefix[BUCKET_KEY_MAX];
     bucket_prefix(volume, prefix);
-    return strncmp(key, prefix, PREFIX_LEN) == 0 && copy_name_parse(key + PREFIX_LEN, out);
+    if (strncmp(key, prefix, PREFIX_LEN) != 0)
+        return false;
+    if (strncmp(key + PREFIX_LEN, "0-", 2) == 0)
+        return marker_parse(volume, key, out);
+    return copy_name_parse(key + PREFIX_LEN, out) && out->chunk != BUCKET_MARKER;
 }
 
 const char *bucket_next_key(struct bytes *keys)

@@ -51,10 +51,14 @@ static inline void bucket_cancel(struct buckets *buckets, struct bucket_call *ca
         buckets->cancel(buckets, call);
 }
 
+/* In place of a chunk: the object is a generation marker (CC7 of cold.h). Its key is
+ * VOLUME/0-ID/marker, so a listing has it before all chunks. */
+#define BUCKET_MARKER UINT64_C(0)
+
 /* An object has the frames of a whole chunk. Its key is VOLUME/CHUNK-COPY, in hexadecimal. */
 void bucket_key(const uint8_t volume[16], struct chunk_name name, char out[BUCKET_KEY_MAX]);
 void bucket_prefix(const uint8_t volume[16], char out[BUCKET_KEY_MAX]);
-/* False: it is not the key of one of this volume's chunks. */
+/* False: it is not the key of one of this volume's chunks or markers. */
 bool bucket_key_parse(const uint8_t volume[16], const char *key, struct chunk_name *out);
 /* The key at the start of a listing's *keys, which moves on; NULL: there is none. */
 const char *bucket_next_key(struct bytes *keys);

@@ -16,6 +16,8 @@
  *        does every object while a disk is ahead. A reign deletes nothing before its first listing.
  *   CC6  An object is marked as lost when a read says so, or a whole listing lacks it that began
  *        after it was stored. The mark deletes nothing; search.c removes it.
+ *   CC7  Each reign regularly puts a marker with a new, stable id into the stores that it uses, so
+ *        other histories find a foreign id there. Its last marker stays as long as any object.
  */
 #ifndef PACTFS_CHUNK_COLD_COLD_H
 #define PACTFS_CHUNK_COLD_COLD_H

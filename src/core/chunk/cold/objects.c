@@ -140,6 +140,9 @@ static void deleted(struct bucket_call *call, enum err err, const struct bucket_
         cold->objects.failing.failures = 0;
     else
         store_failed(cold, call, answer->why);
+    if (err == OK && cold->k->options.site.limits.marker_ns &&
+        strcmp(call->store, cold->policy.store) != 0) /* the marker may be all that is left */
+        list_within(cold, store_named(&cold->objects, call->store), 1);
     delete_next(cold);
 }
 
@@ -158,7 +161,7 @@ static const struct dead_object *next_deletable(struct cold *cold)
     for (; o->doomed.count; o->doomed.count--) {
         const struct dead_object *dead = &o->doomed.items[o->doomed.count - 1];
         struct listed_store *store = store_named(o, dead->store);
-        if (dead->released)
+        if (dead->released || dead->name.chunk == BUCKET_MARKER)
             return dead;
         if (!store->listed)
             return NULL;
@@ -192,12 +195,25 @@ static void delete_next(struct cold *cold)
 
 /* --- the inventory --- */
 
+/* CC7. Markers are listed in the order of their ids. `later` 0: the store needs none. */
+static void supersede_marker(struct cold *cold, const char *store, uint64_t later)
+{
+    struct objects *o = &cold->objects;
+    if (o->own_marker && !cold->k->holds)
+        add_dead(cold, &o->doomed, store, (struct chunk_name){BUCKET_MARKER, o->own_marker});
+    o->own_marker = later;
+}
+
 /* K6, K9. No later job has the id of a stray, so only cold_reprieve can take it back. */
 static void judge_object(struct cold *cold, const char *store, struct chunk_name name)
 {
     const struct chunk_keeper_options *options = &cold->k->options;
     struct objects *o = &cold->objects;
     struct chunk_record record;
+    if (name.chunk == BUCKET_MARKER && issued_here(cold->k, name.copy)) {
+        supersede_marker(cold, store, name.copy);
+        return;
+    }
     enum err err = chunk_record_get(options->store, name.chunk, &record);
     if (err == OK && record.object == name.copy) {
         losses_note_present(cold, name.chunk);
@@ -254,6 +270,10 @@ static void end_listing(struct cold *cold, struct listed_store *store)
     if (o->losses.present.count || o->generation || strcmp(store->name, cold->policy.store) == 0)
         list_within(cold, store, (uint64_t)LIST_EVERY * (1 + o->losses.present.count / LIST_KEYS));
     losses_listing_ended(cold);
+    if (o->losses.present.count)
+        marker_renew(cold, store);
+    else
+        supersede_marker(cold, store->name, 0);
 }
 
 static void listed(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
@@ -294,7 +314,7 @@ static void list_next(struct cold *cold)
             continue;
         o->stores[i].due_ns = keeper_now(cold->k) + site->limits.inventory_ns;
         o->strays.count = 0;
-        o->generation = 0;
+        o->generation = o->own_marker = 0;
         losses_listing_begins(cold);
         o->listing = (struct bucket_call){.op = BUCKET_LIST, .done = listed};
         memcpy(o->listing.store, o->stores[i].name, sizeof o->listing.store);
@@ -309,6 +329,7 @@ void objects_tick(struct cold *cold)
         return;
     list_next(cold);
     delete_next(cold);
+    marker_tick(cold);
     losses_tick(cold);
 }
 
@@ -365,6 +386,7 @@ void objects_end(struct cold *cold)
     struct objects *o = &cold->objects;
     bucket_cancel(cold->k->options.site.buckets, &o->deletion);
     bucket_cancel(cold->k->options.site.buckets, &o->listing);
+    bucket_cancel(cold->k->options.site.buckets, &o->marker.put);
     free(o->doomed.items);
     free(o->strays.items);
     free(o->stores);

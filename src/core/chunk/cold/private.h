@@ -74,6 +74,7 @@ struct listed_store {
     uint64_t due_ns;
     bool listed;                 /* to its end, in this reign */
     uint64_t generation;         /* CC5, by that listing; 0: no id is foreign */
+    uint64_t marker_due_ns;      /* CC7; 0: this reign has put none */
     char failure[COLD_LINE_MAX]; /* empty: it works */
 };
 
@@ -86,7 +87,17 @@ struct losses {
     uint32_t count, room;
 };
 
+/* The generation marker that is being stored. */
+struct marker {
+    uint64_t id; /* 0: none */
+    struct stamp issued;
+    uint32_t store; /* by its index */
+    struct bucket_call put;
+};
+
 struct objects {
+    struct marker marker;
+    uint64_t own_marker; /* the latest in the listing that is under way; 0: none */
     struct losses losses;
     uint64_t generation;        /* of the listing that is under way */
     struct dead_objects doomed; /* in the order of `after` */
@@ -129,6 +140,12 @@ void transcode_give_up(struct cold *cold, bool forced);
 
 void objects_tick(struct cold *cold);
 void objects_end(struct cold *cold);
+
+/* --- marker.c --- */
+
+/* The store has objects of this history. It gets a new marker if one is due. */
+void marker_renew(struct cold *cold, const struct listed_store *store);
+void marker_tick(struct cold *cold);
 
 /* --- lost.c --- */
 

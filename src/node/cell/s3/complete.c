@@ -39,8 +39,8 @@ static void finish(struct comparing *c, enum err err)
 static void need(struct comparing *c, const char *key)
 {
     struct chunk_name name;
-    if (key && bucket_key_parse(c->volume, key, &name) && !json_object_get(c->present, key) &&
-        !c->missing++)
+    if (key && bucket_key_parse(c->volume, key, &name) && name.chunk != BUCKET_MARKER &&
+        !json_object_get(c->present, key) && !c->missing++)
         bucket_key(c->volume, name, c->example);
 }
 

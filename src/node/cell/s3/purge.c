@@ -2,15 +2,21 @@
  *
  * purge.c: the cell's leader deletes the objects of volumes that are deleted for good. The note in
  * the registry stays until every store has been listed to its end and all deletions have succeeded.
+ * It has the time of the deletion if the volume has expired, and REQUESTED otherwise.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/membership/cell_time.h"
 #include "node/cell/chunks/disks.h"
+#include "node/cell/machines/clock.h"
 #include "node/cell/s3/private.h"
+#include "node/quarantine.h"
 
-#define AGAIN_NS (60000 * CELL_MS)
+#define AGAIN_NS  (60000 * CELL_MS)
+#define REQUESTED 1
+#define NOTE_MAX  24u
 
 /* Moves `key` to the next one with this prefix; "" is before the first. False: there is none. */
 static bool next_key(const struct mirror *mirror, const char *prefix,
@@ -27,11 +33,12 @@ static bool next_key(const struct mirror *mirror, const char *prefix,
     return false;
 }
 
-void cell_s3_purge(struct edit *edit, const struct cell_volume *volume)
+void cell_s3_purge(struct edit *edit, const struct cell_volume *volume, bool requested)
 {
-    char key[REGISTRY_KEY_MAX + 1];
+    char key[REGISTRY_KEY_MAX + 1], *note = arena_alloc(&edit->arena, NOTE_MAX);
+    snprintf(note, NOTE_MAX, "%lld", requested ? REQUESTED : (long long)volume->record.deleted);
     if (volume->sound && volume->contract.data == DATA_CHUNKS)
-        edit_put_text(edit, record_key_uuid(key, "s3/purge", volume->record.identity.uuid), "1");
+        edit_put_text(edit, record_key_uuid(key, "s3/purge", volume->record.identity.uuid), note);
 }
 
 /* --- the note --- */
@@ -88,6 +95,26 @@ static void next_store(struct cell_s3 *s3)
     }
 }
 
+/* A marker from after the deletion: this registry is an old one, and another has restored the volume. The objects stay until the marker is a week old. */
+static bool is_used_elsewhere(struct cell_s3 *s3, struct chunk_name name)
+{
+    const struct mirror_entry *entry = mirror_get(&s3->mirror, s3->purger.volume);
+    if (name.chunk != BUCKET_MARKER)
+        return false;
+    uint64_t deleted = strtoull((const char *)entry->value.data, NULL, 10),
+             used = stamp_wall_ns((struct stamp){.time = name.copy});
+    return deleted > REQUESTED && used > deleted + CELL_TIME_TOLERANCE &&
+           used + QUARANTINE_S * CELL_TIME_SECOND > (uint64_t)cell_clock_earliest(s3->cell);
+}
+
+static void leave_store(struct cell_s3 *s3, const char *why)
+{
+    journal_error("the objects of a deleted volume stay in s3(%s) for now: %s",
+                  s3->purger.call.store, why);
+    s3->purger.failed = true;
+    next_store(s3);
+}
+
 static void next_object(struct cell_s3 *s3)
 {
     struct purger *p = &s3->purger;
@@ -98,7 +125,10 @@ static void next_object(struct cell_s3 *s3)
     INVARIANT(sound);
     for (const char *key; (key = bucket_next_key(&p->left));)
         if (bucket_key_parse(uuid, key, &name)) {
-            call(s3, BUCKET_DELETE, key);
+            if (is_used_elsewhere(s3, name))
+                leave_store(s3, "another state of the cell has used it since");
+            else
+                call(s3, BUCKET_DELETE, key);
             return;
         }
     bucket_prefix(uuid, prefix);
@@ -113,10 +143,7 @@ static void answered(struct bucket_call *call, enum err err, const struct bucket
     struct cell_s3 *s3 = OWNER(call, struct cell_s3, purger.call);
     struct purger *p = &s3->purger;
     if (err != OK) {
-        journal_error("the objects of a deleted volume stay in s3(%s) for now: %s", call->store,
-                      answer->why);
-        p->failed = true;
-        next_store(s3);
+        leave_store(s3, answer->why);
         return;
     }
     if (call->op == BUCKET_LIST) {

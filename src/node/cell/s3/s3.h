@@ -32,7 +32,7 @@ void cell_s3_end(struct cell *cell);
 /* OK, or why a contract cannot name this store. */
 enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why);
 /* Into the edit that forgets a deleted volume: its objects are to go. */
-void cell_s3_purge(struct edit *edit, const struct cell_volume *volume);
+void cell_s3_purge(struct edit *edit, const struct cell_volume *volume, bool requested);
 
 struct s3_objects {
     const char *store;

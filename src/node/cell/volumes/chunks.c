@@ -49,6 +49,14 @@ struct listing {
     struct chunk_servers *out;
 };
 
+static bool is_replica_away(const struct cell_volume *volume)
+{
+    for (uint32_t i = 0; i < volume->record.replica_count; i++)
+        if (!view_has(&volume->view, volume->record.replicas[i]))
+            return true;
+    return false;
+}
+
 static void list_servers(void *ctx)
 {
     const struct host *host = ((struct listing *)ctx)->host;
@@ -56,6 +64,7 @@ static void list_servers(void *ctx)
     struct cell_volume *volume = host->volume;
     if (!cell_has_chunks(volume))
         return;
+    out->replica_away = is_replica_away(volume);
     out->holds = hold_applies(host->cell, volume);
     if (!places_known(host->cell, &volume->contract))
         return;
