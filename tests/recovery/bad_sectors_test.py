@@ -7,6 +7,7 @@ import os
 import harness
 import sectors
 from harness import site, until
+from harness.processes import run
 
 NAMES = [f'file-{number}' for number in range(10)]
 
@@ -17,6 +18,22 @@ class BadSectors(site.Case):
         where = node.mount('v')
         sectors.write_files(where, NAMES)
         node.umount(where)
+
+    def test_the_only_replica_keeps_its_snapshots_with_a_new_index(self):
+        node, = self.cell(1)
+        node.run('volume', 'create', 'v', 'replicas=2', 'least=1')
+        where = node.mount('v')
+        site.write(f'{where}/file', b'old')
+        os.mkdir(f'{where}/.snapshots/before')
+        site.write(f'{where}/file', b'new')
+        node.umount(where)
+        node.down()
+        indexes = glob.glob(f'{node.home}/volumes/*/store/index*')
+        self.assertTrue(indexes)
+        run('rm', '-r', *indexes)
+        node.up()
+        until('it serves', lambda: node.json('volume', 'show', 'v', code=None).get('serves'))
+        self.assertEqual(site.read(f'{node.mount("v")}/.snapshots/before/file'), b'old')
 
     def test_two_replicas_repair_each_other(self):
         n1, n2 = nodes = self.cell(2)

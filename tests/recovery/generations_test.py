@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A registry or a disk that went back in time costs no synced file."""
+import glob
 import os
 import shutil
 import subprocess
@@ -177,6 +178,23 @@ class OldImage(Case):
     @soak
     def test_old_byzantine_majority(self):
         self.roll_back_all_but_one(4, 'bft')
+
+    def test_wiped_byzantine_majority_refuses(self):
+        *wiped, last = nodes = self.cell(4)
+        last.create('v', '--contract', 'bft')
+        put(last, 'v', 'file')
+        until('all have executed a batch', lambda: all(glob.glob(f'{node.home}/used-*') for node in nodes))
+        self.down(*nodes)
+        for node in wiped:
+            os.rename(f'{node.home}/volumes', f'{node.home}.image')
+        self.up(*nodes)
+        until('they refuse', lambda: all('was wiped' in node.log() for node in wiped))
+        until('the way out is shown', lambda: 'pactfs salvage' in last.run('doctor', code=None).stdout)
+        self.assertNotEqual(last.state('v'), 'healthy')
+        self.down(*wiped)
+        site.together(restore_image, wiped)
+        self.up(*wiped)
+        self.assertEqual(files(last, 'v'), {'file'})
 
 
 class Routine(Case):

@@ -42,6 +42,10 @@ struct rm_options {
     /* A state transfer is about to replace a whole store. False: not yet; the replica manager asks
      * again. NULL: it always may. */
     bool (*may_overwrite)(void *ctx);
+    /* PBFT: the replica has executed a batch. The node keeps that outside the store, and sets
+     * `was_used` from then on. May be NULL. */
+    void (*used)(void *ctx);
+    bool was_used;
     void *ctx;
     struct lineage *lineage;     /* loaded from the store, and kept up to date; may be NULL */
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */

@@ -383,6 +383,14 @@ static enum err spill(struct replay *replay)
     return err == ERR_NOSPC && !replay->rebuild ? OK : err; /* then it is tried again later */
 }
 
+static void note_adoption(struct replay *replay)
+{
+    struct stamp *latest = &replay->store->snapshots.rebuilt.adopted;
+    replay->adopted = true;
+    if (stamp_compare(replay->stamp, *latest) > 0)
+        *latest = replay->stamp;
+}
+
 static enum err replay_record(struct replay *replay, struct segment *segment,
                               const struct reader_record *record, uint64_t end)
 {
@@ -403,7 +411,8 @@ static enum err replay_record(struct replay *replay, struct segment *segment,
         MARK(recovery_over_segments);
     replay->at = (struct place){segment->number, (uint32_t)end};
     base_note(store, &record->frame, replay->stamp, replay->at);
-    replay->adopted |= (record->frame.flags & (FRAME_ADOPTED | FRAME_REBASE)) != 0;
+    if (record->frame.flags & (FRAME_ADOPTED | FRAME_REBASE))
+        note_adoption(replay);
     if (stamp_compare(store->last_stamp, STAMP_ZERO) == 0)
         store_lose(store, OBJECT_INODE, replay->stamp); /* as store_committed */
     if (replay->stamped)
@@ -757,8 +766,8 @@ static enum err end_recall(struct replay *replay)
     struct version version;
     bool same = false, alone = lookup(store, &note, STAMP_MAX, &version) == ERR_NOENT;
     enum err err = store->snapshots.recalled ? snapshots_recalled(store, &same) : OK;
-    replay->recalled =
-        same && alone && !replay->adopted && store->counters.problems == replay->problems;
+    store->snapshots.rebuilt.sound = same && store->counters.problems == replay->problems;
+    replay->recalled = store->snapshots.rebuilt.sound && alone && !replay->adopted;
     return err;
 }
 

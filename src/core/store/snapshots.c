@@ -199,6 +199,19 @@ bool store_snapshots_anew(const struct store *store)
     return store->snapshots.anew;
 }
 
+enum err store_snapshots_were_whole(struct store *store)
+{
+    struct snapshots *all = &store->snapshots;
+    INVARIANT(!store->read_only && !all->notes);
+    if (!all->rebuilt.sound || stamp_compare(all->rebuilt.adopted, all->lost) >= 0)
+        return OK;
+    all->noted = all->lost = all->rebuilt.adopted;
+    all->anew = stamp_compare(store_snapshots_lack(store), STAMP_ZERO) != 0;
+    if (!all->anew)
+        store->env->ops->log(store->env, "the log has all versions of the snapshots after all");
+    return checkpoint_blocking(store, true);
+}
+
 void store_snapshots_leave(struct store *store)
 {
     store->snapshots.anew = false;

@@ -35,6 +35,10 @@ struct snapshots {
     bool marks;               /* the format file is being written: identity.c */
     bool notes;               /* a checkpoint is to say what is lost: `noted` */
     struct stamp noted;       /* else the index on the disk says so */
+    struct {
+        bool sound;           /* this start has rebuilt the index, and met no damage */
+        struct stamp adopted; /* the last commit before the log's last adoption */
+    } rebuilt;
     bool noted_settled;
     struct store_sync noting;
 };
@@ -80,6 +84,9 @@ bool store_has_snapshots(const struct store *store);
 struct stamp store_snapshots_lack(const struct store *store);
 /* Something of them was lost here, and others may have it: an index was made anew, for instance. */
 bool store_snapshots_anew(const struct store *store);
+/* Between store_load and store_start; blocks. The owner knows that the snapshots were whole. So a
+ * rebuilt index has those that are newer than every adoption in an undamaged log. */
+enum err store_snapshots_were_whole(struct store *store);
 /* Who was asked for it has no more than is here: until the next start nobody is asked. */
 void store_snapshots_leave(struct store *store);
 /* Something of those up to this one is missing in what comes from elsewhere: to be said before that

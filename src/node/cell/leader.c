@@ -155,7 +155,8 @@ static void purged(struct edit *edit, enum err err)
     free(edit);
 }
 
-/* A registry that was rescued meanwhile tells the returning members of the old one within seconds (registry/lost.c). Their expired volumes may have been restored there. */
+/* A registry that was rescued meanwhile tells the returning members of the old one within seconds
+ * (registry/lost.c). Their expired volumes may have been restored there. */
 static bool may_be_superseded(const struct cell *cell)
 {
     const uint64_t notice_ns = 15000 * CELL_MS;

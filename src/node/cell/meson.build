@@ -3,7 +3,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'corrupt.c', 'partition.c', 'top.c', 'gate.c', 'groups.c', 'machines/authority_key.c', 'volumes/host_files.c', 'volumes/hosts.c', 'inbox.c', 'machines/invite.c', 'machines/join.c', 'registry/manager.c', 'registry/members.c', 'registry/member_repair.c', 'registry/lost.c', 'machines/nodes.c',
   'volumes/assignment.c', 'ports.c', 'machines/readdress.c', 'machines/renewal.c', 'report.c', 'requests.c', 'volumes/relocate.c', 'volumes/replace.c', 'volumes/rescue.c', 'volumes/survey.c', 'volumes/scrub.c', 'machines/discovery.c', 'machines/setup.c', 'leader.c', 'maintenance.c', 'overview/events.c', 'overview/gather.c', 'overview/hour.c', 'overview/overview.c', 'machines/users.c',
   'machines/clones.c', 'machines/former.c', 'machines/hello.c', 'machines/revoked.c', 'registry/local_copy.c', 'registry/moved.c',
-  'machines/clock.c',
+  'machines/clock.c', 'machines/clock_file.c', 'volumes/flags.c',
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'health/evidence.c', 'health/home_disk.c',

@@ -625,8 +625,13 @@ static void something(struct pair *p)
         clean(world_random(w) % 2 ? w : to);
     } else if (kind == 1) {
         bool anew = world_random(w) % 4 == 0;
+        bool whole = stamp_compare(store_snapshots_lack(to->store), STAMP_ZERO) == 0;
         start_again(to, anew);
         pair_open_to(p);
+        if (anew && whole) {
+            assert_int_equal(store_snapshots_were_whole(to->store), OK);
+            verify(to, w);
+        }
         to->options.rebuild_index = false;
         if (anew)
             repair(p);

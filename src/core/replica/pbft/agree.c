@@ -466,6 +466,10 @@ void agree_look(struct byzantine *b)
 /* BK2 of keep.c */
 void agree_begin(struct byzantine *b)
 {
+    if (b->head.height && !b->told_used && b->options.used) { /* BA7 */
+        b->told_used = true;
+        b->options.used(b->options.ctx);
+    }
     b->round = b->support = b->committed = b->changed = 0;
     b->progress.decided_ns = now_ns(b);
     b->since = wait_begin(b);

@@ -347,11 +347,13 @@ static void status(const struct replica_manager *rm, struct rm_status *out)
     const struct byzantine *b = (const struct byzantine *)(const void *)rm;
     struct stamp last = store_last_stamp(b->store);
     uint32_t leader = leader_of(b, b->round);
-    *out = (struct rm_status){.part = b->copying ? "copying" : "replica",
+    *out = (struct rm_status){.part = b->copying    ? "copying"
+                                      : is_wiped(b) ? "wiped"
+                                                    : "replica",
                               .member = true,
                               .leads = leader == b->self,
-                              .serves = !b->copying,
-                              .writes = !b->copying,
+                              .serves = !b->copying && !is_wiped(b),
+                              .writes = !b->copying && !is_wiped(b),
                               .whole = !b->copying && !is_silent(b),
                               .committed = last,
                               .last = last,

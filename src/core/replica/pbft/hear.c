@@ -266,6 +266,10 @@ static void learn_age(struct byzantine *b)
     }
     if (!b->forgot || most >= FORGETFUL - 2)
         return;
+    if (most == 0 && !b->copied_to && b->options.was_used) { /* BA7 */
+        b->fresh_from = FORGETFUL;
+        return;
+    }
     if (most == 0 && !b->copied_to) { /* the volume is new */
         b->forgot = false;
         b->forgot = copy_mark(b, false) != OK;

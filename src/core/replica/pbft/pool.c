@@ -480,7 +480,7 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
 {
     struct arena arena;
     struct message asked;
-    if (b->copying || b->stopped)
+    if (b->copying || b->stopped || is_wiped(b))
         return;
     if (m->pbft_ask.how == ASK_PROOF) {
         hear_proof(b, m->payload);

@@ -30,6 +30,8 @@
  *   BA4  An answer is in the volume together with its change; a request is carried out once.
  *   BA5  What the machine says of itself (no space, no memory, a disk error) is never an answer.
  *   BA6  A leader that does not put in order what clients ask for is left by all others.
+ *   BA7  A replica that has lost its store never takes the volume for new. It neither votes nor
+ *        answers clients while 2f others began empty too.
  *
  * Sources: Castro and Liskov, "Practical Byzantine fault tolerance" (1999); Buchman, Kwon and
  * Milosevic, "The latest gossip on BFT consensus" (2018), for rounds within a height.
@@ -170,6 +172,7 @@ struct byzantine {
     bool look_more;                 /* and has to look once more */
     bool was_short;                 /* when it last said how it is */
     bool broken, ending, was_empty; /* was_empty: when it started, its store was new */
+    bool told_used;                 /* options.used has run */
     uint64_t began_ns;              /* when it started */
     struct env_timer tick, end;
     void (*stopped)(void *ctx);
@@ -192,6 +195,12 @@ static inline uint64_t height_next(const struct byzantine *b)
 static inline bool is_silent(const struct byzantine *b)
 {
     return height_next(b) <= b->fresh_from;
+}
+
+/* BA7 */
+static inline bool is_wiped(const struct byzantine *b)
+{
+    return b->options.was_used && b->fresh_from == FORGETFUL;
 }
 
 /* --- byzantine.c --- */

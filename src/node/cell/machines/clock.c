@@ -14,6 +14,7 @@
 #include "io/whole_file.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/machines/clock_file.h"
 
 #define START_NS      (3 * CELL_TIME_SECOND) /* for the first answers */
 #define START_TICK_NS (CELL_TIME_SECOND / 10)
@@ -53,48 +54,13 @@ static int64_t system_ns(void)
     return (int64_t)clock_ns(CLOCK_REALTIME);
 }
 
-/* 0 if the member is no plausible time. */
-static int64_t time_in(const json_t *object, const char *name)
-{
-    int64_t ns = json_get_integer(object, name);
-    return ns > 0 && ns < CELL_TIME_MAX ? ns : 0;
-}
-
-static json_t *period_json(int64_t from, int64_t to)
-{
-    return json_pack("{s:I, s:I}", "from", (json_int_t)from, "to", (json_int_t)to);
-}
-
 /* --- clock.json; without it, the first time that is chosen counts as settled --- */
 
 static void load(struct cell_clock *clock)
 {
     char *text = whole_file_read(clock->path, NULL);
-    json_t *json = text ? json_loads(text, 0, NULL) : NULL;
-    json_t *undated = json_object_get(json, "undated");
-    clock->time.last = time_in(json, "last_ns");
-    clock->time.settled = time_in(json, "settled_ns");
-    for (size_t i = 0; i < CELL_TIME_JUMPS; i++) {
-        const json_t *jump = json_array_get(json_object_get(json, "jumps"), i);
-        clock->time.jumps[i] = (struct time_jump){time_in(jump, "from"), time_in(jump, "to")};
-    }
-    clock->undated = json_is_array(undated) ? json_incref(undated) : json_array();
-    json_decref(json);
+    clock->undated = clock_file_decode(bytes_from(text ? text : ""), &clock->time);
     free(text);
-}
-
-static char *encode(const struct cell_clock *clock)
-{
-    const struct cell_time *time = &clock->time;
-    json_t *jumps = json_array();
-    for (size_t i = 0; i < CELL_TIME_JUMPS && time->jumps[i].to; i++)
-        json_array_append_new(jumps, period_json(time->jumps[i].from, time->jumps[i].to));
-    json_t *json =
-        json_pack("{s:I, s:I, s:o, s:O}", "last_ns", (json_int_t)time->last, "settled_ns",
-                  (json_int_t)time->settled, "jumps", jumps, "undated", clock->undated);
-    char *text = allocated(json_dumps(json, JSON_COMPACT));
-    json_decref(json);
-    return text;
 }
 
 /* After a failure the older file stays, which only delays expiry. */
@@ -117,7 +83,7 @@ static void save(struct cell_clock *clock)
     struct env *env = clock->cell->env;
     INVARIANT(!clock->saving);
     clock->save_ns = mono(clock->cell) + SAVE_NS;
-    clock->saving = encode(clock);
+    clock->saving = clock_file_encode(&clock->time, clock->undated);
     clock->job = (struct env_job){.run = write_file, .done = written};
     env->ops->submit(env, &clock->job);
 }
@@ -152,10 +118,10 @@ static json_t *check_stamps(struct cell_clock *clock, const struct cell_volume *
     json_t *periods = periods_of(clock, uuid);
     const json_t *newest = json_array_get(periods, json_array_size(periods) - 1);
     int64_t future = future_stamp(clock->cell, host_store(volume));
-    if (future <= time_in(newest, "to"))
+    if (future <= clock_time_in(newest, "to"))
         return periods;
     int64_t from = future > clock->time.last ? cell_time_before_jump(&clock->time, future) : 0;
-    json_t *period = period_json(from, future + CELL_TIME_TOLERANCE);
+    json_t *period = clock_period_json(from, future + CELL_TIME_TOLERANCE);
     if (from) {
         journal_error("volume %s: a wrong clock has left timestamps in the future; until then, "
                       "--at takes snapshots only",
@@ -216,10 +182,11 @@ static void answered(void *ctx, enum err err, json_t *answer)
     int64_t now = mono(peer->cell), round_trip = now - peer->asked_ns;
     INVARIANT(peer->asking);
     peer->asking = false;
-    if (err != OK || !time_in(answer, "system_ns") || round_trip > (int64_t)(ANSWER_MS * CELL_MS))
+    if (err != OK || !clock_time_in(answer, "system_ns") ||
+        round_trip > (int64_t)(ANSWER_MS * CELL_MS))
         return;
     peer->heard_ns = now;
-    peer->epoch = time_in(answer, "system_ns") - (now - round_trip / 2);
+    peer->epoch = clock_time_in(answer, "system_ns") - (now - round_trip / 2);
 }
 
 static void poll_peers(struct cell_clock *clock)
@@ -316,7 +283,7 @@ void cell_clock_end(struct cell *cell)
     if (clock->saving || !clock->time.mono)
         return;
     cell_time_advance(&clock->time, mono(cell));
-    clock->saving = encode(clock);
+    clock->saving = clock_file_encode(&clock->time, clock->undated);
     write_file(&clock->job); /* the process would not wait for a job */
     written(&clock->job);
 }

@@ -95,7 +95,8 @@ static void next_store(struct cell_s3 *s3)
     }
 }
 
-/* A marker from after the deletion: this registry is an old one, and another has restored the volume. The objects stay until the marker is a week old. */
+/* A marker from after the deletion: this registry is an old one, and another has restored the
+ * volume. The objects stay until the marker is a week old. */
 static bool is_used_elsewhere(struct cell_s3 *s3, struct chunk_name name)
 {
     const struct mirror_entry *entry = mirror_get(&s3->mirror, s3->purger.volume);

@@ -27,6 +27,7 @@
 #define RESTART_TICKS  10u /* another replica may yet correct the registry */
 #define POLL_TICKS     5u
 #define OUTVOTED_POLLS 3u /* after a power cut the others catch up sooner */
+#define WIPED_TICKS    5u /* the others usually answer sooner */
 #define AGAIN_NS       (200 * CELL_MS)
 #define SLOWLY_NS      (10000 * CELL_MS)
 
@@ -38,7 +39,7 @@ struct guard {
     enum concern concern;
     bool outdated; /* the store was closed or opened since the work began */
     uint64_t next_ns;
-    uint32_t ahead_ticks, poll_ticks, outvoted_polls;
+    uint32_t ahead_ticks, poll_ticks, outvoted_polls, wiped_ticks;
     struct stamp last; /* of the store, when the work began */
     bool permits;      /* that state may be overwritten */
     enum replica_fate fate;
@@ -401,6 +402,25 @@ static bool watch_view(struct guard *guard)
     return ahead;
 }
 
+/* BA7 of core/replica/pbft/private.h */
+static void watch_wiped(struct guard *guard)
+{
+    struct host *host = guard->host;
+    struct rm_status status;
+    rm_status(host->manager, &status);
+    bool wiped = strcmp(status.part, "wiped") == 0;
+    if (!wiped && guard->wiped_ticks >= WIPED_TICKS)
+        host->trouble[0] = '\0';
+    guard->wiped_ticks = wiped ? guard->wiped_ticks + 1 : 0;
+    if (guard->wiped_ticks != WIPED_TICKS)
+        return;
+    snprintf(host->trouble, sizeof host->trouble,
+             "the replica on %s was wiped, and too few others have the data; start them, or copy "
+             "the files out of a remaining one with pactfs salvage",
+             host->cell->file.self);
+    journal_error("volume %s: %s", host->volume->record.name, host->trouble);
+}
+
 static bool is_replaced(const struct host *host)
 {
     const struct cell_volume *volume = host->volume;
@@ -415,6 +435,8 @@ enum replica_fate guard_tick(struct guard *guard)
     const struct cell_volume *volume = host->volume;
     enum replica_fate fate = guard->fate;
     guard->fate = REPLICA_STAYS; /* GU2: evidence does not keep */
+    if (trusts_nobody(volume) && host->state == HOST_OPEN)
+        watch_wiped(guard);
     if (trusts_nobody(volume) && host->state == HOST_OPEN &&
         ++guard->poll_ticks % POLL_TICKS == 0 && host_contents(host) == CONTENTS_WHOLE)
         begin(guard, CONCERN_OUTVOTED);
@@ -445,7 +467,7 @@ struct guard *guard_new(struct host *host)
 void guard_reset(struct guard *guard)
 {
     guard->outdated = true;
-    guard->next_ns = guard->outvoted_polls = 0;
+    guard->next_ns = guard->outvoted_polls = guard->wiped_ticks = 0;
     guard->fate = REPLICA_STAYS;
 }
 

@@ -16,6 +16,7 @@
 #include "core/store/start.h"
 #include "io/whole_file.h"
 #include "node/cell/registry/local_copy.h"
+#include "node/cell/volumes/flags.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
 #include "node/quarantine.h"
@@ -99,6 +100,15 @@ static enum err load_store(struct host *host, struct store_options options)
     return store_load(env, &options, &host->store, &host->error);
 }
 
+static enum err recover_snapshots(struct host *host)
+{
+    enum err err =
+        replica_flag(host, FLAG_SNAPSHOTS_WHOLE) ? store_snapshots_were_whole(host->store) : OK;
+    if (err != OK)
+        store_abandon(host->store);
+    return err;
+}
+
 void host_open_job(struct env_job *job)
 {
     struct host *host = OWNER(job, struct host, job);
@@ -122,6 +132,8 @@ void host_open_job(struct env_job *job)
                                     .rebuild_index = host->recovery == RECOVER_REBUILD};
     if (err == OK)
         err = load_store(host, options);
+    if (err == OK)
+        err = recover_snapshots(host);
     if (err != OK)
         host->store = NULL;
     host->job_err = err;
@@ -207,6 +219,8 @@ bool host_dispose(struct host *host, enum replica_fate fate)
                                 : "it was replaced, and may have changes that the others lack"};
     struct store_error error;
     INVARIANT(host->state == HOST_CLOSED && fate != REPLICA_STAYS);
+    if (fate == REPLICA_PURGED)
+        (void)replica_flag_set(host, FLAG_USED, false);
     if (fate == REPLICA_PURGED || fate == REPLICA_REDUNDANT) {
         journal("volume %s: removing a replica that is not needed any more", record->name);
         host_remove_later(host->cell, host->dir);

@@ -43,6 +43,7 @@
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/flags.h"
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/log_repair.h"
@@ -125,6 +126,7 @@ static void close_store(struct host *host)
         host->state = HOST_STOPPING;
         return;
     }
+    replica_flags_follow(host);
     host_agreement_end(host);
     guard_reset(host->guard);
     rm_free(host->manager);
@@ -212,6 +214,19 @@ static bool may_overwrite(void *ctx)
     struct notice notice = {.host = ctx};
     host_call(ctx, ask_guard, &notice);
     return notice.err == OK;
+}
+
+static void note_use(void *ctx)
+{
+    const struct host *host = ctx;
+    enum err err = replica_flag_set(host, FLAG_USED, true);
+    if (err != OK)
+        journal_error("volume %s: cannot record that it has data: %s", host->name, err_text(err));
+}
+
+static void manager_used(void *ctx)
+{
+    host_call(ctx, note_use, ctx);
 }
 
 static void note_index_damage(void *ctx)
@@ -393,6 +408,8 @@ static enum err start_manager(struct host *host)
             host->signer = allocated(signer_copy(cell->signer));
         options.net = err == OK ? speaks_by(host) : NULL;
         options.signer = host->signer;
+        options.used = manager_used;
+        options.was_used = replica_flag(host, FLAG_USED);
         options.charter = volume->record.charter;
     }
     if (err == OK)
@@ -765,8 +782,10 @@ void hosts_tidy(struct cell *cell)
         next = host->next;
         host_recall(host);
         fit_store(host);
-        if (host->state == HOST_OPEN)
+        if (host->state == HOST_OPEN) {
             host_keep_log(host);
+            replica_flags_follow(host);
+        }
         host_step(host);
         enum replica_fate fate = guard_tick(host->guard);
         if (fate == REPLICA_STAYS || host->state != HOST_CLOSED || wanted(host) ||
