@@ -79,7 +79,7 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
 
 void stack_close(struct client_stack *stack)
 {
-    INVARIANT(!stack->offline); /* ST2 */
+    INVARIANT(!stack->offline && !stack->editions); /* ST2 */
     remote_free(stack->remote);
     jury_free(stack->jury);
     *stack = (struct client_stack){0};
@@ -87,6 +87,7 @@ void stack_close(struct client_stack *stack)
 
 void stack_abandon(struct client_stack *stack)
 {
+    INVARIANT(!stack->editions); /* ST2 */
     if (stack->offline) {
         apart_abandon(stack->offline);
         follower_abandon(stack->follower);
@@ -94,6 +95,31 @@ void stack_abandon(struct client_stack *stack)
     remote_abandon(stack->remote);
     jury_free(stack->jury);
     *stack = (struct client_stack){0};
+}
+
+/* --- the file layers --- */
+
+struct executor *stack_attach_files(struct client_stack *stack, const struct file_layers *layers)
+{
+    const struct volume_options *volume = &stack->options.volume;
+    struct editions_options editions = volume->editions;
+    INVARIANT(stack->remote && !stack->editions); /* ST2 */
+    struct executor *top = layers->base ? layers->base : remote_executor(stack->remote);
+    if (layers->open_cache)
+        top = layers->open_cache(owner_of(stack), top, &editions.observer);
+    if (layers->base || !volume->close_to_open) /* ST3 */
+        return top;
+    editions.env = volume->client.env;
+    editions.inner = top;
+    editions.machine = layers->machine;
+    stack->editions = editions_new(&editions);
+    return editions_executor(stack->editions);
+}
+
+void stack_detach_files(struct client_stack *stack)
+{
+    editions_free(stack->editions);
+    stack->editions = NULL;
 }
 
 /* --- the hoard --- */

@@ -3,11 +3,13 @@
  * stack.h: builds and closes a client from the options of its contract (options.h). Mounts,
  * libpactfs, commands and the simulator all use it.
  *
- *     [offline client, with its hoard] -> session and cache -> [PBFT client] -> network
+ *     [editions] -> [whole-file cache] -> [offline client, with its hoard]
+ *                -> session and cache -> [PBFT client] -> network
  *
  * Invariants
  *   ST1  The hoard gets each message before the session, so no answer is ahead of it.
- *   ST2  A hoard is attached and detached while the session is open.
+ *   ST2  A hoard and the file layers are attached and detached while the session is open.
+ *   ST3  Editions rely on the session's leases: only the whole-file cache lies between the two.
  */
 #ifndef PACTFS_CLIENT_STACK_H
 #define PACTFS_CLIENT_STACK_H
@@ -36,9 +38,22 @@ struct hoard_options {
     void (*say)(void *ctx, const char *line);
 };
 
+/* The layers that work on whole files. */
+struct file_layers {
+    /* NULL: the session, with editions if the contract is close-to-open. Otherwise the caller's own
+     * view of the volume, such as a past state, which gets no editions. */
+    struct executor *base;
+    const char *machine; /* its name; copied */
+    /* Builds the whole-file cache, which needs a file system and so is not in the core. Gets
+     * volume.client.ctx, whose owner frees the cache. NULL: there is none. */
+    struct executor *(*open_cache)(void *ctx, struct executor *inner,
+                                   struct edition_observer *observer);
+};
+
 /* All zero while it is closed. It must not move while it is open. */
 struct client_stack {
     struct remote *remote;
+    struct editions *editions;   /* or NULL */
     struct jury *jury;           /* or NULL */
     struct apart_agent *offline; /* these two with a hoard, else NULL */
     struct follower *follower;
@@ -57,6 +72,11 @@ void stack_abandon(struct client_stack *stack);
 void stack_deliver(struct client_stack *stack, uint32_t from, const struct message *message);
 /* The connection to the node has broken. */
 void stack_lost(struct client_stack *stack, uint32_t node);
+
+/* Returns the executor for file operations. Call it once. */
+struct executor *stack_attach_files(struct client_stack *stack, const struct file_layers *layers);
+/* No edition is open and no request is under way. Nothing if none were attached. */
+void stack_detach_files(struct client_stack *stack);
 
 /* From now on requests go to `offline`: see offline/hoard_read.h. */
 void stack_attach_hoard(struct client_stack *stack, const struct hoard_options *options);

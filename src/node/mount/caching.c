@@ -54,8 +54,9 @@ bool caching_begin(struct mounting *mounting)
     return false;
 }
 
-struct executor *caching_executor(struct mounting *mounting, struct executor *inner)
+struct executor *caching_open(void *ctx, struct executor *inner, struct edition_observer *observer)
 {
+    struct mounting *mounting = ctx;
     struct caching *caching = &mounting->caching;
     if (!caching->disk)
         return inner;
@@ -65,6 +66,7 @@ struct executor *caching_executor(struct mounting *mounting, struct executor *in
         .disk = caching->disk,
         .sealed_only = mounting->connection.contract.share == SHARE_IMMUTABLE,
         .frozen = mounting->as_of != NULL});
+    *observer = file_cache_observer(caching->files);
     return file_cache_executor(caching->files);
 }
 

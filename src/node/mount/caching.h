@@ -11,20 +11,21 @@
 #include "core/metrics/figures.h"
 
 struct disk;
+struct edition_observer;
 struct file_cache;
 struct mounting;
 
 struct caching {
     struct disk *disk;        /* NULL: the mount has no cache */
-    struct file_cache *files; /* between caching_executor and caching_close */
+    struct file_cache *files; /* between caching_open and caching_close */
     void (*next)(struct mounting *mounting);
 };
 
 /* Before the mount's executors are made. False: the size that the user asked for cannot be had, and
  * connection.error says why. */
 bool caching_begin(struct mounting *mounting);
-/* The cache over `inner`, or `inner` if there is none. Call it once. */
-struct executor *caching_executor(struct mounting *mounting, struct executor *inner);
+/* For file_layers.open_cache: the mounting's cache over `inner`, or `inner` if it has none. */
+struct executor *caching_open(void *ctx, struct executor *inner, struct edition_observer *observer);
 /* Everything has been written back: downloads in flight are given up, and the connection with them.
  * next(mounting) once, maybe at once. */
 void caching_close(struct mounting *mounting, void (*next)(struct mounting *mounting));

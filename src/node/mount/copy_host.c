@@ -169,7 +169,7 @@ static const char *unfit(const struct mounting *mounting)
 
 struct executor *copy_host_executor(struct mounting *mounting)
 {
-    if (unfit(mounting) || mounting->editions)
+    if (unfit(mounting) || mounting->connection.stack.editions)
         return connection_executor(&mounting->connection);
     mounting->copy.executor = (struct executor){.ops = &host_ops};
     return &mounting->copy.executor;
@@ -530,7 +530,7 @@ static json_t *take_refusal(struct mounting *mounting, const json_t *paths)
     if (is_read_only(mounting->options->flags))
         return json_refusal(ERR_READ_ONLY,
                             "it is mounted here to be read only. Mount it without the option ro.");
-    if (mounting->editions)
+    if (mounting->connection.stack.editions)
         return json_refusal(
             ERR_CONTRACT,
             "its files are seen as they were closed (share = session), which a copy cannot do.");

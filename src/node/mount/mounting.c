@@ -110,7 +110,7 @@ static void let_go(uv_timer_t *timer)
     struct mounting *mounting = timer->data;
     agent_free(mounting->agent);
     mounting->agent = NULL;
-    sharing_free(mounting);
+    stack_detach_files(&mounting->connection.stack);
     other_volumes_close(mounting, close_cache);
 }
 
@@ -378,7 +378,7 @@ void mounting_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t
 static void recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_t token)
 {
     struct mounting *mounting = ctx;
-    if (mounting->editions)
+    if (mounting->connection.stack.editions)
         sharing_recalled(mounting, inos, count, token);
     else
         mounting_recalled(mounting, inos, count, token);
@@ -465,23 +465,39 @@ static bool asks_always(const struct mounting *mounting)
     return (contract->access == ACCESS_REMOTE && !remembers) || mounting->connection.isolated;
 }
 
+/* The executor to which the agent sends its requests. */
+static struct executor *open_layers(struct mounting *mounting)
+{
+    struct connection *connection = &mounting->connection;
+    struct file_layers layers = {.machine = mounting->machine, .open_cache = caching_open};
+    bool shows_snapshots = false;
+    if (mounting->as_of) {
+        layers.base = as_of_executor(mounting->as_of);
+    } else if (sharing_needs_editions(mounting)) {
+        layers.base = NULL;
+    } else if (mounting->transacting || connection->guest || mounting->options->committed) {
+        layers = (struct file_layers){.base = transacting_executor(mounting)};
+    } else {
+        layers.base = copy_host_executor(mounting);
+        shows_snapshots = true;
+    }
+    struct executor *top = stack_attach_files(&connection->stack, &layers);
+    copy_host_attach(mounting);
+    if (mounting->options->committed) {
+        committed_init(&mounting->committed, remote_executor(connection->stack.remote));
+        return &mounting->committed;
+    }
+    if (!shows_snapshots)
+        return top;
+    return snapshots_view_init(&mounting->snapshots, top,
+                               connection->env->ops->wall_ns(connection->env));
+}
+
 static enum err open_mount(struct mounting *mounting)
 {
     if (!caching_begin(mounting) || !sharing_begin(mounting))
         return ERR_NOTSUP;
-    struct env *env = mounting->connection.env;
-    struct executor *executor = mounting->as_of
-                                    ? caching_executor(mounting, as_of_executor(mounting->as_of))
-                                    : transacting_executor(mounting);
-    copy_host_attach(mounting);
-    if (mounting->options->committed) {
-        committed_init(&mounting->committed, remote_executor(mounting->connection.stack.remote));
-        executor = &mounting->committed;
-    } else if (!is_settled(mounting) && !mounting->editions && !mounting->connection.guest) {
-        executor = snapshots_view_init(&mounting->snapshots,
-                                       caching_executor(mounting, copy_host_executor(mounting)),
-                                       env->ops->wall_ns(env));
-    }
+    struct executor *executor = open_layers(mounting);
     struct mount_options options = mounting_mount_options(&mounting->connection);
     options.dir = mounting->options->dir;
     options.shared = !is_settled(mounting);
@@ -492,7 +508,7 @@ static enum err open_mount(struct mounting *mounting)
     options.over = mounting->transacting != NULL;
     if (!is_settled(mounting) && !mounting->options->committed)
         options.uuid = mounting->connection.uuid;
-    options.editions = mounting->editions;
+    options.editions = mounting->connection.stack.editions;
     options.cache = mounting->caching.files;
     options.machine = sharing_closer(mounting);
     options.activity = &mounting->activity;

@@ -69,7 +69,6 @@ struct mounting {
     struct copy_host copy;
     struct caching caching;
     struct snapshots_view snapshots; /* of a mount that shows the volume as it is */
-    struct editions *editions;       /* or NULL; see sharing.h */
     char machine[64];                /* its name */
     struct agent *agent;
     struct mount *mount;

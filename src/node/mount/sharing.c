@@ -12,7 +12,6 @@
 
 #include "core/base/assert.h"
 #include "core/client/transaction/editions.h"
-#include "io/cache/file_cache.h"
 #include "node/mount/mounting_private.h"
 
 /* A program that is inside a deleted snapshot can read cached parts of it for so long. */
@@ -39,7 +38,8 @@ static void name_machine(struct mounting *mounting)
 const char *sharing_closer(const struct mounting *mounting)
 {
     bool closes = mounting->connection.contract.versions == VERSIONS_CLOSE;
-    return closes && !mounting->transacting && !mounting->as_of && !mounting->editions
+    return closes && !mounting->transacting && !mounting->as_of &&
+                   !mounting->connection.stack.editions
                ? mounting->machine
                : NULL;
 }
@@ -51,34 +51,31 @@ void sharing_follow(struct mounting *mounting)
     if (!mounting->transacting && !mounting->as_of)
         mount_cache_pages(mounting->mount, caches);
     mounting->snapshots.keep_ns = caches ? SNAPSHOT_KEEP_NS : 0;
-    if (mounting->editions)
-        editions_number(mounting->editions,
+    if (mounting->connection.stack.editions)
+        editions_number(mounting->connection.stack.editions,
                         mounting->connection.contract.versions == VERSIONS_CLOSE);
     else
         mount_number_closes(mounting->mount, sharing_closer(mounting));
+}
+
+bool sharing_needs_editions(const struct mounting *mounting)
+{
+    return !mounting->transacting && !mounting->as_of &&
+           mounting->connection.stack.options.volume.close_to_open;
 }
 
 bool sharing_begin(struct mounting *mounting)
 {
     struct connection *connection = &mounting->connection;
     const struct contract *contract = &connection->contract;
-    struct volume_options options = connection_options(connection);
     name_machine(mounting);
-    if (mounting->transacting || mounting->as_of || !options.close_to_open)
-        return true;
-    if (!kernel_can()) {
+    if (sharing_needs_editions(mounting) && !kernel_can()) {
         snprintf(connection->error.text, sizeof connection->error.text,
                  "the files of '%s' are seen as they were closed (share = %s), for which this "
                  "machine needs Linux 6.6 or newer.",
                  connection->volume, contract_share_name(contract->share));
         return false;
     }
-    options.editions.env = connection->env;
-    options.editions.inner = caching_executor(mounting, remote_executor(connection->stack.remote));
-    if (mounting->caching.files)
-        options.editions.observer = file_cache_observer(mounting->caching.files);
-    options.editions.machine = mounting->machine;
-    mounting->editions = editions_new(&options.editions);
     return true;
 }
 
@@ -101,21 +98,15 @@ void sharing_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t 
     struct asked_back *back = allocated(malloc(sizeof *back + sizeof *inos * count));
     *back = (struct asked_back){.mounting = mounting, .count = count};
     memcpy(back->inos, inos, sizeof *inos * count);
-    editions_recalled(mounting->editions,
+    editions_recalled(mounting->connection.stack.editions,
                       &(struct editions_asked){
                           .inos = inos, .count = count, .token = token, .done = held, .ctx = back});
 }
 
 void sharing_end(struct mounting *mounting, void (*next)(void *mounting))
 {
-    if (mounting->editions)
-        editions_drain(mounting->editions, next, mounting);
+    if (mounting->connection.stack.editions)
+        editions_drain(mounting->connection.stack.editions, next, mounting);
     else
         next(mounting);
-}
-
-void sharing_free(struct mounting *mounting)
-{
-    editions_free(mounting->editions);
-    mounting->editions = NULL;
 }

@@ -11,6 +11,7 @@
 
 struct mounting;
 
+bool sharing_needs_editions(const struct mounting *mounting);
 /* Before the agent is made. False: this machine cannot, and connection.error says why. */
 bool sharing_begin(struct mounting *mounting);
 /* This machine's name, where the mount has to say when a file is closed; or NULL. */
@@ -22,6 +23,5 @@ void sharing_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t 
                       uint64_t token);
 /* The agent is drained; next(mounting) once nothing is under way any more. */
 void sharing_end(struct mounting *mounting, void (*next)(void *mounting));
-void sharing_free(struct mounting *mounting);
 
 #endif

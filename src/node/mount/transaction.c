@@ -160,8 +160,6 @@ void transacting_broken(struct mounting *mounting)
 
 struct executor *transacting_executor(struct mounting *mounting)
 {
-    if (mounting->editions)
-        return editions_executor(mounting->editions);
     return mounting->transacting ? &mounting->transacting->isolated->executor
                                  : connection_executor(&mounting->connection);
 }

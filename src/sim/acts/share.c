@@ -16,8 +16,8 @@
 struct share {
     struct executor executor; /* comes first */
     struct run *run;
-    struct editions *editions; /* or NULL: files are sealed */
-    struct request *request;   /* that is under way, or NULL */
+    struct client_stack *stack;
+    struct request *request; /* that is under way, or NULL */
     struct request own;
     struct edition *edition;
     struct publishing publishing;
@@ -117,7 +117,7 @@ static void looked(struct request *own)
     enum err err = own->err;
     char name[32];
     if (err == OK)
-        share->edition = edition_open(share->editions, &own->result.attr, own->keep_ns > 0);
+        share->edition = edition_open(share->stack->editions, &own->result.attr, own->keep_ns > 0);
     request_end(own);
     if (err != OK) {
         finish(share, err);
@@ -176,13 +176,13 @@ static bool execute(struct executor *executor, struct request *request)
 {
     struct share *share = OWNER(executor, struct share, executor);
     enum fs_code code = request->op.code;
-    if (share->editions ? code != FS_READ && code != FS_WRITE : code != FS_MKNOD)
+    if (share->stack->editions ? code != FS_READ && code != FS_WRITE : code != FS_MKNOD)
         return executor->inner->ops->execute(executor->inner, request);
     INVARIANT(!share->request);
     share->request = request;
     share->tries = OPEN_TRIES;
     share->entered = true;
-    if (share->editions)
+    if (share->stack->editions)
         look(share);
     else
         pass_on(share, created);
@@ -203,23 +203,17 @@ static const struct executor_ops share_ops = {
     .new_ino = inner_new_ino,
 };
 
-struct share *share_new(struct run *run, struct env *env, struct executor *inner,
-                        const struct volume_options *options)
+struct share *share_new(struct run *run, struct client_stack *stack)
 {
+    const struct volume_options *options = &stack->options.volume;
     if (!options->close_to_open && !options->seals)
         return NULL;
     struct share *share = zalloc(sizeof *share);
-    struct editions_options editions = options->editions;
-    editions.env = env;
-    editions.inner = inner;
-    editions.machine = "sim";
+    struct executor *inner = stack_attach_files(stack, &(struct file_layers){.machine = "sim"});
     share->run = run;
-    share->editions = options->close_to_open ? editions_new(&editions) : NULL;
-    share->executor = (struct executor){
-        .ops = &share_ops,
-        .inner = share->editions ? editions_executor(share->editions) : inner,
-        .reclaims = inner->reclaims,
-    };
+    share->stack = stack;
+    share->executor =
+        (struct executor){.ops = &share_ops, .inner = inner, .reclaims = inner->reclaims};
     return share;
 }
 
@@ -228,7 +222,7 @@ void share_free(struct share *share)
     if (!share)
         return;
     INVARIANT(!share->request);
-    editions_free(share->editions);
+    stack_detach_files(share->stack);
     request_abandon(&share->own);
     free(share);
 }
@@ -240,8 +234,8 @@ struct executor *share_executor(struct share *share, struct executor *inner)
 
 void share_recalled(struct share *share, const struct editions_asked *asked)
 {
-    if (share && share->editions)
-        editions_recalled(share->editions, asked);
+    if (share && share->stack->editions)
+        editions_recalled(share->stack->editions, asked);
     else
         asked->done(asked->ctx, asked->token);
 }

@@ -12,7 +12,7 @@
 #ifndef PACTFS_SIM_SHARE_H
 #define PACTFS_SIM_SHARE_H
 
-#include "core/client/options.h"
+#include "core/client/stack.h"
 #include "sim/run/system.h"
 
 struct share;
@@ -20,10 +20,9 @@ struct share;
 /* NULL, or a sentence: what of the scenario cannot be run on a volume with this contract. */
 const char *share_refuses(const struct scenario *scenario, const struct contract *contract);
 
-/* NULL where there is nothing to do. Run, env and inner stay the caller's and must outlive it. */
-struct share *share_new(struct run *run, struct env *env, struct executor *inner,
-                        const struct volume_options *options);
-/* Nothing is under way, and `inner` answers at once: see remote_give_up. NULL: nothing. */
+/* NULL where there is nothing to do. Run and stack stay the caller's and must outlive it. */
+struct share *share_new(struct run *run, struct client_stack *stack);
+/* Nothing is under way, and the session answers at once: see remote_give_up. NULL: nothing. */
 void share_free(struct share *share);
 /* It takes one request at a time. With `share` NULL: `inner`. */
 struct executor *share_executor(struct share *share, struct executor *inner);

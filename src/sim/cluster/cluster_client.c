@@ -404,8 +404,7 @@ void agent_begin(struct cluster *cluster, uint32_t index)
     struct stack_options all = {.volume = cluster->options};
     all.volume.client = options;
     stack_open(&agent->stack, &all);
-    agent->share =
-        share_new(run, agent->env, remote_executor(agent->stack.remote), &cluster->options);
+    agent->share = share_new(run, &agent->stack);
     agent->net->ops->listen(agent->net, deliver, agent);
     remote_begin(agent->stack.remote, BEGIN_NS, on_begun, agent);
     if (agent->hoard.disk)

@@ -165,8 +165,7 @@ void bft_client_begin(struct bft *bft, uint32_t index)
     all.volume.client = options;
     stack_open(&client->stack, &all);
     free(all.owner);
-    client->share =
-        share_new(bft_run(bft), client->env, remote_executor(client->stack.remote), &bft->options);
+    client->share = share_new(bft_run(bft), &client->stack);
     client->net->ops->listen(client->net, deliver, client);
     remote_begin(client->stack.remote, BEGIN_NS, on_begun, client);
 }
