@@ -22,6 +22,8 @@ char *whole_file_read(const char *path, size_t *len)
     size_t used = 0, room = ROOM_LEAST;
     ssize_t got = -1;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (len)
+        *len = 0;
     if (fd < 0)
         return NULL;
     char *text = allocated(malloc(room + 1));
@@ -35,8 +37,8 @@ char *whole_file_read(const char *path, size_t *len)
     int number = got < 0 ? errno : EFBIG;
     close(fd);
     text[used] = '\0';
-    if (len)
-        *len = got == 0 ? used : 0; /* a file in /proc can fail after its first bytes */
+    if (len && got == 0) /* a file in /proc can fail after its first bytes */
+        *len = used;
     if (got == 0)
         return text;
     free(text);

@@ -1,3 +1,4 @@
-foreach name : ['address', 'discovery', 'gate', 'hour', 'ports', 'quarantine', 'schema', 'time']
+foreach name : ['address', 'discovery', 'gate', 'hour', 'ports', 'quarantine', 'schema', 'time', 'whole_file']
   test('cell_' + name, executable('cell_' + name + '_test', name + '_test.c', dependencies: [cell_dep, cmocka]), suite: 'unit')
 endforeach
+test('cell_edit', executable('cell_edit_test', 'edit_test.c', dependencies: [cell_dep, sim_dep, cmocka]), suite: 'unit')
