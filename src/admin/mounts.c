@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/wait.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
@@ -101,14 +102,14 @@ static void note_seen(void *ctx, const struct mount_entry *entry)
 
 void mounts_note_seen(const char *home, const char *volume)
 {
-    const int interval_ms = 1200; /* at which a mount of release 0.2 does it by itself */
+    const uint32_t interval_ms = 1200; /* at which a mount of release 0.2 does it by itself */
     struct noting noting = {home, volume, false};
     char folder[HOME_PATH_MAX + 8];
     snprintf(folder, sizeof folder, "%s/seen", home);
     if (access(folder, F_OK) == 0) /* else no multi-writer volume was ever used here */
         mounts_each(home, note_seen, &noting);
     if (noting.refused)
-        poll(NULL, 0, interval_ms);
+        wait_pause(interval_ms);
 }
 
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry)

@@ -4,13 +4,38 @@
  */
 #include "admin/wait.h"
 
-#include <poll.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "admin/progress.h"
 #include "io/os/clock.h"
 #include "node/cell/requests.h"
 
-#define POLL_MS 200u
+#define POLL_MS         200u
+#define BACKOFF_NS      UINT64_C(10000000)
+#define BACKOFF_DOUBLES 6u
+
+static void pause_ns(uint64_t ns)
+{
+    const struct timespec duration = {.tv_sec = (time_t)(ns / 1000000000u),
+                                      .tv_nsec = (long)(ns % 1000000000u)};
+    nanosleep(&duration, NULL);
+}
+
+void wait_pause(uint32_t ms)
+{
+    pause_ns(ms * UINT64_C(1000000));
+}
+
+void wait_backoff(uint32_t failures)
+{
+    uint64_t most = BACKOFF_NS << (failures < BACKOFF_DOUBLES ? failures : BACKOFF_DOUBLES);
+    uint64_t jitter = 0;
+    if (getrandom(&jitter, sizeof jitter, 0) < 0)
+        jitter = (uint64_t)getpid();
+    pause_ns(most / 2 + jitter % (most / 2));
+}
 
 bool wait_next(struct wait *wait)
 {
@@ -22,7 +47,7 @@ bool wait_next(struct wait *wait)
     if ((wait->deadline_ms && wait->round_ms >= wait->began_ms + wait->deadline_ms) ||
         (wait->silence_ms && wait->round_ms >= wait->heard_ms + wait->silence_ms))
         return false;
-    poll(NULL, 0, (int)wait->interval_ms);
+    wait_pause(wait->interval_ms);
     wait->round_ms = monotonic_ms();
     return true;
 }

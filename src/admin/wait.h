@@ -31,6 +31,11 @@ void wait_heard(struct wait *wait);
 /* True once, when the wait has lasted `after_ms`: time to tell the user what it is for. */
 bool wait_announce(struct wait *wait, uint32_t after_ms);
 
+/* For a duration that is known beforehand, such as a sampling interval. A signal ends it. */
+void wait_pause(uint32_t ms);
+/* Before a retry after `failures` conflicts: exponential backoff with jitter, below a second. */
+void wait_backoff(uint32_t failures);
+
 enum operation_state {
     OPERATION_ENDED,
     OPERATION_RUNS,

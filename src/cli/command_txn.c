@@ -15,23 +15,21 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #undef BLOCK_SIZE /* ours is meant */
-#include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "admin/mounts.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
-#define RETRY_MOST    1000000u
-#define ALONE_AFTER   3u        /* attempts */
-#define PAUSE_NS      10000000u /* before the second; twice as long each time, with chance */
-#define PAUSE_DOUBLES 6u
-#define INSIDE        "PACTFS_TRANSACTION" /* set for the command: where */
-#define EXIT_TIMEOUT  124                  /* as timeout(1) */
+#define RETRY_MOST   1000000u
+#define ALONE_AFTER  3u                   /* attempts */
+#define INSIDE       "PACTFS_TRANSACTION" /* set for the command: where */
+#define EXIT_TIMEOUT 124                  /* as timeout(1) */
 
 struct attempt {
     struct mounting_options options;
@@ -130,18 +128,6 @@ static enum mounting_outcome try(struct attempt *attempt)
 
 /* --- all of them --- */
 
-static void pause_between(uint32_t number)
-{
-    uint64_t most = (uint64_t)PAUSE_NS << (number < PAUSE_DOUBLES ? number : PAUSE_DOUBLES);
-    uint64_t chance = 0, ns;
-    if (getrandom(&chance, sizeof chance, 0) < 0)
-        chance = (uint64_t)getpid();
-    ns = most / 2 + chance % (most / 2);
-    struct timespec pause = {.tv_sec = (time_t)(ns / 1000000000u),
-                             .tv_nsec = (long)(ns % 1000000000u)};
-    nanosleep(&pause, NULL);
-}
-
 static int report(const struct mounting_end *end, uint32_t tries)
 {
     switch (end->outcome) {
@@ -195,7 +181,7 @@ static int run(struct attempt *attempt, uint64_t retry)
     enum mounting_outcome outcome = try(attempt);
     while ((outcome == TRANSACTION_OVERTAKEN || outcome == TRANSACTION_GONE) &&
            attempt->number < retry) {
-        pause_between(attempt->number++);
+        wait_backoff(attempt->number++);
         outcome = try(attempt);
     }
     return report(end, attempt->number + 1);

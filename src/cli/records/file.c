@@ -19,13 +19,14 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
+#include "admin/wait.h"
 #include "cli/records/private.h"
 #include "core/base/utf8.h"
 #include "core/lock/attribute.h"
 #include "io/os/mountinfo.h"
 
 #define TIMEOUT_S 60u
-#define TRIES     50 /* for the lock of RF3. A writer that holds it dooms the transaction anyway */
+#define LOCK_MS   500 /* for RF3. A writer that holds the lock dooms the transaction anyway */
 #define PAUSE_MS  10
 #define SCHEMA    "CREATE TABLE records (key TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID"
 
@@ -135,13 +136,14 @@ static bool run(const struct records *file, const char *sql)
 /* RF3. The last try aborts the transaction, so that --retry runs it again. */
 static int lock_for_transaction(const struct records *file)
 {
-    for (int i = 1; i <= TRIES; i++) {
-        const char *how = i < TRIES ? LOCKS_TRY : LOCKS_OR_ABORT;
+    struct wait wait = {.interval_ms = PAUSE_MS, .deadline_ms = LOCK_MS};
+    for (bool waits = true; waits;) {
+        waits = wait_next(&wait);
+        const char *how = waits ? LOCKS_TRY : LOCKS_OR_ABORT;
         if (setxattr(file->path, LOCKS_ATTRIBUTE, how, strlen(how), 0) == 0)
             return EXIT_DONE;
         if (errno != EBUSY)
             return complain("%s cannot be locked: %s", file->name, strerror(errno));
-        sqlite3_sleep(PAUSE_MS);
     }
     return EXIT_AGAIN;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
 #include "io/json.h"
@@ -43,11 +44,6 @@ static void on_signal(int number)
     ended = 1;
 }
 
-static void wait_ms(unsigned ms)
-{
-    poll(NULL, 0, (int)ms);
-}
-
 static int finish_look(const struct subject *subject, json_t *volumes, json_t *refusal)
 {
     int code = EXIT_DONE;
@@ -66,7 +62,7 @@ static int top_once(const struct subject *subject, const struct top_view *view, 
     if (wait) {
         json_decref(volumes);
         json_decref(refusal);
-        wait_ms(wait);
+        wait_pause(wait);
         volumes = top_look(subject, &refusal, &wait);
     }
     int code = finish_look(subject, volumes, refusal);
