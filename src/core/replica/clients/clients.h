@@ -93,7 +93,8 @@ bool clients_author(struct clients *c, struct author *out);
 /* A transaction is prepared, or its commit is remembered for other volumes. */
 bool clients_have_prepared(const struct clients *c);
 /* Where the answers of each session go. */
-void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer), void *ctx);
+void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer, uint32_t version),
+                       void *ctx);
 uint64_t clients_requests(const struct clients *c);                  /* since start */
 bool clients_calls(const struct clients *c);                         /* one is under way */
 bool clients_execute(const struct clients *c);                       /* one is with the executor */

@@ -35,7 +35,8 @@ struct session {
     RB_ENTRY(session) link;
     uint64_t id;
     uint64_t heard;
-    uint32_t from; /* where answers go */
+    uint32_t from;    /* where answers go */
+    uint32_t version; /* that `from` speaks */
     uint32_t slot_count;
     struct slot *slots;
     bool held; /* has answered the question of the round, see orphans.c */

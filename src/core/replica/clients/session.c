@@ -168,6 +168,7 @@ void session_heard(struct clients *c, struct session *session, uint32_t from,
                    const struct message *m)
 {
     session->from = from;
+    session->version = m->version;
     session->asker = m->visit.asker;
     session->heard = now_ns(c);
 }

@@ -110,7 +110,8 @@ void export_founded(struct replica_manager *rm, uint64_t view)
     p->export.founded = view;
 }
 
-void export_clients(struct replica_manager *rm, void (*each)(void *ctx, uint32_t peer), void *ctx)
+void export_clients(struct replica_manager *rm,
+                    void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx)
 {
     clients_each_peer(exporter(rm)->clients, each, ctx);
 }

@@ -59,7 +59,8 @@ void export_abandon(struct replica_manager *rm);
  * So it has forgotten nothing, and no client has a lease. */
 void export_founded(struct replica_manager *rm, uint64_t view);
 /* The peers that have a session here. */
-void export_clients(struct replica_manager *rm, void (*each)(void *ctx, uint32_t peer), void *ctx);
+void export_clients(struct replica_manager *rm,
+                    void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx);
 
 /* For the primary's other files: its view or its part has changed (EX2). */
 void export_reset(struct primary *p);

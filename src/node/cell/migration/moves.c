@@ -138,12 +138,10 @@ bool move_possible(struct ask *ask)
     }
     for (uint32_t i = 0; i < cell->node_count; i++) {
         const struct record_node *node = &cell->nodes[i].record;
-        if (wire_has(node->wire_version, WIRE_FEATURE_MIGRATION))
+        struct store_error why;
+        if (wire_require(node->wire_version, WIRE_FEATURE_MIGRATION, node->name, &why) == OK)
             continue;
-        ask_fail(ask, ERR_NOTSUP,
-                 "Node %s of the cell '%s' runs an older version of PactFS, or has only just "
-                 "joined. All nodes of both cells need this version to move a volume.",
-                 node->name, cell->file.name);
+        ask_fail(ask, ERR_NOTSUP, "In the cell '%s': %s", cell->file.name, why.text);
         return false;
     }
     return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * poll.c: before a move, the primary asks each client that has a session whether it could follow to
- * the new cell (node/client/forward.h). One that does not answer has an older version.
+ * the new cell (node/client/forward.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +19,7 @@ struct poll {
     uint64_t serial;
     char *question;
     json_t *clients; /* by peer: {"machine", "why"}, until it has said that it can follow */
+    json_t *too_old; /* the peers among them that will ignore the question */
     size_t waiting;
 };
 
@@ -41,20 +42,22 @@ static void finish(struct env_timer *timer)
     json_object_foreach(poll->clients, key, client)
     {
         bool answered = json_object_get(client, "why") != NULL;
+        const char *why = json_object_get(poll->too_old, key)
+                              ? "it runs an older version of PactFS, which cannot follow"
+                              : "it does not answer";
         if (!answered)
-            json_object_set_new(client, "why",
-                                json_string("it does not answer; it may run an older version of "
-                                            "PactFS, which cannot follow"));
+            json_object_set_new(client, "why", json_string(why));
         if (answered || transport_who(cell->transport, (uint32_t)strtoul(key, NULL, 10)))
             json_array_append(stranded, client); /* unless it has unmounted meanwhile */
     }
     ask_finish(poll->ask, json_pack("{s:b, s:o}", "ok", 1, "stranded", stranded));
     json_decref(poll->clients);
+    json_decref(poll->too_old);
     free(poll->question);
     free(poll);
 }
 
-static void ask_client(void *ctx, uint32_t peer)
+static void ask_client(void *ctx, uint32_t peer, uint32_t version)
 {
     struct poll *poll = ctx;
     struct cell *cell = poll->ask->cell;
@@ -64,6 +67,8 @@ static void ask_client(void *ctx, uint32_t peer)
         return;
     json_object_set_new(poll->clients, key, json_pack("{s:s}", "machine", who->name));
     poll->waiting++;
+    if (!wire_has(version, WIRE_FEATURE_MIGRATION))
+        json_object_set_new(poll->too_old, key, json_true());
     cell_send(cell, peer,
               &(struct message){.kind = MESSAGE_CALL,
                                 .serial = poll->serial,
@@ -82,6 +87,7 @@ void request_migration_poll(struct ask *ask)
     poll->serial = cell->env->ops->random(cell->env) >> 1;
     poll->question = allocated(json_dumps(question, JSON_COMPACT));
     poll->clients = json_object();
+    poll->too_old = json_object();
     poll->next = cell->migration->polls;
     cell->migration->polls = poll;
     json_decref(question);
