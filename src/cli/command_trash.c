@@ -15,6 +15,7 @@
 #include "cli/dir_path.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/wire/listings.h"
 #include "io/json_name.h"
 #include "node/mount/time_text.h"
 
@@ -60,16 +61,16 @@ static void sort(struct trash *trash)
 static void take_page(struct trash *trash, const struct fs_result *result)
 {
     for (uint32_t i = 0; i < result->entry_count; i++) {
-        const struct fs_entry *entry = &result->entries[i];
+        const struct trash_entry entry = trash_entry_decode(&result->entries[i]);
         trash->all = grow(trash->all, trash->count, &trash->room, sizeof *trash->all);
         trash->all[trash->count++] = (struct removed){
-            .dir = entry->attr.rdev,
-            .ino = entry->attr.ino,
-            .size = entry->attr.size,
-            .ns = (uint64_t)entry->attr.ctime,
-            .begun_ns = (uint64_t)entry->attr.ctime,
-            .is_dir = S_ISDIR(entry->attr.mode),
-            .name = allocated(strndup((const char *)entry->name.data, entry->name.len))};
+            .dir = entry.dir,
+            .ino = entry.attr.ino,
+            .size = entry.attr.size,
+            .ns = entry.removed_ns,
+            .begun_ns = entry.removed_ns,
+            .is_dir = S_ISDIR(entry.attr.mode),
+            .name = allocated(strndup((const char *)entry.name.data, entry.name.len))};
     }
     if (trash->count > 2 * LIST_MOST)
         sort(trash);
@@ -255,7 +256,7 @@ int command_trash(const struct arguments *arguments)
     if (err != OK && trash.lack.text[0])
         code = complain("%s", trash.lack.text);
     else if (err != OK)
-        code = err == ERR_STALE
+        code = err == ERR_NOTSUP
                    ? complain("the primary of '%s' is on a node with an earlier version "
                               "of PactFS, which does not know what was removed",
                               volume)

@@ -22,6 +22,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/fs/closed.h"
+#include "core/wire/listings.h"
 #include "io/json_name.h"
 #include "node/mount/time_text.h"
 
@@ -84,13 +85,13 @@ static enum err find_removed(struct past_file *file)
         err = errand_do(file->errand);
         const struct fs_result *result = errand_result(file->errand);
         for (uint32_t i = 0; !err && i < result->entry_count; i++) {
-            const struct fs_entry *entry = &result->entries[i];
-            if (entry->attr.rdev != file->dir || entry->name.len != strlen(file->name) ||
-                memcmp(entry->name.data, file->name, entry->name.len) != 0 ||
-                (uint64_t)entry->attr.ctime <= latest || !S_ISREG(entry->attr.mode))
+            const struct trash_entry entry = trash_entry_decode(&result->entries[i]);
+            if (entry.dir != file->dir || entry.name.len != strlen(file->name) ||
+                memcmp(entry.name.data, file->name, entry.name.len) != 0 ||
+                entry.removed_ns <= latest || !S_ISREG(entry.attr.mode))
                 continue;
-            latest = (uint64_t)entry->attr.ctime;
-            file->ino = entry->attr.ino;
+            latest = entry.removed_ns;
+            file->ino = entry.attr.ino;
         }
         ino = result->next_ino;
         sub = result->next_sub;
@@ -164,20 +165,21 @@ static int open_file(const struct arguments *arguments, struct past_file *file)
 
 /* --- its versions --- */
 
-static struct file_version version_of(const struct fs_entry *entry)
+static struct file_version version_of(const struct fs_entry *listed)
 {
-    const struct fs_attr *attr = &entry->attr;
-    struct file_version version = {.number = attr->flags,
-                                   .began = attr->rdev,
+    const struct version_entry entry = version_entry_decode(listed);
+    const struct fs_attr *attr = &entry.attr;
+    struct file_version version = {.number = entry.number,
+                                   .began = entry.base,
                                    .ino = attr->ino,
-                                   .state = (uint64_t)attr->btime,
+                                   .state = entry.state_time,
                                    .size = attr->size,
-                                   .ns = (uint64_t)attr->ctime,
+                                   .ns = entry.made_ns,
                                    .mode = attr->mode,
                                    .uid = attr->uid,
                                    .gid = attr->gid};
-    if (entry->name.len <= CLOSED_BY_MAX)
-        memcpy(version.machine, entry->name.data, entry->name.len);
+    if (entry.machine.len <= CLOSED_BY_MAX)
+        memcpy(version.machine, entry.machine.data, entry.machine.len);
     return version;
 }
 
@@ -203,10 +205,14 @@ static int refused(const struct past_file *file, enum err err)
 {
     if (errand_refuses(file->errand, FEATURE_VERSIONS))
         return EXIT_FAILED;
-    if (err == ERR_STALE || err == ERR_NOENT)
+    if (err == ERR_NOTSUP)
         return complain("'%s' does not list versions: its primary is on a node with an earlier "
-                        "version of PactFS, or its contract keeps none; see: pactfs explain %s",
-                        file->mount.volume, file->mount.volume);
+                        "version of PactFS. Upgrade it; see: pactfs nodes",
+                        file->mount.volume);
+    if (err == ERR_STALE || err == ERR_NOENT)
+        return complain(
+            "'%s' does not list versions: its contract may keep none; see: pactfs explain %s",
+            file->mount.volume, file->mount.volume);
     return complain("the volume '%s' does not say which versions there are: %s", file->mount.volume,
                     err_text(err));
 }

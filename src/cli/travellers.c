@@ -14,6 +14,7 @@
 #include "admin/snapshot.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/wire/listings.h"
 #include "io/json_name.h"
 #include "node/mount/time_text.h"
 
@@ -33,14 +34,15 @@ struct travellers {
     uint32_t count, room;
 };
 
-static void take_one(struct travellers *t, const struct fs_entry *entry)
+static void take_one(struct travellers *t, const struct fs_entry *listed)
 {
+    const struct machine_entry entry = machine_entry_decode(listed);
     t->all = grow(t->all, t->count, &t->room, sizeof *t->all);
     t->all[t->count++] = (struct traveller_found){
-        .number = (uint32_t)entry->attr.ino,
-        .heard_ns = (uint64_t)entry->attr.ctime,
-        .gone = entry->attr.nlink != 0,
-        .name = allocated(strndup((const char *)entry->name.data, entry->name.len))};
+        .number = entry.number,
+        .heard_ns = entry.heard_ns,
+        .gone = entry.dismissed,
+        .name = allocated(strndup((const char *)entry.name.data, entry.name.len))};
 }
 
 static enum err read_all(struct travellers *t)
@@ -51,7 +53,7 @@ static enum err read_all(struct travellers *t)
         struct fs_op *op = &errand_request(t->errand)->op;
         op->code = FS_READDIR;
         op->ino = FS_TOLD_INO;
-        op->flags = 1; /* replica/reconcile/serving/told.c */
+        op->flags = FS_TOLD_MACHINES;
         op->from_ino = ino;
         op->from_sub = sub;
         op->length = PAGE;
@@ -73,10 +75,7 @@ static enum err dismiss(struct errand *errand, uint32_t number, bool own)
     struct fs_op *op = &errand_request(errand)->op;
     if (own)
         op->cred = (struct fs_cred){.uid = 0};
-    op->code = FS_UNLINK;
-    op->ino = FS_TOLD_INO;
-    op->flags = 1;
-    op->offset = number;
+    dismissal_encode((struct dismissal){.kind = DISMISS_MACHINE, .machine = number}, op);
     return errand_do(errand);
 }
 
@@ -90,7 +89,7 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
     enum err err = t->errand ? read_all(t) : OK;
     if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
         return false;
-    if (err == ERR_STALE || err == ERR_NOTSUP)
+    if (err == ERR_NOTSUP)
         complain("machines cannot hoard '%s': its contract does not say apart = yes, or its "
                  "primary is on a node with an earlier version of PactFS",
                  volume);

@@ -54,7 +54,7 @@ static json_t *as_json(const struct conflicts *c)
 
 static int refused(const char *volume, enum err err)
 {
-    if (err == ERR_STALE || err == ERR_NOTSUP)
+    if (err == ERR_NOTSUP)
         return complain("'%s' lists no conflicts: this machine is a guest, or the volume is on a "
                         "node with an earlier version of PactFS",
                         volume);

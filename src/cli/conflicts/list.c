@@ -11,6 +11,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/replica/reconcile/replay.h"
+#include "core/wire/listings.h"
 
 #define LIST_MOST   100000u
 #define PAGE        1024u    /* asked for at once */
@@ -23,28 +24,28 @@ static char *text_of(struct bytes bytes)
     return allocated(strndup((const char *)bytes.data, bytes.len));
 }
 
-static void take_conflict(struct conflicts *c, const struct fs_entry *entry)
+static void take_conflict(struct conflicts *c, const struct fs_entry *listed)
 {
+    const struct conflict_entry entry = conflict_entry_decode(listed);
     c->all = grow(c->all, c->count, &c->room, sizeof *c->all);
     c->all[c->count++] = (struct conflict){
-        .dir = entry->attr.rdev,
-        .ino = entry->attr.ino,
-        .key = entry->attr.size,
-        .ns = (uint64_t)entry->attr.ctime,
-        .began = (uint64_t)entry->attr.btime,
-        .machine = entry->attr.uid,
-        .other = entry->attr.gid,
-        .fate = entry->attr.nlink,
-        .settled = (entry->attr.nlink == APART_BESIDE || entry->attr.nlink == APART_KEPT) &&
-                   (entry->attr.flags & 1),
-        .name = text_of(entry->name)};
+        .dir = entry.dir,
+        .ino = entry.ino,
+        .key = entry.key,
+        .ns = entry.made_ns,
+        .began = entry.state_time,
+        .machine = entry.machine,
+        .other = entry.other,
+        .fate = entry.fate,
+        .settled = (entry.fate == APART_BESIDE || entry.fate == APART_KEPT) && entry.moved,
+        .name = text_of(entry.name)};
 }
 
-static void take_machine(struct conflicts *c, const struct fs_entry *entry)
+static void take_machine(struct conflicts *c, const struct fs_entry *listed)
 {
+    const struct machine_entry entry = machine_entry_decode(listed);
     c->machines = grow(c->machines, c->machine_count, &c->machine_room, sizeof *c->machines);
-    c->machines[c->machine_count++] =
-        (struct machine){(uint32_t)entry->attr.ino, text_of(entry->name)};
+    c->machines[c->machine_count++] = (struct machine){entry.number, text_of(entry.name)};
 }
 
 static enum err read_list(struct conflicts *c, uint32_t flags,
@@ -100,7 +101,7 @@ enum err conflicts_read(struct conflicts *c)
     c->paths.errand = c->errand;
     enum err err = read_list(c, 0, take_conflict);
     if (err == OK)
-        err = read_list(c, 1, take_machine);
+        err = read_list(c, FS_TOLD_MACHINES, take_machine);
     if (err != OK)
         return err;
     for (uint32_t i = 0; i < c->count; i++)

@@ -10,6 +10,7 @@
 #include "admin/hint.h"
 #include "cli/conflicts/conflicts.h"
 #include "core/replica/reconcile/replay.h"
+#include "core/wire/listings.h"
 #include "io/json_name.h"
 
 /* --- which --- */
@@ -44,9 +45,7 @@ bool conflict_meant(const struct arguments *arguments, const struct conflict *on
 enum err conflict_forget(struct conflicts *c, const struct conflict *one)
 {
     struct fs_op *op = &errand_request(c->errand)->op;
-    op->code = FS_UNLINK;
-    op->ino = FS_TOLD_INO;
-    op->offset = one->key;
+    dismissal_encode((struct dismissal){.kind = DISMISS_CONFLICT, .conflict_key = one->key}, op);
     enum err err = errand_do(c->errand);
     return err == ERR_NOENT ? OK : err; /* somebody else was faster */
 }

@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
 #include "core/fs/fs.h"
+#include "core/fs/snapshots.h"
 
 static const struct row {
     uint32_t version;
@@ -52,6 +53,10 @@ enum err wire_require(uint32_t version, enum wire_feature feature, const char *n
 
 enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err)
 {
+    /* These lists came with the schemes; before, they were inodes that do not exist. */
+    bool lists = op->ino == FS_TRASH_INO || op->ino == FS_TOLD_INO || op->ino == FS_VERSIONS_INO;
+    if (err == ERR_STALE && lists && !wire_has(version, WIRE_FEATURE_SCHEMES))
+        return ERR_NOTSUP;
     if (err == OK || op->code != FS_SEEK)
         return err;
     bool unknown =

@@ -14,6 +14,7 @@
 
 #include "core/base/line.h"
 #include "core/fs/snapshots.h"
+#include "core/wire/listings.h"
 #include "core/wire/private.h"
 #include "samples.h"
 
@@ -187,6 +188,43 @@ static void parameters_without_a_field_of_their_own(void **state)
           "50465357 0100 0900 08000000 3a06 0a04 3007 4005");
 }
 
+static void expect_attr(struct fs_entry entry, struct fs_attr attr)
+{
+    assert_memory_equal(&entry.attr, &attr, sizeof attr);
+}
+
+static void listings_keep_their_released_encoding(void **state)
+{
+    (void)state;
+    const struct fs_entry sent = {.attr = {.flags = 1,
+                                           .ino = 2,
+                                           .size = 3,
+                                           .uid = 4,
+                                           .gid = 5,
+                                           .nlink = 6,
+                                           .rdev = 7,
+                                           .ctime = 8,
+                                           .btime = 9}};
+    const struct trash_entry t = trash_entry_decode(&sent);
+    assert_true(t.dir == 7 && t.removed_ns == 8);
+    expect_attr(trash_entry_encode(&t, 1), sent.attr);
+    const struct version_entry v = version_entry_decode(&sent);
+    assert_true(v.number == 1 && v.base == 7 && v.made_ns == 8 && v.state_time == 9);
+    expect_attr(version_entry_encode(&v, 1), sent.attr);
+    const struct conflict_entry c = conflict_entry_decode(&sent);
+    assert_true(c.moved && c.ino == 2 && c.key == 3 && c.machine == 4 && c.other == 5);
+    assert_true(c.fate == 6 && c.dir == 7 && c.made_ns == 8 && c.state_time == 9);
+    expect_attr(conflict_entry_encode(&c, 1), sent.attr);
+    const struct machine_entry m = machine_entry_decode(&sent);
+    assert_true(m.number == 2 && m.heard_ns == 8 && m.dismissed);
+    expect_attr(machine_entry_encode(&m, 1), (struct fs_attr){.ino = 2, .nlink = 1, .ctime = 8});
+    struct fs_op op = {0};
+    dismissal_encode((struct dismissal){.kind = DISMISS_MACHINE, .machine = 2}, &op);
+    assert_true(op.flags == 1 && op.offset == 2 && dismissal_decode(&op).machine == 2);
+    dismissal_encode((struct dismissal){.kind = DISMISS_CONFLICT, .conflict_key = 3}, &op);
+    assert_true(op.flags == 0 && op.offset == 3 && dismissal_decode(&op).conflict_key == 3);
+}
+
 /* The file has messages of release 0.3: a line of bytes, and a line with their meaning. */
 static void released_messages_keep_their_meaning(void **state)
 {
@@ -269,6 +307,9 @@ static void old_peers_are_refused_by_their_version(void **state)
     assert_non_null(strstr(why.text, "n2 runs an older version of PactFS, which cannot move a"));
     assert_int_equal(wire_op_error(1, &changes, ERR_STALE), ERR_NOTSUP);
     assert_int_equal(wire_op_error(2, &changes, ERR_STALE), ERR_STALE);
+    const struct fs_op trash = {.code = FS_READDIR, .ino = FS_TRASH_INO};
+    assert_int_equal(wire_op_error(1, &trash, ERR_STALE), ERR_NOTSUP);
+    assert_int_equal(wire_op_error(2, &trash, ERR_STALE), ERR_STALE);
 }
 
 /* Numbers that are on the wire or in logs: they stay what they are. */
@@ -308,6 +349,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_record),
         cmocka_unit_test(names_and_leaves),
         cmocka_unit_test(a_kept_reply),
+        cmocka_unit_test(listings_keep_their_released_encoding),
         cmocka_unit_test(numbers_stay),
         cmocka_unit_test(a_scheme_speaks),
         cmocka_unit_test(parameters_without_a_field_of_their_own),

@@ -14,15 +14,12 @@
  *
  * Each request looks at some states and says where the next goes on, so others do not wait for it:
  * state_time, `listed` and attr.ino, which becomes ino2.
- *
- * An entry has the machine's name ("?": not known) and the attributes that the file had, but
- * `flags` is the number (0: it has none), `rdev` the one that it began from, `ctime` when the
- * version was made, and `btime` the time that names the state: FS_BEGIN_AT.
  */
 #include "core/fs/closed.h"
 #include "core/fs/perm.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
+#include "core/wire/listings.h"
 
 #define MOST      1024u /* entries in one answer */
 #define STEPS     1000u /* states that one request looks at */
@@ -154,14 +151,15 @@ static bool has_stood(const struct listing *l, const struct state *state,
 static void add(struct listing *l, const struct state *state, struct stamp at, bool numbered)
 {
     const struct inode_closed *closed = &state->inode.closed;
-    struct fs_entry *out = &l->entries[l->count++];
-    *out = (struct fs_entry){.name = numbered && closed->by.len ? closed->by : bytes_from("?"),
-                             .cookie = l->count,
-                             .attr = inode_attr(&state->inode)};
-    out->attr.flags = numbered ? closed->number : 0;
-    out->attr.rdev = numbered ? closed->began : 0;
-    out->attr.ctime = numbered ? closed->at : (int64_t)stamp_wall_ns(state->since);
-    out->attr.btime = (int64_t)at.time;
+    const struct version_entry found = {
+        .machine = numbered && closed->by.len ? closed->by : bytes_from("?"),
+        .number = numbered ? closed->number : 0,
+        .base = numbered ? closed->began : 0,
+        .made_ns = numbered ? (uint64_t)closed->at : stamp_wall_ns(state->since),
+        .state_time = at.time,
+        .attr = inode_attr(&state->inode)};
+    l->entries[l->count] = version_entry_encode(&found, l->count + 1);
+    l->count++;
 }
 
 static bool may_read(const struct listing *l, const struct state *state)

@@ -24,6 +24,7 @@
 #include "core/fs/perm.h"
 #include "core/replica/clients/private.h"
 #include "core/store/replicate.h"
+#include "core/wire/listings.h"
 
 #define DEPTH_MAX 65536u /* ends the climb in a damaged tree */
 
@@ -345,7 +346,7 @@ bool paths_takes(struct call *call)
 
 /* --- results --- */
 
-/* PA4. An entry has the directory in `rdev`, and the time of the removal in `ctime`. */
+/* PA4 */
 static void filter_trash(struct call *call)
 {
     struct fs_result *result = &call->request.result;
@@ -353,14 +354,13 @@ static void filter_trash(struct call *call)
         ARENA_ARRAY(&call->request.ws.arena, struct fs_entry, result->entry_count + 1);
     uint32_t count = 0;
     for (uint32_t i = 0; i < result->entry_count; i++) {
-        const struct fs_attr *attr = &result->entries[i].attr;
-        const struct check now = {call, call->clients, attr->ino, STAMP_MAX};
+        const struct trash_entry entry = trash_entry_decode(&result->entries[i]);
+        const struct check now = {call, call->clients, entry.attr.ino, STAMP_MAX};
         struct check then = now;
-        then.at =
-            (struct stamp){stamp_time((uint64_t)attr->ctime - 1000), UINT32_MAX}; /* 1 us before */
-        if (passable(&now, attr->rdev) != OK && passable(&then, attr->rdev) != OK)
+        then.at = (struct stamp){stamp_time(entry.removed_ns - 1000), UINT32_MAX}; /* 1 us before */
+        if (passable(&now, entry.dir) != OK && passable(&then, entry.dir) != OK)
             continue;
-        note_user(call, attr->ino);
+        note_user(call, entry.attr.ino);
         kept[count++] = result->entries[i];
     }
     result->entries = kept;

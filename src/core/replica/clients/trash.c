@@ -6,14 +6,12 @@
  * Old versions of directories tell: a name that one has and the next has not was removed with that
  * one. What only has another name now, or another link, was not. Each request looks at some objects
  * and says where the next goes on, so clients do not wait for it.
- *
- * The entry of a name has the attributes that the file had, but `rdev` is the directory's inode,
- * and `ctime` the time of the removal.
  */
 #include <string.h>
 
 #include "core/fs/dir.h"
 #include "core/replica/clients/private.h"
+#include "core/wire/listings.h"
 
 #define LOOKS 400u  /* objects in one request */
 #define MOST  1024u /* names in one answer */
@@ -62,13 +60,13 @@ static void add(struct looking *l, uint64_t dir, const struct dir_entry *entry, 
         return; /* it was renamed */
     if (l->cred->uid != 0 && l->cred->uid != inode.uid)
         return;
-    struct fs_entry *out = &l->entries[l->count++];
-    *out = (struct fs_entry){
+    const struct trash_entry found = {
         .name = {arena_copy(l->arena, entry->name.data, entry->name.len), entry->name.len},
-        .cookie = l->count,
+        .dir = dir,
+        .removed_ns = stamp_wall_ns(removed),
         .attr = inode_attr(&inode)};
-    out->attr.rdev = dir;
-    out->attr.ctime = (int64_t)stamp_wall_ns(removed);
+    l->entries[l->count] = trash_entry_encode(&found, l->count + 1);
+    l->count++;
 }
 
 static bool has_name(const struct dir_bucket *bucket, struct bytes name)

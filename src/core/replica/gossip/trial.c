@@ -11,6 +11,7 @@
 #include "core/replica/gossip/removed.h"
 #include "core/replica/reconcile/log.h"
 #include "core/replica/reconcile/recent.h"
+#include "core/wire/listings.h"
 
 #define WHOLE_MOST (1u << 20) /* bytes of a file that is copied */
 
@@ -315,7 +316,7 @@ static void note_call(struct journal *j, const struct update *update,
 
 struct object_key told_key(const struct fs_op *op)
 {
-    return trace_key(0, TRACE_TOLD | (op->offset & TRACE_HASH));
+    return trace_key(0, TRACE_TOLD | (dismissal_decode(op).conflict_key & TRACE_HASH));
 }
 
 static enum err try_forgetting(struct journal *j, struct workspace *ws, const struct fs_op *op,

@@ -13,6 +13,7 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/reconcile/travellers.h"
 #include "core/replica/reconcile/versions.h"
+#include "core/wire/listings.h"
 
 #define BATCH_FORM  1u
 #define BATCH_TELLS 2u /* the form of one with what its machine says of itself */
@@ -335,7 +336,7 @@ static uint64_t time_of(const struct apart *apart, const struct fs_op *op)
 static enum err dismiss(const struct apart *apart, const struct fs_op *op)
 {
     struct traveller machine;
-    enum err err = traveller_get(apart->ws, (uint32_t)(op->offset & UINT32_MAX), &machine);
+    enum err err = traveller_get(apart->ws, dismissal_decode(op).machine, &machine);
     if (err != OK)
         return err;
     if (!machine.heard || machine.gone)
@@ -354,9 +355,10 @@ static enum err forget(const struct apart *apart, const struct fs_op *op, struct
     struct object_version version = {0};
     struct inode inode;
     struct trace told;
-    uint64_t part = TRACE_TOLD | (op->offset & TRACE_HASH);
+    const struct dismissal dismissal = dismissal_decode(op);
+    uint64_t part = TRACE_TOLD | (dismissal.conflict_key & TRACE_HASH);
     *result = (struct fs_result){0};
-    if (op->flags & 1) /* as in a listing: it is a machine */
+    if (dismissal.kind == DISMISS_MACHINE)
         return dismiss(apart, op);
     enum err err = trace_get(apart->ws, 0, part, &told);
     if (err == OK && !trace_is(&told))
