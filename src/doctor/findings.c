@@ -207,6 +207,10 @@ static void check_cell(struct findings *f)
     else if (registry && !current_node(f->facts))
         find(f, CRITICAL, "registry-down",
              "the registry is unreachable or empty, so the cell cannot change or fail over");
+    if (key_heir(f->facts))
+        find(f, WARNING, "authority-key-missing",
+             "%s needs tls/ca.key to let machines join and to renew certificates",
+             name_of(key_heir(f->facts)));
     if (json_object_get(f->facts, "volumes_error"))
         find(f, UNKNOWN, "volumes-unknown", "the list of volumes is incomplete: %s",
              answer_text(f->facts, "volumes_error"));

@@ -235,6 +235,7 @@ static void describe_member(json_t *home, const struct cell_file *file)
     json_object_set_new(home, "quarantine", quarantine_list(path));
     put_number(home, "node", file->node);
     put_flag(home, "member", member);
+    put_flag(home, "embedded", embedded);
     put_flag(home, "sole_member", member && (embedded || knows_only_own_member(file)));
     put_flag(home, "removed", has_file(path, "tls/revoked"));
     put_flag(home, "clone", has_file(path, "clone"));
@@ -249,6 +250,7 @@ static json_t *add_home(json_t *facts, const char *path, const char *role)
     struct statvfs space;
     put_flag(home, "running", client_open(&client, path));
     client_close(&client);
+    put_flag(home, "authority_key", has_file(path, "tls/ca.key"));
     put_flag(home, "read_only", access(path, W_OK) != 0);
     if (statvfs(path, &space) == 0) {
         put_number(home, "total", (uint64_t)space.f_blocks * space.f_frsize);

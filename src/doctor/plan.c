@@ -13,13 +13,24 @@ static plan_rule *const harmless[] = {plan_local_volume,
                                       plan_adopt_disks,
                                       NULL};
 
-/* Go on with that data. Volumes need the registry. A node leaves only when its volumes serve, have
- * a place for new replicas, and may move their chunks. */
-static plan_rule *const remaining[] = {
-    plan_salvage,      plan_registry,     plan_rescue,        plan_scrub,
-    plan_add_node,     plan_lost_data,    plan_release,       plan_give_up_disks,
-    plan_remove_nodes, plan_space,        plan_await_volumes, plan_read_set_aside,
-    plan_clocks,       plan_certificates, plan_upgrade,       NULL};
+/* Serve that data again. Volumes need the registry. */
+static plan_rule *const urgent[] = {plan_salvage, plan_registry, plan_rescue, plan_scrub, NULL};
+
+/* Restore redundancy. A node leaves only when its volumes serve, have a place for new replicas, and
+ * may move their chunks. */
+static plan_rule *const remaining[] = {plan_add_node,
+                                       plan_lost_data,
+                                       plan_release,
+                                       plan_give_up_disks,
+                                       plan_remove_nodes,
+                                       plan_space,
+                                       plan_await_volumes,
+                                       plan_read_set_aside,
+                                       plan_clocks,
+                                       plan_without_key,
+                                       plan_certificates,
+                                       plan_upgrade,
+                                       NULL};
 
 static json_t *first_of(plan_rule *const *rules, const json_t *facts)
 {
@@ -29,6 +40,11 @@ static json_t *first_of(plan_rule *const *rules, const json_t *facts)
     return step;
 }
 
+static json_t *prefer(json_t *better, json_t *step)
+{
+    return better ? step_or(better, step) : step;
+}
+
 json_t *plan_next(const json_t *facts)
 {
     json_t *step = first_of(harmless, facts);
@@ -36,9 +52,10 @@ json_t *plan_next(const json_t *facts)
         INVARIANT(json_is_null(json_object_get(step, "loses"))); /* DR3 */
         return step;
     }
-    step = first_of(remaining, facts);
+    step = first_of(urgent, facts);
+    if (!step)
+        step = prefer(plan_restore_key(facts), first_of(remaining, facts));
     if (!step) /* DR4 */
         step = step_new("wait", "Wait. If the findings stay, read the nodes' logs.");
-    json_t *better = plan_bring_back(facts);
-    return better ? step_or(better, step) : step; /* DR3 */
+    return prefer(plan_bring_back(facts), step); /* DR3 */
 }

@@ -97,8 +97,8 @@ json_t *plan_start_nodes(const json_t *facts)
     EACH (node, facts, "nodes")
         if (node_condition(facts, node) == NODE_STOPPED && best_home(facts, node) != first)
             step_run(step, name_of(node), WORDS("up", path_of(best_home(facts, node))));
-    if (!json_get_true(first, "sole_member") || current_node(facts))
-        return step;
+    if (!json_get_true(first, "embedded") || current_node(facts))
+        return step; /* a node starts even if its etcd does not */
     json_t *rescue =
         step_new("rescue-registry", "If its registry is too damaged to start, rebuild it.");
     step_run(rescue, name_of(first), WORDS("up", path_of(first), "--rescue-registry"));
@@ -247,6 +247,35 @@ json_t *plan_give_up_disks(const json_t *facts)
     return NULL;
 }
 
+/* --- the authority's key --- */
+
+static json_t *restore_key(const json_t *facts, const json_t *heir)
+{
+    const json_t *holder = NULL;
+    EACH (home, facts, "homes") /* remains do not say which cell they are of */
+        if (json_get_true(home, "authority_key") && answer_number(home, "node") &&
+            home != running_home(facts, heir))
+            holder = home;
+    json_t *step = step_new(
+        "restore-key", "Give %s the authority's key, as the user who runs that node. KEY is %s%s.",
+        name_of(heir), holder ? path_of(holder) : "a backup, or another node's copy, of ",
+        holder ? "/tls/ca.key" : "tls/ca.key");
+    return step_install_key(step, heir);
+}
+
+json_t *plan_restore_key(const json_t *facts)
+{
+    return key_heir(facts) ? restore_key(facts, key_heir(facts)) : NULL;
+}
+
+json_t *plan_without_key(const json_t *facts)
+{
+    return key_heir(facts)
+               ? step_new("new-cell", "Without the key, back up each volume before the "
+                                      "certificates expire, and restore it into a new cell.")
+               : NULL;
+}
+
 /* --- the registry --- */
 
 static bool runs_member(const json_t *facts, const json_t *node)
@@ -285,6 +314,11 @@ static json_t *rescue_registry(const json_t *facts)
             (!best || merit(facts, node) > merit(facts, best)))
             best = node;
     INVARIANT(best); /* plan_salvage */
+    if (text_is(registry_status(facts), "kind", "etcd") &&
+        json_get_true(json_object_get(status_of(best), "certificate"), "former_address"))
+        return step_or(restore_key(facts, best),
+                       step_new("new-cell", "Without the key, stop the nodes, and copy the files "
+                                            "into a new cell with pactfs salvage."));
     json_t *step = step_new("rescue-registry",
                             "Rebuild the registry on %s, which has its newest "
                             "copy. Keep the lost machines switched off.",

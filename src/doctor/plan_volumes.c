@@ -229,6 +229,8 @@ json_t *plan_add_node(const json_t *facts)
         if (usable >= contract.replicas &&
             (!has_lost_witness(facts, &contract) || spare_for(facts, volume)))
             continue;
+        if (key_heir(facts))
+            return plan_without_key(facts);
         json_t *step = step_new("add-node",
                                 "Add a machine for the replicas of %s. The first command "
                                 "prints CODE.",

@@ -85,6 +85,8 @@ bool certificate_ends(const json_t *facts, uint64_t not_after);
 const json_t *current_node(const json_t *facts);
 /* The "registry" in the status of a node that answers. */
 const json_t *registry_status(const json_t *facts);
+/* The running node that the others ask to sign certificates, if it lacks the authority's key. */
+const json_t *key_heir(const json_t *facts);
 /* A node whose release differs from that of another. */
 const json_t *oldest_release(const json_t *facts);
 /* A running node that this home needs to be told about. */

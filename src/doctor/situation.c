@@ -172,6 +172,25 @@ const json_t *registry_status(const json_t *facts)
     return found;
 }
 
+/* Release 0.3 does not say. */
+static bool may_have_key(const json_t *node)
+{
+    const json_t *certificate = json_object_get(status_of(node), "certificate");
+    return status_of(node) && !json_is_false(json_object_get(certificate, "authority_key"));
+}
+
+const json_t *key_heir(const json_t *facts)
+{
+    const json_t *first = NULL;
+    EACH (node, facts, "nodes") {
+        bool stays = node_condition(facts, node) == NODE_RUNNING && !json_get_true(node, "leaving");
+        if ((stays || may_have_key(node)) &&
+            (!first || answer_number(node, "number") < answer_number(first, "number")))
+            first = node;
+    }
+    return may_have_key(first) ? NULL : first;
+}
+
 static uint64_t release_of(const json_t *node)
 {
     return answer_number(json_object_get(status_of(node), "wire"), "version");

@@ -23,6 +23,13 @@ json_t *step_loses(json_t *step, const char *format, ...)
     return step;
 }
 
+static json_t *add_argv(json_t *step, const char *machine, json_t *argv)
+{
+    json_array_append_new(json_object_get(step, "commands"),
+                          json_pack("{s:o, s:s}", "argv", argv, "machine", machine));
+    return step;
+}
+
 static json_t *add_command(json_t *step, const char *machine, const char *const *words,
                            const char *home)
 {
@@ -33,9 +40,7 @@ static json_t *add_command(json_t *step, const char *machine, const char *const 
         json_array_append_new(argv, json_string("--home"));
         json_array_append_new(argv, json_string(home));
     }
-    json_array_append_new(json_object_get(step, "commands"),
-                          json_pack("{s:o, s:s}", "argv", argv, "machine", machine));
-    return step;
+    return add_argv(step, machine, argv);
 }
 
 json_t *step_run(json_t *step, const char *machine, const char *const *words)
@@ -58,6 +63,13 @@ json_t *step_run_in_cell(json_t *step, const json_t *facts, const char *const *w
         if (text_is(home, "role", "administrator") && !json_get_true(home, "removed"))
             return add_command(step, "", words, path_of(home));
     return step_run_on(step, current_node(facts), words);
+}
+
+json_t *step_install_key(json_t *step, const json_t *node)
+{
+    return add_argv(step, name_of(node),
+                    json_pack("[s, s, s, s, s+]", "install", "-m", "600", "KEY",
+                              answer_text(status_of(node), "home"), "/tls/ca.key"));
 }
 
 json_t *step_restart(json_t *step, const json_t *node, const char *flag)

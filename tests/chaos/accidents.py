@@ -85,6 +85,7 @@ def play(world, accidents, options):
         accident.check(world)
     world.write_files()
     world.read_files()
+    world.find_members()
     return administrator.steps
 
 

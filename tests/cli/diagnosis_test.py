@@ -146,8 +146,32 @@ class Diagnosis(unittest.TestCase):
         (cell := Cell(1)).lose_registry()
         cell.status[1]['unregistered'] = True
         self.check(cell, 'down /1; up /1 --rescue-registry')
-        cell.stop(1, sole_member=True)
+        cell.stop(1, sole_member=True, embedded=True)
         self.check(cell, 'up /1', 'up /1 --rescue-registry')
+
+    def test_member_that_has_not_heard_of_the_others(self):
+        cell = Cell()
+        for number in cell.nodes:
+            cell.stop(number, sole_member=number == 3)
+        self.check(cell, 'up /3; up /1; up /2')
+
+    def test_key_holders_are_lost(self):
+        install = '-m 600 KEY /4/tls/ca.key'
+        for count, without_key, with_key in (5, 'new-cell', JOIN.replace('/1', '/4')), (6, 'leave n1 --home /4', 'leave n1 --home /4'):
+            (cell := Cell(count)).lose(1, 2, 3)
+            for status in cell.status.values():
+                status['certificate'] = {'authority_key': False}
+            self.check(cell, 'start-machine', install, without_key)
+            cell.copy_home(1, 100, removed=True, authority_key=True)
+            self.assertIn('KEY is /copy/tls/ca.key', cell.steps()[1]['text'])
+            cell.status[4]['certificate']['authority_key'] = True
+            self.check(cell, 'start-machine', with_key)
+
+    def test_moved_rescuer_needs_the_key_first(self):
+        (cell := Cell(5)).lose(1, 2, 3)
+        cell.lose_registry()
+        cell.status[5]['certificate'] = {'authority_key': False, 'former_address': True}
+        self.check(cell, 'start-machine', '-m 600 KEY /5/tls/ca.key', 'new-cell')
 
     def test_rescue_names_its_loss(self):
         (cell := Cell()).strand()

@@ -134,7 +134,8 @@ class Guide(site.Case):
             rescuer.run('leave', node.name)
         new = self.machine('new')
         self.assertIn('tls/ca.key', new.run('join', rescuer.invite(), new.home, '--listen', new.address, code=1).stderr)
-        shutil.copy(f'{holders[0].home}/tls/ca.key', f'{rescuer.home}/tls')
+        line = until('doctor asks for the key', lambda: re.search(r'install .*', rescuer.run('doctor', code=None).stdout))[0]
+        rescuer.shell(line.replace(' KEY ', f' {holders[0].home}/tls/ca.key '))
         until('the key is passed on', lambda: os.path.exists(f'{other.home}/tls/ca.key'))
         new.join(rescuer)
 

@@ -21,6 +21,7 @@
 #include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
+#include "node/cell/machines/certificates.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/lost.h"
@@ -30,6 +31,7 @@
 #include "node/cell/quarantined.h"
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
+#include "node/cell/registry/moved.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
@@ -737,9 +739,10 @@ void request_status(struct ask *ask)
         json_number((cell_now(cell) - cell->started_ns) / 1000000000u), "home",
         json_name(cell->home.path), "resident_bytes", json_number(resident_bytes()));
     json_t *rest = json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:{s:o}, s:b}", "registry", report_registry(cell), "volumes",
-        volumes, "refused", refused_json(cell), "traffic", traffic_json(cell), "wire",
+        "{s:o, s:o, s:o, s:o, s:o, s:{s:o, s:b, s:b}, s:b}", "registry", report_registry(cell),
+        "volumes", volumes, "refused", refused_json(cell), "traffic", traffic_json(cell), "wire",
         wire_json(cell), "certificate", "not_after", json_number((uint64_t)cell->not_after),
+        "authority_key", certificate_authority(cell), "former_address", moved_needs_key(cell),
         "isolated", cell->partition.deaf || cell->partition.mute);
     json_object_update(json, rest);
     json_decref(rest);

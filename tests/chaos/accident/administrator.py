@@ -49,7 +49,8 @@ class Administrator:
             node = next(node for node in self.world.machines if node.home in words)
             node.address = self.world.new_address()
             return [node.address if word == 'ADDRESS' else word for word in words]
-        return [self.world.path('set-aside') if word == 'DIR' else word for word in words]
+        values = {'DIR': self.world.path('set-aside'), 'KEY': self.world.key_backup}
+        return [values.get(word, word) for word in words]
 
     def run(self, words):
         for node in self.world.running():

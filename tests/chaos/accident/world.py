@@ -29,6 +29,7 @@ class World(site.Site):
         self.nodes, self.strays = [], []  # the surviving machines; copies of their homes
         self.disks, self.buckets = {}, []  # each surviving data disk, with its first node; S3 servers
         self.unreadable = set()           # files that exist, and whose last read failed
+        self.key_backup = self.path('ca.key')  # the only backup; the manual asks for it
         self.oracle = Oracle(rng, self.read_disks)
 
     # --- building ---
@@ -47,6 +48,8 @@ class World(site.Site):
     def grow(self, count):
         if not self.nodes:
             self.new_node().init()
+        if not os.path.exists(self.key_backup):
+            run('cp', f'{self.nodes[0].home}/tls/ca.key', self.key_backup)
         while len(self.nodes) < count:
             self.new_node().join(self.nodes[0])
         self.find_members()
@@ -183,11 +186,6 @@ class World(site.Site):
         """The system disks of these machines are gone for good. Their data disks survive."""
         nodes = self.expendable(nodes)
         say(f'lost: {nodes}')
-        holders = [node for node in self.nodes if os.path.exists(f'{node.home}/tls/ca.key')]
-        if holders and set(holders) <= set(nodes):
-            say("the authority's key is restored from a backup")
-            for node in set(self.nodes) - set(nodes):
-                subprocess.run(['cp', '-p', f'{holders[0].home}/tls/ca.key', f'{node.home}/tls'], check=False)  # its disk may refuse writes
         self.kill(*nodes)
         with self.oracle.destroying():
             for node in nodes:

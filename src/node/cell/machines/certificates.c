@@ -57,7 +57,8 @@ bool certificate_key_holder(const struct cell *cell, uint32_t number)
     return false;
 }
 
-/* Those who got it when they joined before those who inherited it: they may be about to. */
+/* Those who got it when they joined before those who inherited it: they may be about to. If no
+ * holder runs, the next heir, where doctor has a backup of the key restored. */
 uint32_t certificate_authority_node(const struct cell *cell)
 {
     uint32_t holder = 0;
@@ -67,7 +68,9 @@ uint32_t certificate_authority_node(const struct cell *cell)
             continue;
         if (node <= CELL_FIRST_KEYS)
             return node;
-        if (!holder && certificate_key_holder(cell, node))
+        bool earlier_heir =
+            node < cell->file.node && cell->nodes[i].revision && !cell->nodes[i].record.leaving;
+        if (!holder && (earlier_heir || certificate_key_holder(cell, node)))
             holder = node;
     }
     return holder;

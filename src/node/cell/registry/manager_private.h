@@ -36,6 +36,7 @@ struct registry_manager {
     bool asking, marking;
     uint64_t own_id; /* of this node's member, once it is known */
     uint64_t listed_ns;
+    uint64_t listed_revision; /* members_revision() when the list was last asked for */
     uint64_t place_ns; /* since when a place is free for this node (membership.h); 0: none is */
     char peer_url[CELL_URL_MAX];
     uint32_t moves; /* that etcd was told this member's address */

@@ -306,6 +306,16 @@ void members_ask(struct registry_manager *manager, enum etcd_members_what what, 
     registry_etcd_members(manager->etcd, &manager->members);
 }
 
+/* Grows when a node announces its member. Until the next list, cell.json lacks that member. */
+static uint64_t members_revision(const struct cell *cell)
+{
+    uint64_t newest = 0;
+    for (uint32_t i = 0; i < cell->node_count; i++)
+        if (cell->nodes[i].record.registry && cell->nodes[i].revision > newest)
+            newest = cell->nodes[i].revision;
+    return newest;
+}
+
 void members_tick(struct cell *cell)
 {
     struct registry_manager *manager = cell->registry_manager;
@@ -314,6 +324,10 @@ void members_tick(struct cell *cell)
         return;
     revoked_list_tick(manager);
     own_url(manager);
+    if (manager->listed_revision != members_revision(cell)) {
+        manager->listed_revision = members_revision(cell);
+        manager->listed_ns = 0;
+    }
     bool settled = manager->listed_ns && cell_now(cell) - manager->listed_ns < LIST_EVERY_NS &&
                    (!shall_have_member(cell) || member_stays(manager));
     if (!settled || manager->expelled)

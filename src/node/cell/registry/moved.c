@@ -5,6 +5,8 @@
 #include "node/cell/registry/moved.h"
 
 #include <stdio.h>
+#include <strings.h>
+#include <unistd.h>
 
 #include "core/base/text.h"
 #include "io/etcd/proxy.h"
@@ -25,7 +27,8 @@ struct moved {
     const char *aliases[FORMER_MAX + 1];     /* the same, ended by NULL */
     struct etcd_proxy *proxy;
     struct text loopback_urls;
-    bool certified; /* etcd uses peer.crt, which has to follow renewals of node.crt */
+    bool certified;   /* etcd uses peer.crt, which has to follow renewals of node.crt */
+    bool former_host; /* MV3: node.crt lacks the present host */
     uint32_t ticks, recorded_ticks;
 };
 
@@ -45,10 +48,30 @@ static bool same_host(const char *address, const char *other)
     return strcmp(a, b) == 0;
 }
 
+/* True: node.crt is readable and lacks the host. `wanted` is then its identity with that host. */
+static bool lacks_host(const char *tls, const char *listen, struct identity *wanted)
+{
+    char path[HOME_PATH_MAX + 32], host[RECORD_ADDR_MAX];
+    uint8_t a[16], b[16];
+    struct store_error unreadable;
+    snprintf(path, sizeof path, "%s/node.crt", tls);
+    cell_address_host(listen, host);
+    if (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0)
+        return false; /* every node's certificate has these */
+    if (identity_load(path, wanted, &unreadable) != OK || strcasecmp(wanted->host, host) == 0)
+        return false;
+    if (uv_inet_pton(AF_INET6, host, a) == 0 && uv_inet_pton(AF_INET6, wanted->host, b) == 0 &&
+        memcmp(a, b, sizeof a) == 0)
+        return false;
+    memcpy(wanted->host, host, sizeof wanted->host);
+    return true;
+}
+
 struct moved *moved_new(struct cell *cell)
 {
     struct moved *moved = zalloc(sizeof *moved);
     moved->cell = cell;
+    moved->former_host = lacks_host(cell->tls, cell->file.listen, &(struct identity){.node = 0});
     former_load(cell->home.path, &moved->former);
     for (uint32_t i = 0, count = 0; i < moved->former.count; i++) {
         cell_address_host(moved->former.addresses[i], moved->hosts[i]);
@@ -141,6 +164,31 @@ void moved_listed(struct moved *moved, const struct etcd_members *list)
         forget_if_recorded(moved);
 }
 
+/* --- MV3 --- */
+
+bool moved_needs_key(const struct cell *cell)
+{
+    return !certificate_authority(cell) && cell->registry_manager &&
+           cell->registry_manager->moved->former_host;
+}
+
+/* The serial stays, so one revocation covers both certificates. */
+enum err moved_certify(const char *tls, const char *listen, bool dry_run, struct store_error *error)
+{
+    char key[HOME_PATH_MAX + 32];
+    struct identity wanted;
+    snprintf(key, sizeof key, "%s/ca.key", tls);
+    if (!lacks_host(tls, listen, &wanted))
+        return OK;
+    if (access(key, R_OK) != 0)
+        return err_say(error, ERR_CERTIFICATE,
+                       "this node's certificate names an earlier address, and a new one needs the "
+                       "authority's key. Copy tls/ca.key from another node or a backup to %.200s; "
+                       "without one, use pactfs salvage.",
+                       key);
+    return dry_run ? OK : authority_sign_own(tls, "node", &wanted, error);
+}
+
 void moved_tick(struct moved *moved)
 {
     struct cell *cell = moved->cell;
@@ -150,6 +198,12 @@ void moved_tick(struct moved *moved)
     moved->recorded_ticks = recorded ? moved->recorded_ticks + 1 : 0;
     if (cell->file.registry != CELL_REGISTRY_ETCD)
         forget_if_recorded(moved);
+    if (moved->former_host && certificate_authority(cell)) {
+        moved->former_host = false; /* etcd reads the file at each handshake */
+        if (moved_certify(cell->tls, cell->file.listen, false, &error) != OK)
+            journal_error("node.crt lacks this node's address: %s Restart the node to try again.",
+                          error.text);
+    }
     if (moved->certified && ++moved->ticks % CERTIFY_TICKS == 0 &&
         peer_certificate_write(cell->tls, moved->aliases, &error) != OK)
         journal_error("cannot renew etcd's certificate: %s", error.text);

@@ -14,6 +14,7 @@
 #include "node/cell/machines/clones.h"
 #include "node/cell/ports.h"
 #include "node/cell/registry/manager_private.h"
+#include "node/cell/registry/moved.h"
 #include "node/cell/registry/refill.h"
 #include "node/quarantine.h"
 
@@ -275,6 +276,8 @@ static enum err run(struct rescue *r, bool dry_run, enum rescue_source *source)
     enum err err = check(r);
     if (err == OK && !dry_run)
         err = clone_check(r->home.path, &r->file, r->error);
+    if (err == OK && managed)
+        err = moved_certify(r->tls, r->file.listen, dry_run, r->error);
     if (err == OK && !dry_run && r->file.registry != CELL_REGISTRY_EXTERNAL)
         err = managed ? open_member(r) : open_embedded(r);
     if (dry_run ? managed && etcd_data_there(r->dir) : r->from_member)

@@ -27,7 +27,7 @@ enum rescue_source {
 
 /* Blocks, up to a minute or two. A dry run starts no registry, so it cannot tell whether one that
  * this node runs alone is intact. With a sentence: USAGE (no node's home), BUSY (RR1), LOCKED,
- * REGISTRY (etcd does not start or answer), and those of cell_file_load. */
+ * REGISTRY (etcd does not start or answer), and those of cell_file_load and moved_certify. */
 enum err registry_rescue(const char *home, bool dry_run, enum rescue_source *source,
                          struct store_error *error);
 
