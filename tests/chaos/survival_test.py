@@ -146,7 +146,7 @@ class Survival(site.Case):
     def replace(self, where, number):
         os.mkdir(self.path(f'version-{number}'))
         self.client.program = shutil.copy(self.program, self.path(f'version-{number}', 'pactfs'))
-        self.client.remount(where)
+        self.client.hand_over(where)
         self.assertEqual([os.readlink(f'/proc/{pid}/exe') for pid in self.client.mount_pids(where)], [self.client.program])
 
     @unittest.skipUnless(POSTGRES, 'PostgreSQL is not installed')
