@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
  * kernel_mutants.c: part of pactfs-kernel-mutants, a pactfs whose mounts have the bug that the
- * variable PACTFS_MUTANT names (io/fuse/mutants.h).
+ * variable PACTFS_MUTANT names (core/client/kernel/mutants.h).
  */
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/fuse/mutants.h"
+#include "core/client/kernel/mutants.h"
 
 enum kernel_mutant kernel_mutant_on;
 

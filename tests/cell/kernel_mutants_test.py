@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Each deliberate bug of src/io/fuse/mutants.h must make a test of real mounts fail. PACTFS is pactfs-kernel-mutants.
+"""Each of the first four bugs of src/core/client/kernel/mutants.h must make a test of real mounts fail. PACTFS is pactfs-kernel-mutants.
 
 That takes a lost race or a long wait, so they are tried only with PACTFS_SOAK=1.
 """

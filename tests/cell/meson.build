@@ -29,8 +29,8 @@ if get_option('b_sanitize') != 'none'
 endif
 test('cell_page_cache', python, suite: ['cell', 'heavy'], args: files('page_cache_test.py'), depends: [cell_tool, pactfs, race_exe, race_names_exe], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'RACE': race_exe.full_path(), 'RACE_NAMES': race_names_exe.full_path()})
-# The same program with the bugs of src/io/fuse/mutants.h; its own objects take the place of the library's.
-kernel_mutants = executable('pactfs-kernel-mutants', 'kernel_mutants.c', fuse_mutant_sources,
+# The same program with the bugs of src/core/client/kernel/mutants.h; its own objects take the place of the library's.
+kernel_mutants = executable('pactfs-kernel-mutants', 'kernel_mutants.c', kernel_cache_sources,
   objects: pactfs.extract_all_objects(recursive: false), c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: cli_deps, build_by_default: false)
 test('cell_kernel_mutants', python, suite: ['cell', 'heavy'], args: files('kernel_mutants_test.py'), timeout: 600,
   depends: [cell_tool, kernel_mutants, race_exe, race_names_exe],

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """page-cache = on with Debian's own kernel, which has neither direct I/O beside shared mappings nor expiry of names
-(src/io/fuse/pages.c, PG6; dentries.c, DE8): no read, lookup or listing is stale. PACTFS_SOAK=1: more than a million answers."""
+(src/core/client/kernel/pages.c, PG6; dentries.c, DE8): no read, lookup or listing is stale. PACTFS_SOAK=1: more than a million answers."""
 import os
 import subprocess
 import unittest

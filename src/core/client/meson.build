@@ -11,6 +11,7 @@ core_sources += files(
 )
 subdir('cache')
 subdir('direct')
+subdir('kernel')
 subdir('offline')
 subdir('routing')
 subdir('session')

@@ -3,7 +3,7 @@
  * ahead.c: reads that need not ask, in shared mounts.
  *
  * Definitions
- *   promise   as in kept.c
+ *   promise   as in core/client/kernel/kernel_cache.h
  *   version   of a file's contents: its time of change, which no program can set and every change
  *             renews
  *   known     of a file under a promise: its version and size
@@ -14,7 +14,7 @@
  *   A1  Only under a promise is anything answered from here: that there is nothing behind the end,
  *       and data whose version is the one that is known. So a read(2) is still one operation of the
  *       volume, at the moment of its answer.
- *   A2  What is known is forgotten when kept.c has the kernel drop attributes; and it is not taken
+ *   A2  What is known is forgotten when the kernel has to drop attributes; and it is not taken
  *       from an answer to what was asked for before that.
  *   A3  A file that is read in order is read ahead, FETCHES_MOST pieces, so that disks, encryption
  *       and copying work at the same time. Such a piece goes when it has been read to its end.
@@ -125,7 +125,7 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
     const struct fs_attr *attr = &request->result.attr;
     struct known *known = &ahead->known[hash(attr->ino, 0) & (KNOWN - 1)];
     if (request->err != OK || !S_ISREG(attr->mode) || request->keep_ns <= SLACK_NS ||
-        !kept_since(ahead->mount, attr->ino, began))
+        !kernel_unchanged(&ahead->mount->cache, attr->ino, began))
         return;
     struct stamp token =
         known->ino == attr->ino && known->version == attr->ctime ? known->token : STAMP_ZERO;
@@ -196,7 +196,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
 void ahead_note(struct call *call)
 {
     struct ahead *ahead = call->mount->ahead;
-    know(ahead, &call->request, call->began);
+    know(ahead, &call->request, call->kernel.began);
     if (call->request.op.code == FS_READ && call->request.err == OK)
         keep_small(ahead, call);
 }
@@ -308,7 +308,7 @@ static void start(struct ahead *ahead, struct fetch *fetch, struct piece piece)
     fetch->ahead = ahead;
     fetch->ino = ino;
     fetch->index = index;
-    fetch->began = ahead->mount->changed;
+    fetch->began = ahead->mount->cache.clock;
     fetch->busy = true;
     ahead->mount->calls++;
     request_begin(request);

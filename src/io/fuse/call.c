@@ -32,7 +32,7 @@ static void came_back(struct call *call)
 {
     if (!call->mount->options.shared)
         return;
-    kept_end(call);
+    kernel_result(&call->kernel);
     session_answered(call);
     own_version_answered(call);
     if (!call->request.op.txn)
@@ -46,15 +46,13 @@ void call_reply(struct call *call)
         call->reply(call);
         return;
     }
-    if (call->opens_pages) /* no RELEASE follows */
-        pages_release(call->mount, call->request.op.ino, OPENED_CACHED);
     call_end(call);
 }
 
 /* True: the reply has to wait for the kernel's caches, and call_reply runs later. */
 static bool is_held(struct call *call)
 {
-    return pages_hold(call) || listings_hold(call);
+    return call->mount->options.shared && !call->syncs && kernel_hold(&call->kernel);
 }
 
 static void call_done(struct request *request)
@@ -92,10 +90,14 @@ static struct call *take(struct mount *mount)
     call->interrupted_ns = 0;
     call->in_outage = OUTAGE_WAITS;
     call->interrupted = call->answered = call->opening = call->syncs = false;
-    call->reads_pages = call->opens_pages = call->writes_page = call->closes_gates = false;
-    memset(call->changes, 0, sizeof call->changes);
     shared_begun(call);
     call->who = ((const struct fuse_in_header *)(const void *)mount->current->data)->pid;
+    call->kernel = (struct kernel_call){.cache = &mount->cache,
+                                        .request = &call->request,
+                                        .ino = place_inode(parent_of(call)),
+                                        .nodeid = parent_of(call),
+                                        .who = call->who};
+    call->kernel.uid = ((const struct fuse_in_header *)(const void *)mount->current->data)->uid;
     return call;
 }
 
@@ -167,15 +169,21 @@ void call_run(struct call *call, void (*reply)(struct call *call))
         return;
     }
     caller_complete(call);
+    if (!call->mount->options.shared || !kernel_delay(&call->kernel))
+        call_submit(call);
+}
+
+void call_submit(struct call *call)
+{
     if (call->mount->options.shared)
-        kept_begin(call);
+        kernel_begin(&call->kernel);
     if (!agent_execute(call->mount->agent, &call->request))
         return;
     came_back(call);
     if (call->answered)
         call_reply(call);
     else if (!is_held(call))
-        reply(call);
+        call->reply(call);
 }
 
 void call_sync(struct call *call, void (*reply)(struct call *call))
@@ -213,7 +221,8 @@ void call_end(struct call *call)
 {
     struct mount *mount = call->mount;
     count(call);
-    dentries_end(call);
+    if (mount->options.shared)
+        kernel_end(&call->kernel, !call->answered);
     request_end(&call->request);
     if (call->buffer)
         shared_unref(&call->buffer->shared);
@@ -326,11 +335,10 @@ void reply_entry(struct call *call)
     bool links = op->code == FS_LINK;
     shm_named(call->mount, &call->request.result.attr, links ? op->ino2 : op->ino,
               links ? op->name2 : op->name);
-    aliases_told(call, links ? op->name2 : op->name, ino);
     place_found(call);
     entry_param(call->mount, &call->request.result.attr, &e);
     e.attr_timeout = change_keep(call, &call->request.result.attr);
-    e.entry_timeout = names_keep(call, call->request.op.name, &call->request.result.attr);
+    e.entry_timeout = caches_name(call, links ? op->name2 : op->name, &call->request.result.attr);
     change_tell(call);
     reply_inode(call, &e);
 }

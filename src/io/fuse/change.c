@@ -20,7 +20,7 @@
  * the kernel looks up and lists under the directory's lock until the answer is taken in, and
  * changes names under the same lock.
  *
- * In a shared mount the kernel is told before each change instead: see kept.c.
+ * In a shared mount the kernel is told before each change instead: see caches.h.
  *
  * Law
  *   N1  Before the answer of a mute change every older answer that carries attributes of the inode,
@@ -130,10 +130,8 @@ void change_accessed(struct call *call)
 double change_keep(struct call *call, const struct fs_attr *attr)
 {
     making_told(call->mount, attr);
-    if (call->mount->options.shared) {
-        pages_told(call->mount, attr);
-        return listings_told(call->mount, attr) ? kept_attributes(call, attr) : 0;
-    }
+    if (call->mount->options.shared)
+        return (double)kernel_attributes(&call->kernel, attr) / 1e9;
     bool settled = agent_told(call->mount->agent, attr, call->who);
     return settled && call->request.op.code != FS_LINK ? FOREVER_S : 0;
 }
@@ -144,8 +142,7 @@ void change_heard(struct mount *mount, const struct fuse_in_header *in)
     /* Reading ahead and writing back go on beside what the thread that began them does. */
     if (!in->pid || in->opcode == FUSE_READ || in->opcode == FUSE_WRITE)
         return;
-    names_heard(mount, in->pid);
-    receipt_heard(&mount->dentries.receipts, in->pid);
+    kernel_heard(&mount->cache, in->pid);
     if (loser->who != in->pid)
         return;
     agent_settled(mount->agent, loser->ino, loser->who);

@@ -81,8 +81,7 @@ void mount_sever(struct mount *mount)
     agent_on_ready(mount->agent, NULL, NULL);
     backlog_drop(mount);
     agent_forget_all(mount->agent);
-    pages_sever(mount);
-    dentries_sever(mount);
+    caches_sever(mount);
     await_calls(mount);
     try_free(mount);
 }
@@ -112,10 +111,7 @@ static void handle_closed(uv_handle_t *handle)
     opened_free(mount);
     if (mount->current)
         shared_unref(&mount->current->shared);
-    pages_free(mount);
-    dentries_free(mount);
-    aliases_free(mount);
-    listings_free(mount);
+    kernel_free(&mount->cache);
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);
     pool_free(mount->pool);

@@ -26,7 +26,9 @@ static void opened(struct call *call)
     shared_opened(call->mount, &fi);
     opened_add(call->mount, fi.fh, call->request.op.ino)->handle = call->request.result.handle;
     closing_begun(call->mount, &fi, call->request.op.ino, call->who);
-    fuse_reply_open(call->req, &fi);
+    caches_opened(call->mount, call->node, &fi);
+    if (fuse_reply_open(call->req, &fi) != 0)
+        caches_release(call->mount, call->node, fi.fh);
     call_end(call);
 }
 

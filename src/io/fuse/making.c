@@ -8,7 +8,7 @@
  *       nobody can change it, on no machine and by no program.
  *
  *   W3  A finished file is read through the kernel's pages, which stay true. The kernel goes by the
- *       size that it was told last: so not before KEPT_MARGIN_NS have passed since it was told of
+ *       size that it was told last: so not before KERNEL_MARGIN_NS have passed since it was told of
  *       one that was not finished.
  *
  * A file whose mount died before W2 is not sealed, and by W1 cannot be changed by other mounts
@@ -56,7 +56,7 @@ bool making_is_finished(const struct mount *mount, uint64_t ino)
 {
     const struct ref_note *note = is_immutable(mount) ? agent_note(mount->agent, ino) : NULL;
     return note && note->finished &&
-           (!note->growing || now_ms(mount) - note->growing > KEPT_MARGIN_NS / 1000000);
+           (!note->growing || now_ms(mount) - note->growing > KERNEL_MARGIN_NS / 1000000);
 }
 
 bool making_refuses_open(const struct mount *mount, const struct fuse_file_info *fi)

@@ -474,6 +474,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
         return err;
     }
     mount->pool = pool_new();
+    caches_init(mount);
     mount->ahead = options->shared ? ahead_new(mount) : NULL;
     mount->renewals = options->shared && options->renews ? renewals_new(mount) : NULL;
     start_handles(mount);

@@ -10,7 +10,7 @@
  * Answers that a change overtakes are the one thing it has to be told of: see change.c.
  *
  * In a `shared` one other machines change the volume too, so the kernel keeps attributes for as
- * long as the agent promises, and nothing else unless mount_cache_pages says so: see kept.c, and
+ * long as the agent promises, and nothing else unless mount_cache_pages says so: see caches.h, and
  * shared.c for what programs may rely on.
  */
 #ifndef PACTFS_IO_FUSE_MOUNT_H
@@ -123,8 +123,8 @@ void mount_recall(struct mount *mount, const struct mount_recalled *recalled);
  * it stays the caller's. NULL: no more. Not with editions, which do that themselves. */
 void mount_number_closes(struct mount *mount, const char *machine);
 
-/* From now on the kernel may cache whatever the agent answers under a promise: the pages of files
- * (pages.h), names (dentries.h) and listings (listings.h). Only for a volume on which all open
+/* From now on the kernel may cache whatever the agent answers under a promise: the pages of files,
+ * names and listings. Only for a volume on which all open
  * files of an inode show the same version. */
 void mount_cache_pages(struct mount *mount, bool on);
 

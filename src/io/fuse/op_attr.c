@@ -21,15 +21,12 @@ static int64_t from_timespec(struct timespec t)
 static void reply_lookup(struct call *call)
 {
     session_looked(call);
-    kept_looked(call, call->request.err == OK ? &call->request.result.attr : NULL);
+    if (call->mount->options.shared)
+        kernel_looked(&call->kernel);
     /* Inode 0: the kernel remembers that the name is not there. */
     struct fuse_entry_param none = {0};
-    if (call->request.err == ERR_NOENT) {
-        aliases_told(call, call->request.op.name, 0);
-        none.entry_timeout = call->mount->options.shared
-                                 ? dentries_keep(call, call->request.op.name, NULL)
-                                 : FOREVER_S;
-    }
+    if (call->request.err == ERR_NOENT)
+        none.entry_timeout = caches_name(call, call->request.op.name, NULL);
     if (none.entry_timeout == 0) {
         reply_entry(call);
         return;
@@ -38,13 +35,39 @@ static void reply_lookup(struct call *call)
     call_end(call);
 }
 
+static void found_pinned(struct call *call)
+{
+    struct request *request = &call->request;
+    request->op.code = FS_LOOKUP;
+    request->op.ino = call->node;
+    call_name(call, (const char *)call->buffer->data + sizeof(struct fuse_in_header));
+    request->keep_ns = 0;
+    if (request->err == ERR_STALE)
+        request->err = ERR_NOENT;
+    reply_lookup(call);
+}
+
+/* See reply_create_or_open in op_names.c. */
+static void looked_up(struct call *call)
+{
+    struct request *request = &call->request;
+    const uint64_t pinned = request->err == ERR_NOENT ? kernel_pinned(&call->kernel) : 0;
+    if (!pinned) {
+        reply_lookup(call);
+        return;
+    }
+    request_again(request);
+    request->op = (struct fs_op){.code = FS_GETATTR, .ino = pinned, .cred = request->op.cred};
+    call_run(call, found_pinned);
+}
+
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-    if (handle_looks(req, parent, name) || pages_lookup(req, name))
+    if (handle_looks(req, parent, name) || caches_lookup(req, name))
         return;
     struct call *call = call_new(req, FS_LOOKUP, parent);
     call_name(call, name);
-    call_run(call, reply_lookup);
+    call_run(call, looked_up);
 }
 
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
@@ -76,11 +99,11 @@ static void describe_by_name(struct call *call)
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_GETATTR, ino);
-    pages_getattr(call, fi);
+    call->kernel.cached = fi && ((fi->fh & OPENED_CACHED) || call->mount->cache.all_open);
     if (fi) /* never a directory */
         own_version_describe(call, fi, run_getattr);
     else
-        dentries_pass(call, describe_by_name);
+        caches_pass(call, describe_by_name);
 }
 
 static const struct {

@@ -33,6 +33,9 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct f
      * accessed it. */
     if ((fi->flags & O_ACCMODE) != O_WRONLY)
         op->flags = accessed_flag(call, (uint32_t)fi->flags);
+    const struct fuse_read_in *in = wire_arguments(call->mount);
+    if (!(in->read_flags & FUSE_READ_LOCKOWNER)) /* which every direct read has */
+        kernel_fills_pages(&call->mount->cache, call->node);
     call->request.into = call->buffer->data + BUFFER_HEADER;
     session_through(call, fi);
     own_version_follow(call, fi);
@@ -63,7 +66,7 @@ static void reply_written(struct call *call)
 bool refuse_change(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
-    if (mount->rounds.all_open) /* it was remounted rw */
+    if (mount->cache.all_open) /* it was remounted rw */
         fuse_reply_err(req, EROFS);
     else if (fi && lock_refuses(mount, ino, fi))
         fuse_reply_err(req, err_errno(ERR_LOCK_LOST));
@@ -86,7 +89,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
     op->offset = (uint64_t)offset;
     op->value = (struct bytes){(const uint8_t *)data, size};
     op->length = size;
-    call->writes_page = fi->writepage;
+    call->kernel.writes_page = fi->writepage;
     if (pool_in_use(mount->pool) < BUFFERS_LENT)
         op->owner = &call->buffer->shared;
     if (mount->options.shared)
@@ -148,7 +151,9 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence, struct f
     call->request.op.offset = (uint64_t)offset;
     call->request.op.flags = (uint32_t)whence;
     own_version_follow(call, fi);
-    if (call->mount->options.no_writeback || call->mount->options.shared)
+    if (call->mount->options.shared)
+        caches_write_back(call, flushed);
+    else if (call->mount->options.no_writeback)
         flushed(call);
     else
         settled_file(call, flushed);

@@ -16,7 +16,7 @@ static bool is_dots(struct bytes name)
 static bool is_held(const struct call *call, const struct fs_entry *entry)
 {
     return !is_dots(entry->name) && entry->attr.nlink && place_is_known(call, &entry->attr) &&
-           pages_may_list(call->mount, &entry->attr);
+           kernel_may_list(&call->mount->cache, &entry->attr);
 }
 
 static const char *terminated(const struct fs_entry *entry, char name[FS_NAME_MAX + 1])
@@ -63,8 +63,7 @@ static size_t add_known(struct call *call, const struct fs_entry *entry, char *a
         return add_plus(call, entry, at, room, (struct keep){always, always});
     agent_ref(call->mount->agent, entry->attr.ino);
     shm_named(call->mount, &entry->attr, call->request.op.ino, entry->name);
-    aliases_told(call, entry->name, entry->attr.ino);
-    struct keep keep = {names_keep(call, entry->name, &entry->attr),
+    struct keep keep = {caches_name(call, entry->name, &entry->attr),
                         change_keep(call, &entry->attr)};
     size_t took = add_plus(call, entry, at, room, keep);
     if (took > room)
@@ -123,7 +122,7 @@ static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t c
                             const struct fuse_file_info *fi)
 {
     struct call *call = call_new(req, FS_READDIR, ino);
-    call->file = fi->fh;
+    call->kernel.cached = fi->fh & OPENED_CACHED;
     const struct fuse_read_in *in = wire_arguments(call->mount);
     call->room = size < FS_IO_MAX ? size : FS_IO_MAX;
     call->request.op.offset = (uint64_t)cookie;
@@ -136,7 +135,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t cookie,
 {
     struct call *call = listing(req, ino, size, cookie, fi);
     /* Who lists a directory looks at what is in it next: with a lease the agent then knows it. */
-    if (call->mount->promised)
+    if (call->mount->cache.promised)
         call->request.op.flags |= FS_READDIR_PLUS;
     call->request.op.length = call->room / FUSE_DIRENT_ALIGN(FUSE_NAME_OFFSET + 1) + 1;
     call_run(call, reply_readdir);

@@ -293,7 +293,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
             give_back_published(call);
         return;
     }
-    if (!mount->options.shared || mount->rounds.all_open) {
+    if (!mount->options.shared || mount->cache.all_open) {
         fuse_reply_err(req, ENOSYS); /* the kernel does without from now on */
     } else if (!user) {
         fuse_reply_err(req, 0);
@@ -331,7 +331,7 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     closing_ended(mount, fi->fh);
     judged_closed(mount, fi->fh);
     fetching_ended(mount, fi->fh);
-    pages_release(mount, ino, fi->fh);
+    caches_release(mount, ino, fi->fh);
     if (!user_of(mount, ino)) {
         fuse_reply_err(req, 0);
         return;

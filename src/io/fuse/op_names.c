@@ -9,6 +9,8 @@
 #include "io/fuse/closing.h"
 #include "io/fuse/private.h"
 
+#define CREATE_TRIES 1000 /* each is lost to another machine's creation and removal */
+
 static struct call *making(fuse_req_t req, enum fs_code code, fuse_ino_t parent, const char *name)
 {
     struct call *call = call_new(req, code, parent);
@@ -37,11 +39,11 @@ static void reply_create(struct call *call)
     entry_param(mount, &call->request.result.attr, &e);
     agent_ref(mount->agent, ino);
     shm_named(mount, &call->request.result.attr, call->request.op.ino, call->request.op.name);
-    aliases_told(call, call->request.op.name, ino);
-    pages_told(mount, &call->request.result.attr);
-    pages_opened(mount, ino, &fi);
-    if (pages_are_on(mount))
-        e.attr_timeout = kept_attributes(call, &call->request.result.attr);
+    e.entry_timeout = caches_name(call, call->request.op.name, &call->request.result.attr);
+    kernel_told(&call->kernel, &call->request.result.attr);
+    caches_opened(mount, ino, &fi);
+    if (!mount->options.expire_ms)
+        e.attr_timeout = change_keep(call, &call->request.result.attr);
     making_begun(mount, fi.fh, ino);
     session_made(call, &fi);
     closing_begun(mount, &fi, ino, call->who);
@@ -50,19 +52,45 @@ static void reply_create(struct call *call)
         making_ended(mount, fi.fh);
         session_closed(mount, fi.fh);
         closing_ended(mount, fi.fh);
-        pages_release(mount, ino, fi.fh);
+        caches_release(mount, ino, fi.fh);
         agent_forget(mount->agent, ino, 1);
     }
     call_end(call);
 }
 
+static void reply_create_or_open(struct call *call);
+
+/* The next operation on the same name. */
+static void create_next(struct call *call, enum fs_code code, void (*reply)(struct call *call))
+{
+    kernel_end(&call->kernel, false);
+    request_again(&call->request);
+    call->request.op.code = code;
+    call->request.op.now = 0;
+    call->request.op.new_ino = code == FS_MKNOD ? agent_new_ino(call->mount->agent) : 0;
+    call_run(call, reply);
+}
+
+static void found_rival(struct call *call)
+{
+    if (call->request.err == ERR_NOENT && --call->tries > 0) {
+        create_next(call, FS_MKNOD, reply_create_or_open);
+        return;
+    }
+    if (call->request.err == OK)
+        kernel_pin(&call->kernel);
+    call->request.err = ERR_STALE;
+    reply_failed(call);
+}
+
 /* Another machine made the file since the kernel looked. It looks again at ESTALE, and opens what
- * it finds by the rules for files that are there. */
+ * it finds by the rules for files that are there. It does that only once, so the file is pinned. */
 static void reply_create_or_open(struct call *call)
 {
     if (call->request.err == ERR_EXIST)
-        call->request.err = ERR_STALE;
-    reply_create(call);
+        create_next(call, FS_LOOKUP, found_rival);
+    else
+        reply_create(call);
 }
 
 /* The kernel does without, by mknod and open: but then open(2) without O_EXCL fails when another
@@ -80,6 +108,7 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
     struct call *call = making(req, FS_MKNOD, parent, name);
     call->request.op.mode = S_IFREG | (mode & ~(mode_t)S_IFMT);
     call->opens = fi->flags;
+    call->tries = CREATE_TRIES;
     call_run(call, fi->flags & O_EXCL ? reply_create : reply_create_or_open);
 }
 
@@ -121,38 +150,30 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
     call_run(call, reply_entry);
 }
 
-static void reply_removed(struct call *call)
-{
-    if (call->request.err == OK)
-        aliases_told(call, call->request.op.name, 0);
-    reply_status(call);
-}
-
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     struct call *call = call_new(req, FS_UNLINK, parent);
     call_name(call, name);
-    names_leave(call, reply_removed);
+    call_run(call, reply_status);
 }
 
 static void reply_rmdir(struct call *call)
 {
     place_removed(call);
-    reply_removed(call);
+    reply_status(call);
 }
 
 void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     struct call *call = call_new(req, FS_RMDIR, parent);
     call_name(call, name);
-    call->victim = kept_directory(call, call->request.op.ino, call->request.op.name);
-    names_leave(call, reply_rmdir);
+    call->victim = kernel_directory(&call->kernel, call->request.op.ino, call->request.op.name);
+    call_run(call, reply_rmdir);
 }
 
 static void reply_rename(struct call *call)
 {
     place_renamed(call);
-    aliases_renamed(call);
     reply_status(call);
 }
 
@@ -162,9 +183,9 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t p
     struct call *call = call_new(req, FS_RENAME, parent);
     struct fs_op *op = &call->request.op;
     op->ino2 = place_inode(parent2);
-    call->parent2 = parent2;
+    call->parent2 = call->kernel.nodeid2 = parent2;
     op->name2 = bytes_from(name2);
-    call->victim = kept_directory(call, op->ino2, op->name2);
+    call->victim = kernel_directory(&call->kernel, op->ino2, op->name2);
     op->flags = flags;
     call_name(call, name);
     if (flags & ~(unsigned)(FS_RENAME_NOREPLACE | FS_RENAME_EXCHANGE | FS_RENAME_WHITEOUT)) {
@@ -174,5 +195,5 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t p
     }
     if (fs_takes_number(op))
         op->new_ino = agent_new_ino(call->mount->agent);
-    names_leave(call, reply_rename);
+    call_run(call, reply_rename);
 }

@@ -81,12 +81,12 @@ static void note_version(struct mount *mount, struct opened *opened, struct open
     if (!is_moved(opened))
         return;
     LIST_INSERT_HEAD(&mount->versions.moved, opened, moved_link);
-    kept_drop(mount, told.ino); /* OV4 */
+    kernel_drop(&mount->cache, told.ino); /* OV4 */
 }
 
 void own_version_opened(struct mount *mount, uint64_t file, uint64_t ino, uint32_t who)
 {
-    kept_take_lookup(mount, who);
+    kernel_take_lookup(&mount->cache, who);
     if (mount->versions.uses)
         note_use(mount, file, ino, who);
 }
@@ -132,7 +132,7 @@ void own_version_follow(struct call *call, const struct fuse_file_info *fi)
     const struct opened *opened = NULL;
     if (!follows_versions(call->mount) || !open_version_routes(op))
         return;
-    bool by_name = kept_take_lookup(call->mount, call->who) == call->node;
+    bool by_name = kernel_take_lookup(&call->mount->cache, call->who) == call->node;
     if (fi)
         opened = opened_find(call->mount, fi->fh);
     else if (op->code != FS_GETATTR)

@@ -20,7 +20,7 @@
  *
  * Law
  *   D1  Only directories of shared mounts have another number than their inode's.
- *   D2  Attributes are kept under the inode's own number alone (kept.c goes by inodes), and those
+ *   D2  Attributes are kept under the inode's own number alone (caches.h goes by inodes), and those
  *       that were kept are dropped before it gets another. While an answer that lets the kernel
  *       keep some is on its way, the number stays.
  *   D3  What the kernel moves by itself, after a rename of this machine, keeps its number.
@@ -90,9 +90,9 @@ bool place_is_free(struct mount *mount, uint64_t number)
     if (!note || note->number == number >> PLACE_SHIFT)
         return true;
     /* Under a name that it keeps, the kernel would find the other one. */
-    if (dentries_revoke(mount, place_inode(note->place)))
+    if (kernel_unname(&mount->cache, place_inode(note->place), ino))
         return false;
-    if (names_recall(mount, ino) || (note->attributes && wire_invalidate(mount, ino, -1) == ENOENT))
+    if (note->attributes && wire_invalidate(mount, ino, -1) == ENOENT)
         return false;
     note->attributes = 0;
     return true;

@@ -16,21 +16,17 @@
 #include "io/fuse/ahead.h"
 #include "io/fuse/backlog.h"
 #include "io/fuse/buffers.h"
+#include "io/fuse/caches.h"
 #include "io/fuse/callers.h"
-#include "io/fuse/dentries.h"
 #include "io/fuse/ending.h"
 #include "io/fuse/interrupts.h"
 #include "io/fuse/judged.h"
-#include "io/fuse/kept.h"
-#include "io/fuse/listings.h"
 #include "io/fuse/lock.h"
 #include "io/fuse/losses.h"
 #include "io/fuse/making.h"
 #include "io/fuse/mount.h"
-#include "io/fuse/names.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
-#include "io/fuse/pages.h"
 #include "io/fuse/places.h"
 #include "io/fuse/point.h"
 #include "io/fuse/renew.h"
@@ -90,12 +86,7 @@ struct call {
     bool syncs;                         /* it only asks that all is on the disks */
     uint64_t parent2;                   /* of a rename: see places.c */
     uint64_t victim;                    /* the directory that the kernel takes a name from */
-    /* shared: see kept.c */
-    uint64_t changes[CHANGES_MAX]; /* inodes; 0: none */
-    bool undisturbed;              /* no recall, and no other change, has met changes[0] */
-    uint32_t began;                /* in the mount's count of changes */
-    bool reads_pages, opens_pages, writes_page; /* see pages.c */
-    bool closes_gates;                          /* see dentries.c */
+    struct kernel_call kernel;          /* see caches.h */
     /* see session.c */
     struct publishing publishing;
     void (*published)(struct call *call);
@@ -148,22 +139,15 @@ struct mount {
     struct env_wait work; /* see ending.c */
     int work_error;       /* errno of umount */
     struct loser losers[LOSERS];
-    struct looked looked[LOSERS];
-    struct unapplied unapplied[LOSERS];
     struct session_looked session_looked[LOSERS];
     struct losses losses;
-    struct names names;
-    struct dentries dentries;
-    struct listings listings;
+    struct kernel_cache cache;
+    struct notifier *notifier; /* NULL: not needed so far, or the mount is severed */
     struct accessed accessed;
     struct settlings settlings; /* see settled.c */
     struct ahead *ahead;        /* NULL: not shared */
-    struct pages *pages;        /* NULL: the page cache has never been on */
-    struct rounds rounds;
     struct siblings siblings;
     struct renewals *renewals; /* NULL: what was recalled is asked for when it is wanted */
-    bool promised;             /* the agent has given a promise once */
-    uint32_t changed;          /* changes that ended, and recalls; not 0 once there was one */
     uint32_t recalls;          /* under way */
     struct mount_status status;
 };
@@ -177,6 +161,8 @@ void call_name(struct call *call, const char *name);
 void call_groups(struct call *call);
 /* Hands it to the agent; reply(call) runs once and must answer, and then call_end it. */
 void call_run(struct call *call, void (*reply)(struct call *call));
+/* The rest of call_run, after kernel_delay. */
+void call_submit(struct call *call);
 void call_sync(struct call *call, void (*reply)(struct call *call));
 /* Runs call->reply, unless the call was interrupted and has its answer. */
 void call_reply(struct call *call);

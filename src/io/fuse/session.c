@@ -118,10 +118,12 @@ static void answer_open(struct call *call, const struct opened *opened)
     bool failed = call->request.err != OK;
     if (failed)
         fuse_reply_err(call->req, err_errno(call->request.err));
-    if (failed || fuse_reply_open(call->req, &fi) != 0)
+    if (failed || fuse_reply_open(call->req, &fi) != 0) {
         session_closed(mount, call->file);
-    else
+    } else {
+        kernel_watch(&mount->cache, call->node, call->file, (call->opens & O_ACCMODE) == O_RDWR);
         fetching_begun(mount, call->file, call->opens, &call->request.op);
+    }
     call_end(call);
 }
 

@@ -78,6 +78,12 @@ void settled_file(struct call *call, void (*next)(struct call *call))
     wire_write_back(call, written_back);
 }
 
+void settled_queue(struct call *call, void (*next)(struct call *call))
+{
+    call->flushed = next;
+    written_back(call);
+}
+
 static bool is_settled(const struct settling *settling)
 {
     struct mount *mount = settling->call->mount;

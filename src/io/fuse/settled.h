@@ -20,6 +20,8 @@ struct settlings {
 /* Makes the kernel write back what it holds of the call's file; next(call) runs once, later, on the
  * loop, when all that has been written into it before has taken effect. */
 void settled_file(struct call *call, void (*next)(struct call *call));
+/* The same when the kernel has been made to write back already. */
+void settled_queue(struct call *call, void (*next)(struct call *call));
 
 /* A write of a mount that is not shared begins, has ended. */
 void settled_begun(struct call *call);

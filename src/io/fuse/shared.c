@@ -2,10 +2,10 @@
  *
  * shared.c: a volume that other machines change too.
  *
- * This describes page-cache = off; pages.h, dentries.h and listings.h say what `on` adds.
+ * This describes page-cache = off; core/client/kernel says what `on` adds.
  *
- * The kernel keeps no names, and attributes only for as long as the agent promises them: see
- * kept.c. Files are read and written past the kernel's pages (FOPEN_DIRECT_IO), so each read(2) and
+ * The kernel keeps no names, and attributes only for as long as the agent promises them.
+ * Files are read and written past the kernel's pages (FOPEN_DIRECT_IO), so each read(2) and
  * write(2) is an operation of the volume, or several when it is longer than FS_IO_MAX, and what the
  * volume promises of operations is what programs get. (Where the kernel refuses requests of
  * shared_pages, one of FS_IO_MAX is two if its buffer does not begin with a page.) An append
@@ -17,7 +17,7 @@
  *            each other's bytes, and mappings share pages. Stores reach other machines at msync(2),
  *            munmap(2), or when the kernel writes back by itself (some 30 s). What others write is
  *            seen in pages that are not there yet, and in all when the file's attributes have been
- *            asked for since (open(2), stat(2)): the kernel then drops pages of a file whose time
+ *            asked for since (stat(2), a poll): the kernel then drops pages of a file whose time
  *            or size is another (FUSE_AUTO_INVAL_DATA), which is why times differ for each write.
  *   locks    flock(2) and fcntl(2) hold among the programs of all machines; see op_lock.c.
  *   atime    is not kept by reads: it would make each a write.
@@ -31,7 +31,7 @@
  * machine while that is still under way, a moment before anybody else can; an append across the end
  * of a page may be sent in two pieces, between which others may append; the kernel reads ahead; and
  * a read may miss what another machine has just written, when other programs here ask about the
- * file at that moment (kept.c). page-cache = on prevents that: pages.c, PG6.
+ * file at that moment (caches.h). page-cache = on prevents that: pages.c, PG6.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -49,7 +49,7 @@ double shared_or(const struct mount *mount, double seconds)
     uint64_t expire_ns = mount->options.expire_ms * UINT64_C(1000000);
     if (!mount->options.shared)
         return seconds;
-    return expire_ns ? (double)(expire_ns - KEPT_MARGIN_NS) / 1e9 : 0;
+    return expire_ns ? (double)(expire_ns - KERNEL_MARGIN_NS) / 1e9 : 0;
 }
 
 uint32_t shared_pages(void)
@@ -66,7 +66,7 @@ void shared_init(struct mount *mount, const struct fuse_init_in *in, struct fuse
         return;
     out->flags |= FUSE_INIT_EXT;
     out->flags2 |= INIT2_DIRECT_IO_ALLOW_MMAP;
-    mount->direct = true;
+    mount->direct = mount->cache.options.direct = true;
 }
 
 uint32_t shared_open_flags(const struct mount *mount)
@@ -105,11 +105,11 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     if (making_refuses_open(mount, fi)) {
         fuse_reply_err(req, EPERM);
     } else if (session_opens(req, ino, fi) || judged_opens(req, ino, fi) ||
-               pages_open(req, ino, fi)) {
+               caches_open(req, ino, fi)) {
         return;
     } else if (mount->options.shared) {
         shared_opened(mount, fi);
-        pages_opened(mount, ino, fi);
+        caches_opened(mount, ino, fi);
         if (making_is_finished(mount, ino))
             fi->direct_io = !(fi->keep_cache = 1);
         const struct fuse_ctx *ctx = fuse_req_ctx(req);
@@ -119,7 +119,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         if (reply_opened(req, fi) == 0)
             fetching_begun(mount, fi->fh, fi->flags, &opener);
         else
-            pages_release(mount, ino, fi->fh);
+            caches_release(mount, ino, fi->fh);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);
     } else {
@@ -132,14 +132,14 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     const struct mount *mount = fuse_req_userdata(req);
     if (mount->options.shared)
-        listings_open(req, ino, fi);
+        caches_opendir(req, ino, fi);
     else
         fuse_reply_err(req, ENOSYS);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-    listings_release(fuse_req_userdata(req), ino, fi->fh);
+    caches_releasedir(fuse_req_userdata(req), ino, fi->fh);
     fuse_reply_err(req, 0);
 }
 

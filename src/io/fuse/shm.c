@@ -383,7 +383,7 @@ void shm_run(struct call *call, void (*reply)(struct call *call))
     if (!op->lock.whole && op->lock.last == GUARD_BYTE && !releases)
         op->lock.last--;
     call->reply = reply;
-    kept_begin(call);
+    kernel_begin(&call->kernel);
     if (tests && held) {
         execute(mount, &call->request);
     } else if (tests) {

@@ -100,8 +100,9 @@ static void reply_tmpfile(struct call *call)
         attr_to_wire(&call->request.result.attr, &out.entry.attr);
         agent_ref(mount->agent, ino);
         struct fuse_file_info fi = {.fh = out.open.fh, .flags = call->opens, .noflush = 1};
-        pages_told(mount, &call->request.result.attr);
-        pages_opened(mount, ino, &fi);
+        if (mount->options.shared)
+            kernel_told(&call->kernel, &call->request.result.attr);
+        caches_opened(mount, ino, &fi);
         out.open.fh = fi.fh;
         making_begun(mount, out.open.fh, ino);
         session_made(call, &fi);
@@ -114,7 +115,7 @@ static void reply_tmpfile(struct call *call)
         making_ended(mount, out.open.fh);
         session_closed(mount, out.open.fh);
         closing_ended(mount, out.open.fh);
-        pages_release(mount, ino, out.open.fh);
+        caches_release(mount, ino, out.open.fh);
         agent_forget(mount->agent, ino, 1);
     }
 }
@@ -206,7 +207,7 @@ static void describe_statx(struct call *call)
 
 static void do_statx(struct mount *mount)
 {
-    dentries_pass(call_new_raw(mount, FS_GETATTR), describe_statx);
+    caches_pass(call_new_raw(mount, FS_GETATTR), describe_statx);
 }
 
 static void reply_raw_status(struct call *call)
@@ -249,7 +250,7 @@ static void ask_kernel(struct env_wait *wait)
     wire_invalidate(asking->call->mount, asking->call->request.op.ino, asking->offset);
 }
 
-static void kernel_answered(struct env_wait *wait)
+static void asking_done(struct env_wait *wait)
 {
     struct asking asking = *(struct asking *)(void *)wait;
     free(wait);
@@ -260,7 +261,7 @@ static void ask_later(struct call *call, int64_t offset, void (*done)(struct cal
 {
     struct asking *asking = allocated(malloc(sizeof *asking));
     *asking = (struct asking){
-        .wait = {.run = ask_kernel, .done = kernel_answered},
+        .wait = {.run = ask_kernel, .done = asking_done},
         .call = call,
         .offset = offset,
         .done = done,

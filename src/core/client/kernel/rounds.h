@@ -2,27 +2,22 @@
  *
  * rounds.h: revalidating the kernel's pages and size of one file. Private to pages.c and rounds.c.
  */
-#ifndef PACTFS_IO_FUSE_ROUNDS_H
-#define PACTFS_IO_FUSE_ROUNDS_H
+#ifndef PACTFS_CLIENT_KERNEL_ROUNDS_H
+#define PACTFS_CLIENT_KERNEL_ROUNDS_H
 
-#include "io/fuse/notifier.h"
-#include "io/fuse/private.h"
-
-/* A version is a file's change time, which every change renews and no program can set. Clocks of
- * machines differ, so versions are compared for equality only. */
-#define NO_VERSION INT64_C(0)
+#include "core/client/kernel/kernel_private.h"
 
 enum round_phase { ROUND_NONE, ROUND_FETCHING, ROUND_DROPPING, ROUND_SIZING, ROUND_PAUSED };
 
 /* Held calls, linked by `next`. */
 struct held {
-    struct call *waiting; /* for a round that begins later */
-    struct call *noted;   /* the present round began after the agent had answered them */
+    struct kernel_call *waiting; /* for a round that begins later */
+    struct kernel_call *noted;   /* the present round began after the agent had answered them */
 };
 
 /* A file with cached descriptors, or with a round. */
 struct cached_file {
-    struct mount *mount;
+    struct kernel_cache *cache;
     uint64_t ino;
     uint32_t opens;  /* cached descriptors, with those whose OPEN is held */
     int64_t version; /* no page in the kernel is older, and no reply that it will still accept */
@@ -35,7 +30,7 @@ struct cached_file {
     uint32_t tries;
     uint32_t overtaken;     /* by so many own changes that were not held: RO6 */
     struct request request; /* its result is the round's target */
-    struct notifier_job job;
+    struct kernel_job job;
     struct env_timer pause;
     void (*idle)(struct cached_file *file); /* after the last round; may free the file */
 };
@@ -43,10 +38,8 @@ struct cached_file {
 /* Are the kernel's pages of this version or newer, and for a reader also its size? */
 bool round_covers(const struct cached_file *file, int64_t version, bool reader);
 /* Holds the call until a round has covered its result; it may be answered before this returns. */
-void round_hold(struct cached_file *file, struct call *call);
+void round_hold(struct cached_file *file, struct kernel_call *call);
 /* Begins a round unless one runs. It may end, and `idle` run, before this returns. */
 void round_begin(struct cached_file *file);
-/* The file of a NOTIFIER_LOOK. */
-struct cached_file *round_of(struct notifier_job *job);
 
 #endif

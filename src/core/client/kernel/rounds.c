@@ -24,14 +24,7 @@
  *        (pages.c, PG6), a writer that never pauses would starve step 3. So RO2 ends after
  *        OVERTAKEN_MOST of them: the readers get the size that those changes have left.
  */
-#include "io/fuse/rounds.h"
-
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "core/base/assert.h"
-#include "io/fuse/mutants.h"
+#include "core/client/kernel/rounds.h"
 
 #define BOUND_NS       UINT64_C(100000000)
 #define PAUSE_NS       UINT64_C(1000000)
@@ -51,25 +44,30 @@ bool round_covers(const struct cached_file *file, int64_t version, bool reader)
     return version != NO_VERSION && file->version == version && (file->sized || !reader);
 }
 
-struct cached_file *round_of(struct notifier_job *job)
+static struct cached_file *round_of(struct kernel_job *job)
 {
     struct cached_file *file = OWNER(job, struct cached_file, job);
     INVARIANT(file->phase == ROUND_SIZING);
     return file;
 }
 
+static const struct fs_attr *job_target(struct kernel_job *job)
+{
+    return target_of(round_of(job));
+}
+
 /* --- held calls --- */
 
-static struct call *take_all(struct call **list)
+static struct kernel_call *take_all(struct kernel_call **list)
 {
-    struct call *calls = *list;
+    struct kernel_call *calls = *list;
     *list = NULL;
     return calls;
 }
 
 static void note_waiting(struct held *held)
 {
-    for (struct call *call; (call = held->waiting);) {
+    for (struct kernel_call *call; (call = held->waiting);) {
         held->waiting = call->next;
         call->next = held->noted;
         held->noted = call;
@@ -77,10 +75,10 @@ static void note_waiting(struct held *held)
 }
 
 /* `newer`: attributes that are at least as new as the results, or NULL. */
-static void release(struct call *calls, const struct fs_attr *newer, enum err err)
+static void release(struct kernel_call *calls, const struct fs_attr *newer, enum err err)
 {
-    for (struct call *call; (call = calls);) {
-        struct request *request = &call->request;
+    for (struct kernel_call *call; (call = calls);) {
+        struct request *request = call->request;
         calls = call->next;
         /* The kernel accepts the replies to these two whenever they come. */
         if (newer && (request->op.code == FS_SETATTR || request->op.code == FS_LINK))
@@ -88,13 +86,13 @@ static void release(struct call *calls, const struct fs_attr *newer, enum err er
         if (err != OK)
             request->err = err;
         request->keep_ns = 0; /* RO4 */
-        call_reply(call);
+        call->cache->ops->resume(call);
     }
 }
 
 static void release_others(struct cached_file *file)
 {
-    struct env *env = file->mount->env;
+    struct env *env = file->cache->env;
     env->ops->timer_stop(env, &file->bound);
     note_waiting(&file->others);
     release(take_all(&file->others.noted), NULL, OK);
@@ -107,11 +105,11 @@ static void bound_passed(struct env_timer *timer)
     release_others(file);                 /* RO3 */
 }
 
-void round_hold(struct cached_file *file, struct call *call)
+void round_hold(struct cached_file *file, struct kernel_call *call)
 {
-    struct env *env = file->mount->env;
-    struct held *held = call->reads_pages ? &file->readers : &file->others;
-    if (!call->reads_pages && !held->waiting && !held->noted) {
+    struct env *env = file->cache->env;
+    struct held *held = call->cached ? &file->readers : &file->others;
+    if (!call->cached && !held->waiting && !held->noted) {
         file->bound.fire = bound_passed;
         env->ops->timer_start(env, &file->bound, BOUND_NS);
     }
@@ -125,7 +123,7 @@ void round_hold(struct cached_file *file, struct call *call)
 static void pause_over(struct env_timer *timer)
 {
     struct cached_file *file = OWNER(timer, struct cached_file, pause);
-    struct env *env = file->mount->env;
+    struct env *env = file->cache->env;
     INVARIANT(file->phase == ROUND_PAUSED);
     env->ops->timer_stop(env, timer);
     fetch(file);
@@ -134,7 +132,7 @@ static void pause_over(struct env_timer *timer)
 /* From a timer, so that rounds that end at once do not nest. */
 static void again(struct cached_file *file, uint64_t after_ns)
 {
-    struct env *env = file->mount->env;
+    struct env *env = file->cache->env;
     file->phase = ROUND_PAUSED;
     file->pause.fire = pause_over;
     env->ops->timer_start(env, &file->pause, after_ns);
@@ -143,7 +141,7 @@ static void again(struct cached_file *file, uint64_t after_ns)
 /* Replies can lead to further calls at once; these wait, since the round has not ended. */
 static void finish(struct cached_file *file, enum err err)
 {
-    struct mount *mount = file->mount;
+    struct kernel_cache *cache = file->cache;
     INVARIANT(file->phase != ROUND_NONE && (err != OK || file->sized || !file->readers.noted));
     if (err != OK)
         release_others(file);
@@ -154,62 +152,52 @@ static void finish(struct cached_file *file, enum err err)
         again(file, 0); /* RO5 */
         return;
     }
-    mount->env->ops->timer_stop(mount->env, &file->bound);
+    cache->env->ops->timer_stop(cache->env, &file->bound);
     file->phase = ROUND_NONE;
     file->idle(file);
-    mount->rounds.running--;
-    mount->calls--;
-    mount_ended_call(mount);
+    cache->cached.running--;
+    cache->ops->busy(cache, false);
 }
 
-static void notifier_failed(struct cached_file *file, int error)
+static void notifier_failed(struct cached_file *file, enum kernel_outcome outcome)
 {
-    struct mount *mount = file->mount;
-    char line[MOUNT_PATH_MAX];
-    INVARIANT(error != 0);
-    if (error == EPIPE && file->tries++ < RESTARTS_MOST) {
+    struct kernel_cache *cache = file->cache;
+    INVARIANT(outcome != KERNEL_DONE);
+    if (outcome == KERNEL_INTERRUPTED && file->tries++ < RESTARTS_MOST) {
         again(file, PAUSE_NS);
         return;
     }
-    if (!mount->severed && !mount->rounds.broken) {
-        snprintf(line, sizeof line,
-                 "the page cache of %.900s cannot be kept coherent (%s): was the mount detached, "
-                 "moved or covered? Changed files must be opened again",
-                 mount->dir, strerror(error));
-        mount->env->ops->log(mount->env, line);
-        mount->rounds.broken = true;
+    if (!cache->severed && !cache->broken) {
+        cache->ops->broken(cache);
+        cache->broken = true;
     }
     finish(file, ERR_STALE);
 }
 
-static void notify(struct cached_file *file, enum notifier_task task,
-                   void (*done)(struct notifier_job *job))
+static void notify(struct cached_file *file, enum kernel_task task,
+                   void (*done)(struct kernel_job *job))
 {
-    struct notifier *notifier = file->mount->rounds.notifier;
-    const int error = notifier ? notifier_start(notifier) : ECANCELED;
-    if (error) {
-        notifier_failed(file, error);
-        return;
-    }
-    file->phase = task == NOTIFIER_DROP ? ROUND_DROPPING : ROUND_SIZING;
-    file->job = (struct notifier_job){.task = task, .ino = file->ino, .done = done};
-    notifier_run(notifier, &file->job);
+    file->phase = task == KERNEL_DROP ? ROUND_DROPPING : ROUND_SIZING;
+    file->job =
+        (struct kernel_job){.task = task, .ino = file->ino, .target = job_target, .done = done};
+    if (!file->cache->ops->start_job(file->cache, &file->job))
+        notifier_failed(file, KERNEL_FAILED);
 }
 
 /* --- its steps, from the last to the first --- */
 
 /* A recall or a change of this mount can make the kernel ignore the notifier's reply, too. */
-static void sized(struct notifier_job *job)
+static void sized(struct kernel_job *job)
 {
     struct cached_file *file = round_of(job);
-    if (job->error) {
-        notifier_failed(file, job->error);
+    if (job->outcome != KERNEL_DONE) {
+        notifier_failed(file, job->outcome);
     } else if (job->looked && job->size == target_of(file)->size) {
         INVARIANT(file->version == target_of(file)->ctime);
         file->sized = true;
         finish(file, OK);
     } else if (file->overtaken >= OVERTAKEN_MOST) {
-        INVARIANT(!file->mount->direct);
+        INVARIANT(!file->cache->options.direct);
         release(take_all(&file->readers.noted), NULL, OK); /* RO6 */
         finish(file, OK);
     } else {
@@ -224,18 +212,18 @@ static void size(struct cached_file *file)
     const bool for_others = file->others.noted != NULL;
     release(take_all(&file->others.noted), target_of(file), OK); /* RO3 */
     file->sized = file->sized || KERNEL_MUTANT(round_without_size);
-    if (file->sized || (for_others && !file->readers.noted && !file->mount->rounds.all_open))
+    if (file->sized || (for_others && !file->readers.noted && !file->cache->all_open))
         finish(file, OK);
     else
-        notify(file, NOTIFIER_LOOK, sized);
+        notify(file, KERNEL_LOOK, sized);
 }
 
-static void dropped(struct notifier_job *job)
+static void dropped(struct kernel_job *job)
 {
     struct cached_file *file = OWNER(job, struct cached_file, job);
     INVARIANT(file->phase == ROUND_DROPPING);
-    if (job->error && job->error != ENOENT) { /* ENOENT: the kernel has forgotten the inode */
-        notifier_failed(file, job->error);
+    if (job->outcome != KERNEL_DONE) {
+        notifier_failed(file, job->outcome);
         return;
     }
     file->version = target_of(file)->ctime;
@@ -245,33 +233,26 @@ static void dropped(struct notifier_job *job)
 
 static void fetched(struct request *request)
 {
-    struct cached_file *file = request->ctx;
+    struct cached_file *file = OWNER(request, struct cached_file, request);
     INVARIANT(file->phase == ROUND_FETCHING);
     if (request->err != OK)
         finish(file, request->err);
     else if (file->version == target_of(file)->ctime)
         size(file);
     else
-        notify(file, NOTIFIER_DROP, dropped);
+        notify(file, KERNEL_DROP, dropped);
 }
 
 static void fetch(struct cached_file *file)
 {
-    struct request *request = &file->request;
     note_waiting(&file->readers); /* RO1 */
     note_waiting(&file->others);
     file->phase = ROUND_FETCHING;
-    if (file->mount->severed) {
+    if (file->cache->severed) {
         finish(file, ERR_STALE);
         return;
     }
-    request_end(request);
-    request_begin(request);
-    request->op = (struct fs_op){.code = FS_GETATTR, .ino = file->ino, .cred = {.checked = true}};
-    request->done = fetched;
-    request->ctx = file;
-    if (agent_execute(file->mount->agent, request))
-        fetched(request);
+    fetch_attributes(file->cache, &file->request, file->ino, fetched);
 }
 
 void round_begin(struct cached_file *file)
@@ -279,7 +260,7 @@ void round_begin(struct cached_file *file)
     if (file->phase != ROUND_NONE)
         return;
     INVARIANT(file->readers.noted == NULL && file->others.noted == NULL);
-    file->mount->rounds.running++;
-    file->mount->calls++; /* the mount is not freed meanwhile, and can give the round up */
+    file->cache->cached.running++;
+    file->cache->ops->busy(file->cache, true);
     fetch(file);
 }

@@ -1,0 +1,15 @@
+kernel_cache_sources = files(
+  'attributes.c',
+  'brief.c',
+  'dentries.c',
+  'events.c',
+  'listings.c',
+  'owners.c',
+  'pages.c',
+  'recalls.c',
+  'records.c',
+  'rounds.c',
+  'threads.c',
+  'watches.c',
+)
+core_sources += kernel_cache_sources
