@@ -26,3 +26,6 @@ test('agent slow link', executable('agent_slow_link_test', 'slow_link_test.c', '
   dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent causal', executable('agent_causal_test', 'causal_test.c', 'managers.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
+# Its own objects, with the mutants, take the place of the library's.
+test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_model.c', 'kernel_programs.c', kernel_cache_sources,
+  c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)

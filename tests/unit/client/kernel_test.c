@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * kernel_test.c: core/client/kernel gives no stale answer under random schedules, and each of its
+ * mutants does. `agent_kernel_test COUNT` runs more seeds.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "core/client/kernel/kernel_private.h"
+#include "kernel_model.h"
+
+#define SEEDS        400u
+#define MUTANT_SEEDS 2000u
+#define BURSTS       6u
+#define LEASE_NS     (1000 * MS)
+#define RECALL_NS    (400 * MS)
+
+enum kernel_mutant kernel_mutant_on;
+
+/* The change that another machine is making. */
+static struct {
+    struct env_timer timer;
+    uint64_t ino; /* 0: none */
+    uint64_t since;
+} other;
+
+/* --- the volume --- */
+
+static void touch(uint64_t ino)
+{
+    world.attrs[ino].ctime = (int64_t)world.now;
+}
+
+static void write_to(uint64_t ino, bool appends)
+{
+    touch(ino);
+    world.attrs[ino].mtime = world.attrs[ino].ctime;
+    world.attrs[ino].size += appends;
+}
+
+static void bind_name(uint64_t dir, uint32_t name, uint64_t ino)
+{
+    touch(dir);
+    world.names[dir][name] = ino;
+    for (uint32_t i = 0; i < THREADS; i++)
+        if (world.threads[i].dir == dir && world.threads[i].name == name)
+            world.threads[i].may_find |= 1u << ino;
+}
+
+static uint32_t number_of(struct bytes name)
+{
+    return (uint32_t)(name.data[0] - 'a');
+}
+
+struct pending {
+    struct env_timer timer;
+    struct request *request;
+    int64_t version; /* that a change has left; 0: it only reads */
+};
+
+static void read_volume(struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    const uint64_t ino =
+        op->code == FS_LOOKUP ? world.names[op->ino][number_of(op->name)] : op->ino;
+    request->err = ino ? OK : ERR_NOENT;
+    request->result.attr = world.attrs[ino];
+    request->result.entry_count = op->code == FS_READDIR && op->offset == 0;
+    const bool recalled =
+        other.ino && (other.ino == ino || other.ino == op->ino || other.ino == op->ino2);
+    request->keep_ns = recalled ? 0 : LEASE_NS;
+}
+
+static void deliver(struct env_timer *timer)
+{
+    const struct pending pending = *OWNER(timer, struct pending, timer);
+    struct request *request = pending.request;
+    free(OWNER(timer, struct pending, timer));
+    if (!pending.version)
+        read_volume(request);
+    else if (other.ino || pending.version != world.attrs[request->op.ino].ctime)
+        request->keep_ns = 0;
+    request->done(request);
+}
+
+/* Other machines see a change before its reply is here. */
+static bool execute(struct executor *executor, struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    const bool changes = op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_RENAME;
+    (void)executor;
+    if (op->code == FS_WRITE)
+        write_to(op->ino, true);
+    if (op->code == FS_SETATTR)
+        touch(op->ino);
+    if (op->code == FS_RENAME) {
+        const uint64_t moved = world.names[op->ino][number_of(op->name)];
+        bind_name(op->ino, number_of(op->name), world.names[op->ino2][number_of(op->name2)]);
+        bind_name(op->ino2, number_of(op->name2), moved);
+    }
+    read_volume(request);
+    if (model_below(2))
+        return true;
+    struct pending *pending = zalloc(sizeof *pending);
+    pending->request = request;
+    pending->version = changes ? request->result.attr.ctime : 0;
+    model_after(&pending->timer, model_delay(), deliver);
+    return false;
+}
+
+/* --- another machine --- */
+
+static uint64_t some_file(void)
+{
+    return model_below(5) ? CACHED_FILE + model_below(INODES - CACHED_FILE) : 0;
+}
+
+static void change_something(struct env_timer *timer);
+
+static void commit(struct env_timer *timer)
+{
+    if (other.ino <= DIRS) {
+        bind_name(other.ino, model_below(NAMES), some_file());
+    } else if (model_below(3)) {
+        write_to(other.ino, model_below(3) != 0);
+    } else {
+        touch(other.ino);
+        world.attrs[other.ino].uid++;
+    }
+    other.ino = 0;
+    model_after(timer, model_delay() + model_below(10 * MS), change_something);
+}
+
+static void recalled(void *ctx, const uint64_t *used, uint32_t count)
+{
+    (void)ctx;
+    (void)used;
+    (void)count;
+    model_require(world.now - other.since < RECALL_NS, "a recall waits for the notifier");
+    model_after(&other.timer, model_below(MS), commit);
+}
+
+static void change(uint64_t ino)
+{
+    other.ino = ino;
+    other.since = world.now;
+    world.env.ops->timer_stop(&world.env, &other.timer);
+    kernel_recall(&world.cache, &ino, 1, recalled, NULL);
+}
+
+static void change_something(struct env_timer *timer)
+{
+    (void)timer;
+    if (world.active)
+        change(1 + model_below(INODES - 1));
+}
+
+/* --- one run --- */
+
+static bool is_quiet(void)
+{
+    for (uint32_t i = 0; i < THREADS; i++)
+        if (world.threads[i].busy)
+            return false;
+    for (uint64_t dir = 1; dir <= DIRS; dir++)
+        if (dentries_are_changing(&world.cache, dir))
+            return false;
+    return !other.ino && !world.work;
+}
+
+static void settle(void)
+{
+    const uint64_t deadline = world.now + 20 * LEASE_NS;
+    world.active = false;
+    while (!is_quiet()) {
+        /* A mutant may deadlock; the correct code then ends the run. */
+        if (world.now > deadline - 10 * LEASE_NS)
+            model_require(false, "a call waits for ever");
+        if (world.wrong)
+            kernel_mutant_on = KERNEL_MUTANT_NONE;
+        INVARIANT(world.now < deadline);
+        model_run(MS);
+    }
+}
+
+static void burst(void)
+{
+    world.active = true;
+    if (!model_below(8))
+        world.notifier_stalls_until = world.now + 2 * RECALL_NS;
+    for (uint32_t i = 0; i < THREADS; i++)
+        model_yield(&world.threads[i], program_start);
+    model_after(&other.timer, model_below(model_below(2) ? 5 * MS : 100 * MS), change_something);
+    model_run(250 * MS);
+    settle();
+}
+
+/* As under memory pressure. */
+static void evict(uint64_t ino)
+{
+    for (uint32_t dir = 1; dir <= DIRS; dir++)
+        for (uint32_t name = 0; name < NAMES; name++)
+            if (world.inodes[dir].names[name].ino == ino)
+                world.inodes[dir].names[name] = (struct model_dentry){0};
+    if (world.inodes[ino].lookups)
+        agent_forget(world.cache.agent, ino, world.inodes[ino].lookups);
+    world.inodes[ino] = (struct model_inode){0};
+}
+
+static void start_cache(struct agent *agent, bool direct)
+{
+    world.cache = (struct kernel_cache){.ops = &model_kernel_ops,
+                                        .env = &world.env,
+                                        .agent = agent,
+                                        .options = {.direct = direct, .tick_ns = MS},
+                                        .paging = KERNEL_PAGING_ON};
+    kernel_inherit(&world.cache, world.now + LEASE_NS);
+    kernel_inherit_cached(&world.cache, CACHED_FILE);
+    kernel_watch(&world.cache, DIRECT_FILE, 1, true);
+    kernel_fills_pages(&world.cache, DIRECT_FILE);
+}
+
+static void stop_cache(void)
+{
+    settle();
+    kernel_sever(&world.cache);
+    kernel_free(&world.cache);
+}
+
+/* No program asks, and yet the mapping, the size and the owner follow. */
+static void check_open_file(void)
+{
+    struct model_inode *inode = &world.inodes[DIRECT_FILE];
+    const struct fs_attr *attr = &world.attrs[DIRECT_FILE];
+    inode->page = attr->ctime;
+    change(DIRECT_FILE);
+    model_run(2 * LEASE_NS);
+    model_require(!inode->page || inode->page >= attr->mtime, "a stale mapping");
+    model_require(inode->attr.size == attr->size && inode->attr.uid == attr->uid,
+                  "an open file stays stale");
+}
+
+static void fill_volume(struct agent *agent)
+{
+    for (uint64_t ino = 1; ino < INODES; ino++) {
+        world.attrs[ino] = (struct fs_attr){.ino = ino,
+                                            .mode = ino <= DIRS ? S_IFDIR : S_IFREG,
+                                            .size = 1,
+                                            .uid = 1,
+                                            .nlink = 1,
+                                            .ctime = 1};
+        for (uint32_t name = 0; ino <= DIRS && name < NAMES; name++)
+            world.names[ino][name] = some_file();
+        if (ino > DIRECT_FILE)
+            continue;
+        agent_ref(agent, ino);
+        world.inodes[ino] = (struct model_inode){.lookups = 1, .attr = world.attrs[ino]};
+    }
+}
+
+/* What went wrong, or NULL. */
+static const char *run(uint32_t seed, enum kernel_mutant mutant)
+{
+    static const struct executor_ops ops = {.execute = execute};
+    static struct executor executor = {.ops = &ops, .reclaims = true};
+    const struct agent_limits limits = agent_limits_default();
+    const bool direct = seed % 4 != 0;
+    struct agent *agent = NULL;
+    world = (struct world){.env.ops = &model_env_ops, .now = 10 * LEASE_NS};
+    kernel_mutant_on = mutant;
+    chance_seed(&world.chance, seed);
+    const enum err err = agent_new(&world.env, &executor, &limits, &agent);
+    INVARIANT(err == OK);
+    fill_volume(agent);
+    start_cache(agent, direct);
+    for (uint32_t i = 0; i < BURSTS && !world.wrong; i++) {
+        if (model_below(6)) {
+            model_run(3 * LEASE_NS);
+            evict(CLOSED_FILE);
+        } else { /* the mount's process is replaced */
+            stop_cache();
+            start_cache(agent, direct);
+        }
+        burst();
+    }
+    check_open_file();
+    stop_cache();
+    for (uint32_t i = 0; i < THREADS; i++)
+        request_free(&world.threads[i].request);
+    agent_forget_all(agent);
+    agent_free(agent);
+    return world.wrong;
+}
+
+static bool is_caught(enum kernel_mutant mutant, const char *name)
+{
+    for (uint32_t seed = 1; seed <= MUTANT_SEEDS; seed++)
+        if (run(seed, mutant)) {
+            printf("%s: seed %u: %s\n", name, seed, world.wrong);
+            return true;
+        }
+    printf("%s: survives\n", name);
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    const unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : SEEDS;
+    unsigned long long answers = 0, hits = 0;
+    uint32_t failures = 0;
+    for (uint32_t seed = 1; seed <= seeds; seed++) {
+        if (run(seed, KERNEL_MUTANT_NONE)) {
+            printf("seed %u: %s\n", seed, world.wrong);
+            failures++;
+        }
+        answers += world.answers;
+        hits += world.hits;
+    }
+    printf("%llu answers checked, %llu cache hits\n", answers, hits);
+    failures += hits < answers / 4; /* a cache that keeps nothing is never stale */
+#define X(name) failures += !is_caught(KERNEL_MUTANT_##name, #name);
+    KERNEL_MUTANT_TABLE(X)
+#undef X
+    return failures != 0;
+}
