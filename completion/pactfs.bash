@@ -14,7 +14,7 @@ _pactfs() {
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
         mapfile -t COMPREPLY < <(compgen -W 'up down status doctor explain scrub mount umount sync clean checkpoint serve init
-            invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
+            invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions cache unsent take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
     case $command in
@@ -46,6 +46,7 @@ _pactfs() {
     trash | agree | apply) options='--home --json --help' ;;
     disk) options='--dry-run --home --json --help' ;;
     s3) options='--endpoint --bucket --prefix --region --keys --force --dry-run --home --json --help' ;;
+    unsent) options='--recover --discard --home --json --dry-run --help' ;;
     cache) options='--clear --recover --discard --force --home --json --dry-run --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --dry-run --help' ;;
     take) options='--off --list --machines --gone --dry-run --force --home --json --help' ;;
@@ -62,7 +63,7 @@ _pactfs() {
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
     help) options='up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
-        versions cache take conflicts
+        versions cache unsent take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
     esac

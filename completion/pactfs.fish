@@ -9,7 +9,7 @@ function __pactfs_names
     $words[1] complete $argv[1] $home 2>/dev/null
 end
 set -l commands up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
-    cache take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
+    cache unsent take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore purge move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
 complete -c pactfs -n "not __fish_seen_subcommand_from $commands" -f -a "$commands"
@@ -87,9 +87,9 @@ complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start ane
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
 complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
-set -l cell group status doctor explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web top metrics log
+set -l cell group status doctor explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache unsent take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
-complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache take conflicts agree certificates web demo" -l json -d "print JSON"
+complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache unsent take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l stdin -d "read the value from standard input"
 complete -c pactfs -n "__fish_seen_subcommand_from records" -l raw -d "print the value without a line end"
@@ -128,6 +128,8 @@ complete -c pactfs -n "__fish_seen_subcommand_from versions" -x -l show -d "writ
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -x -l restore -d "brings one back: its number"
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -l all -d "not only the latest 50"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -x -l cache -d "size of the disk cache, as 50G"
+complete -c pactfs -n "__fish_seen_subcommand_from unsent" -x -l recover -d "move kept changes into a new directory"
+complete -c pactfs -n "__fish_seen_subcommand_from unsent" -x -l discard -d "delete kept changes"
 complete -c pactfs -n "__fish_seen_subcommand_from cache" -l clear -d "delete the cached files"
 complete -c pactfs -n "__fish_seen_subcommand_from cache" -x -l recover -d "write unpublished changes into a file"
 complete -c pactfs -n "__fish_seen_subcommand_from cache" -x -l discard -d "delete unpublished changes"
@@ -229,4 +231,4 @@ complete -c pactfs -n "__fish_seen_subcommand_from sim" -l list -d "scenarios an
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from $commands" -l help -d "about this command"
 complete -c pactfs -n "__fish_seen_subcommand_from help" -f -a "$commands"
-complete -c pactfs -n "__fish_seen_subcommand_from ring snapshot versions cache records jobs certificates web down umount demo" -l dry-run -d "change nothing"
+complete -c pactfs -n "__fish_seen_subcommand_from ring snapshot versions cache unsent records jobs certificates web down umount demo" -l dry-run -d "change nothing"

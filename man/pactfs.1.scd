@@ -50,6 +50,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *salvage* _DIR_... _MOUNT_ [*--volume* _NAME_] [*--rebuild-index*] [*--json*]++
 *pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
+*pactfs* *unsent* [*--recover* _ID_ _DIR_|*--discard* _ID_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
 *pactfs* *cache* [_VOLUME_] [*--clear*] [*--home* _HOME_] [*--json*]++
 *pactfs* *cache* *--recover* _ID_ _FILE_ [*--force*]|*--discard* _ID_ [*--home* _HOME_] [*--json*]++
 *pactfs* *take* _VOLUME_|_DIR_ [_PATH_...] [*--home* _HOME_] [*--json*]++
@@ -305,6 +306,10 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	Run _COMMAND_ as a transaction over the volumes at the _MOUNTs_. Its changes take effect atomically if it exits with 0.
 	*--retry* repeats it up to _N_ times after a conflict, and *--timeout* ends it after _S_ seconds. The exit code is that of
 	_COMMAND_, or one of those below. See _docs/guides/transactions.md_.
+
+*unsent*
+	List the changes that a mount has answered and the volume did not take. *--recover* moves them into the new directory _DIR_;
+	*--discard* deletes them. See _docs/guides/mounts.md_.
 
 *cache*
 	List the disk caches of volumes with _access = whole-file_, and the changes that a killed mount or a failed *close*(2) has left

@@ -250,10 +250,10 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 ## cache
 
-- *write-back*: a write returns when the client has it in memory. The client sends it at once and holds at most 16 MiB.
+- *write-back*: a write returns when the client has journaled it. The client sends it at once and holds at most 16 MiB.
   *fsync* returns when all members of the view have it. Other machines never read stale data, because the primary recalls the
-  lease first. Writes without *fsync* are lost if the machine crashes, or if it is partitioned while others want those files
-  and it has not hoarded the volume.
+  lease first. Writes without *fsync* can be lost if the machine crashes. After a partition they are applied, or kept
+  for *pactfs unsent*.
 - *write-through+invalidate*: a write returns when all members of the view have it, after the leases of other clients were
   recalled. This is several times slower for many small files.
 - *write-through+update*: the same, and other clients fetch the new state at once.

@@ -13,6 +13,7 @@
 #include "cli/cell_status.h"
 #include "cli/taken.h"
 #include "cli/time_warnings.h"
+#include "cli/unsent/unsent.h"
 #include "cli/volume.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -273,7 +274,7 @@ static void print_status(const json_t *status, bool here)
 
 /* Of this machine, whatever the cell says. */
 struct own {
-    json_t *mounts, *taken, *caches, *workers;
+    json_t *mounts, *taken, *caches, *workers, *unsent;
 };
 
 static void print_own(const struct own *own)
@@ -282,6 +283,7 @@ static void print_own(const struct own *own)
     print_taken(own->taken);
     caches_print(own->caches);
     print_workers(own->workers);
+    unsent_print(own->unsent, 10);
 }
 
 static int print_whole(const struct arguments *arguments, const struct cell_home *home,
@@ -295,6 +297,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
         json_object_set(answer, "caches", own->caches);
+        json_object_set(answer, "unsent", own->unsent);
         json_object_set(answer, "workers", own->workers);
         if (!here) /* the process of another machine */
             json_object_del(answer, "pid");
@@ -319,9 +322,10 @@ static int at_rest(const struct arguments *arguments, const struct cell_home *ho
 {
     const char *why = answer_text(answer, "error");
     if (option_given(arguments, "--json")) {
-        print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:O, s:O, s:O}", "ok", 1, "running", 0,
+        print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:O, s:O, s:O, s:O}", "ok", 1, "running", 0,
                              "home", json_name(home->path), "cell", home->file.name, "error", why,
-                             "mounts", own->mounts, "taken", own->taken, "caches", own->caches));
+                             "mounts", own->mounts, "taken", own->taken, "caches", own->caches,
+                             "unsent", own->unsent));
         return EXIT_STOPPED;
     }
     printf("cell      %s\nhome      %s, of %s\n", home->file.name, home->path,
@@ -368,7 +372,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     struct client client;
     json_t *answer;
     struct own own = {json_array(), taken_all(home->path), caches_list(home->path),
-                      worker_notes_read(home->path)};
+                      worker_notes_read(home->path), unsent_sets(home->path)};
     struct found_mounts found = {home->path, own.mounts};
     mounts_each(home->path, add_mount, &found);
     if (!home->file.node) {
@@ -389,6 +393,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     json_decref(own.taken);
     json_decref(own.caches);
     json_decref(own.workers);
+    json_decref(own.unsent);
     return code;
 }
 

@@ -63,6 +63,7 @@ subdir('group')
 subdir('records')
 subdir('run')
 subdir('top')
+subdir('unsent')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   '-DPACTFS_DATADIR="@0@"'.format(get_option('prefix') / get_option('datadir'))]

@@ -16,6 +16,7 @@
  *     HOME/registry/   the registry's data, on nodes that keep it
  *     HOME/volumes/    by UUID: the stores of its replicas, and what the cell says of each
  *     HOME/mounts/     the mounts made from here
+ *     HOME/unsent/     their journals, and changes that could not be made (mount/unsent_file.h)
  *     HOME/taken/      by UUID: copies of volumes that the machine takes along (mount/copy_home.h)
  *     HOME/making      only while init or join is under way, or was cut off
  *

@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""When write-back loses changes, the first fsync does not take the error from other programs."""
+"""Changes that a mount has answered are made later, or else kept and reported."""
 import errno
+import json
 import os
 import signal
-import threading
-from concurrent.futures import ThreadPoolExecutor
+import subprocess
 from pathlib import Path
 
 from harness import cell
 from harness.cell import Mounting
+from harness.processes import PACTFS, PATIENCE_S
 
 
 def fsync_error(fd):
@@ -21,40 +22,83 @@ def fsync_error(fd):
 
 
 class Loss(Mounting):
-    def test_files_and_waiting_threads_are_told(self):
-        self.cell_of(3)
-        self.volume('v', 'failover = 8s\n')
-        self.wait_for('three members', lambda: len(self.members('v')) == 3)
-        writer = self.mount(self.nodes[0])
-        files = [os.open(f'{writer.where}/{name}', os.O_WRONLY | os.O_CREAT) for name in ('first', 'second', 'untouched')]
-        for fd in files:
-            self.addCleanup(os.close, fd)
-        other = self.mount(self.nodes[0])
-        os.mkdir(f'{other.where}/elsewhere')
-        for fd in files * 2:  # the second time under an exclusive lease
-            os.pwrite(fd, b'old', 0)
+    def command(self, *words):
+        return subprocess.run([PACTFS, *words, '--home', self.nodes[0].home], stdout=subprocess.PIPE, text=True, timeout=PATIENCE_S,
+                              check=True).stdout
+
+    def kept(self):
+        return {file['path']: one['id'] for one in json.loads(self.command('unsent', '--json'))['unsent'] for file in one['files']}
+
+    def open(self, mount, name):
+        file = self.enterContext(open(os.open(f'{mount.where}/{name}', os.O_WRONLY | os.O_CREAT), 'wb', buffering=0))
+        return file.fileno()
+
+    def test_a_paused_mount_applies_or_keeps_its_changes(self):
+        node = self.first()
+        self.volume('v', 'failover = 8s\n', replicas=2)
+        writer, other = self.mount(node), self.mount(node)
+        files = {name: self.open(writer, name) for name in ('untouched', 'read', 'changed', 'truncated')}
+        files['changed again'] = self.open(writer, 'changed')
+        for fd in [*files.values()] * 2:  # the second time under an exclusive lease
+            os.pwrite(fd, b'old text', 0)
             os.fsync(fd)
-        waiter = self.enterContext(ThreadPoolExecutor(1))
-        thread = waiter.submit(threading.get_native_id).result()
 
-        for node in self.nodes:
-            node.process.send_signal(signal.SIGSTOP)
-        for fd in files[:2]:
-            os.pwrite(fd, b'new', 0)
-        waiting = waiter.submit(os.path.exists, f'{writer.where}/elsewhere/none')
-        self.wait_for('the thread waits', lambda: 'request_wait_answer' in Path(f'/proc/self/task/{thread}/wchan').read_text())
+        node.process.send_signal(signal.SIGSTOP)
+        os.pwrite(files['read'], b'new', 0)
+        os.pwrite(files['changed'], b'new', 0)
+        os.ftruncate(files['truncated'], 0)
         writer.process.send_signal(signal.SIGSTOP)
-        for node in self.nodes:  # with the writes in their sockets
-            node.end(signal.SIGKILL)
-        for node in self.nodes:
-            node.start()
-        with open(f'{other.where}/second', 'rb') as file:
-            self.assertEqual(file.read(), b'old')
+        node.end(signal.SIGKILL)  # with the changes in its socket
+        node.start()
+        self.assertEqual(Path(other.where, 'read').read_bytes(), b'old text')
+        for name in ('changed', 'truncated'):
+            fd = self.open(other, name)
+            os.pwrite(fd, b'our', 0)
+            os.fsync(fd)
         writer.process.send_signal(signal.SIGCONT)
-        waiting.result(cell.PATIENCE_S)
 
-        self.assertEqual(list(map(fsync_error, files * 2)), [errno.EIO, errno.EIO, 0, 0, 0, 0])
-        self.assertEqual(list(waiter.map(fsync_error, files[2:] * 2)), [errno.EIO, 0])
+        self.assertEqual(list(map(fsync_error, files.values())), [errno.EIO, 0, errno.EIO, errno.EIO, errno.EIO])
+        self.assertEqual(list(map(fsync_error, files.values())), [0] * 5)
+        for mount in (writer, other):
+            self.assertEqual([Path(mount.where, name).read_bytes() for name in ('read', 'changed', 'truncated')],
+                             [b'new text', b'our text', b'our text'])
+        self.wait_for('the files are named', lambda: set(self.kept()) == {'changed', 'truncated'})
+        number, = set(self.kept().values())
+        self.assertIn(f'--recover {number}', self.command('status'))
+        self.command('unsent', '--discard', number, '--dry-run')
+        self.command('unsent', '--recover', number, f'{self.top}/out')
+        self.assertEqual(Path(self.top, 'out/files/changed').read_bytes(), b'new text')
+        self.assertEqual([json.loads(line)['change'] for line in Path(self.top, 'out/changes').read_bytes().splitlines()], ['write', 'setattr'])
+        self.assertEqual(self.kept(), {})
+
+    def test_the_journal_outlives_its_mount_and_the_mount_its_journal(self):
+        node = self.first()
+        self.volume('v', replicas=2)
+        data = os.urandom(8 << 20)
+        first = self.mount(node)
+        Path(first.where, 'file').write_bytes(data)
+        first.end(signal.SIGKILL)
+        second = self.mount(node)
+        self.assertTrue(Path(second.where, 'file').read_bytes() == data)
+
+        for journal in Path(node.home, 'unsent').glob('*.journal'):
+            os.truncate(journal, 0)  # the next access raises SIGBUS
+        Path(second.where, 'next').write_bytes(data)
+        second.end(signal.SIGKILL)
+        third = self.mount(node)
+        self.assertTrue(Path(third.where, 'next').read_bytes() == data)
+        self.assertEqual(self.kept(), {})
+
+    def test_a_redirected_program_hears_of_the_quota_with_whole_file_access(self):
+        node = self.first()
+        self.volume('v', 'access = whole-file\n', replicas=2)
+        folder = Path(self.mount(node).where, 'limited')
+        folder.mkdir()
+        self.command('quota', 'set', str(folder), '1M')
+        done = subprocess.run(['bash', '-ec', '{ head -c 30M /dev/urandom; } > copy'], cwd=folder, stderr=subprocess.PIPE, text=True,
+                              timeout=PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('quota', done.stderr)
 
 
 if __name__ == '__main__':

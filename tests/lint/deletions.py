@@ -21,6 +21,8 @@ ALLOWED = {
         'node/cell/s3/purge.c': 1},
     "a client's cache or hoard": {
         'io/cache/disk.c': 2, 'io/cache/draft.c': 1, 'node/mount/copy_home.c': 5},
+    'a journal without changes, or one that has failed while its process still has them': {
+        'node/mount/unsent_file.c': 2},
     'a home or file whose creation did not finish': {
         'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 1, 'node/cell/machines/setup.c': 7,
         'node/client/seen_file.c': 1, 'node/home.c': 6},

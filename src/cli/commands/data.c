@@ -6,6 +6,7 @@
 #include "cli/command_cache.h"
 #include "cli/command_salvage.h"
 #include "cli/commands/private.h"
+#include "cli/unsent/unsent.h"
 #include "core/rule/rule.h"
 
 static const struct option for_quota[] = {
@@ -29,6 +30,8 @@ static const struct option for_cache[] = {{"--clear", NULL},
                                           DRY_RUN,
                                           HELP,
                                           END};
+static const struct option for_unsent[] = {
+    {"--recover", "5f3a9c01"}, {"--discard", "5f3a9c01"}, HOME_OPTION, JSON, DRY_RUN, HELP, END};
 static const struct option for_records[] = {{"--stdin", NULL},
                                             {"--raw", NULL},
                                             {"--from", "bolt"},
@@ -285,6 +288,20 @@ const struct command data_commands[] = {
      "  pactfs cache --recover 5f3a9c01 ~/assets/scene.blend\n"
      "  pactfs cache --clear assets",
      for_cache, 0, 1, command_cache},
+    {"unsent",
+     "unsent [--home HOME] [--json]\n"
+     "       unsent --recover ID DIR\n"
+     "       unsent --discard ID",
+     "changes that a mount answered and could not write back",
+     "Lists the changes that this machine has kept because the volume did not take them: another\n"
+     "machine changed the file, a lock was lost, space ran out, or this machine restarted.\n"
+     "--recover: moves them into the new directory DIR. DIR/files gets each written file as the\n"
+     "mounted volume has it, with the writes on top; DIR/changes lists all changes.\n"
+     "--discard: deletes them.\n" CELL_HOME "\n"
+     "\n"
+     "  pactfs unsent\n"
+     "  pactfs unsent --recover 5f3a9c01 ~/recovered",
+     for_unsent, 0, 1, command_unsent},
     {"conflicts",
      "conflicts VOLUME [--home HOME] [--json]\n"
      "       conflicts --forget VOLUME [PATTERN]... [--dry-run]\n"

@@ -12,6 +12,7 @@ core_sources += files(
 subdir('cache')
 subdir('direct')
 subdir('kernel')
+subdir('journal')
 subdir('offline')
 subdir('routing')
 subdir('session')

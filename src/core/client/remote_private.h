@@ -7,6 +7,7 @@
  *   session.c    the session, and the inodes that it holds
  *   locks.c      locks of the programs here
  *   routing/     views (locate.h), and whom to ask (route.h)
+ *   journal/     what outlives the process, or a suspension of the session
  *   direct/      data that bypasses the primary
  *   cache/       policy.h: which of the following a client uses
  *   leases.c     reads that are answered without asking, from cache.c
@@ -23,6 +24,7 @@
 #include "core/client/cache/leases.h"
 #include "core/client/cache/memo.h"
 #include "core/client/cache/tokens.h"
+#include "core/client/journal/journaling.h"
 #include "core/client/routing/hosts.h"
 #include "core/client/routing/route.h"
 #include "core/client/routing/seen.h"
@@ -38,10 +40,12 @@ struct asked {
     struct request *request;
     uint64_t order;
     uint64_t at_ns;
-    uint64_t sequence; /* write_back.c: its number, or 0 */
-    uint64_t after;    /* the last that was answered before */
-    uint64_t covers;   /* so many changes had been answered */
-    bool durable;      /* it is answered when it is on the disks, with options.synced */
+    uint64_t sequence;          /* write_back.c: its number, or 0 */
+    uint64_t after;             /* the last that was answered before */
+    uint64_t covers;            /* so many changes had been answered */
+    bool durable;               /* it is answered when it is on the disks, with options.synced */
+    bool fenced;                /* it may rest on a lock that a suspension has revoked */
+    struct unsent_entry *entry; /* in the journal; or NULL */
 };
 
 struct slot {
@@ -70,6 +74,9 @@ struct slot {
     struct direct_write *upload;
     bool indirect; /* all its bytes pass the primary */
     bool outdated; /* `head` has to be encoded anew */
+    /* journal/restart.c */
+    struct unsent_entry *reserved; /* it has no request, and is not free either */
+    bool inherited;                /* the last process has sent its request */
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
@@ -124,6 +131,7 @@ struct remote {
     uint32_t sync_room, sync_count;
     struct leases leases;
     struct write_back write_back;
+    struct journaling journal;
     struct postponed *postponed; /* in order */
     struct memo memo;
     struct acquired acquired;
@@ -175,8 +183,18 @@ uint64_t *remote_noted(struct remote *remote, uint32_t node);
 /* --- slots.c --- */
 
 bool slots_execute(struct executor *executor, struct request *request);
-/* For a change that has been answered, with its number. */
-void slots_ask(struct remote *remote, struct request *request, uint64_t sequence);
+/* A change that has been answered has a number, and maybe an entry in the journal. */
+void slots_ask(struct remote *remote, struct request *request, uint64_t sequence,
+               struct unsent_entry *entry);
+/* Reserves the slot that an entry of the last process names. False: there is none such. */
+bool slots_reserve_for(struct remote *remote, struct unsent_entry *entry);
+/* The request goes on where that entry's was / none will. */
+void slots_restore(struct remote *remote, struct request *request, struct unsent_entry *entry);
+void slots_release(struct remote *remote, struct slot *slot);
+/* All that wait get slots, as far as there are some. */
+void slots_serve(struct remote *remote);
+/* The session was suspended: everything is to be sent again. `fences`: see asked.fenced. */
+void slots_resume(struct remote *remote, bool locks_lost, bool fences);
 /* The number of the first that the primary has not answered. */
 uint64_t slots_first_unmade(const struct remote *remote);
 /* Slots that are kept free for what has been answered: all others may have to wait for that. */

@@ -71,8 +71,10 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
 {
     struct remote_options client = options->volume.client;
     *stack = (struct client_stack){.options = *options};
-    if (options->volume.jury)
+    if (options->volume.jury) {
         client.net = open_jury(stack, options);
+        client.journal = NULL; /* the session ends with its key, which this process alone has */
+    }
     enum err err = remote_new(&client, &stack->remote);
     INVARIANT(err == OK);
 }

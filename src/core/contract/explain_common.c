@@ -107,8 +107,8 @@ void explain_crash(struct speaker *s, const struct contract *c)
            "takes effect once.");
     if (c->cache == CACHE_WRITE_BACK)
         say(s, "If only the client process of a mount is killed, programs there get an error "
-               "(Transport endpoint is not connected), they do not hang; the last changes may be "
-               "lost.");
+               "(Transport endpoint is not connected), they do not hang; its journal keeps the "
+               "last changes.");
     else
         say(s, "If a machine that mounts the volume crashes, each of its calls that was not "
                "answered is either done or not. If only its client process is killed, programs on "

@@ -23,7 +23,8 @@ static void say_cache(struct speaker *s, const struct contract *c)
         say(s, "A mount answers changes by itself while no other mount of its replica uses the "
                "files, and writes them back in order (cache = write-back). If it loses its leases "
                "first, the changes are applied to what others have made of the files meanwhile; "
-               "one that is no longer possible is lost, and the next fsync fails. It waits "
+               "one that is no longer possible is kept for pactfs unsent, and the next fsync "
+               "fails. It waits "
                "five times failover for a silent replica before it sends them to another; they "
                "may then become conflict copies.");
 }

@@ -215,9 +215,10 @@ void explain_write_back_loss(struct speaker *s, const struct contract *c)
         say(s, "Other machines see it as if it had been there at once: a machine that wants what "
                "another has changed waits until that one has written it back.");
     say(s,
-        "If the machine that mounts the volume crashes, or is partitioned for longer than %s while "
-        "others want what it has changed%s, the last of its changes without fsync are lost; the "
-        "next fsync there says so.",
+        "If the machine that mounts the volume crashes, the last of its changes without fsync can "
+        "be lost. If it is paused or partitioned for longer than %s%s, others go on without them. "
+        "They are applied when it is back, unless others have changed those files or it has lost a "
+        "lock: then fsync fails, and pactfs unsent recovers them.",
         t.suspect, c->apart ? " and it has not hoarded the volume" : "");
 }
 

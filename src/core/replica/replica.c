@@ -10,6 +10,7 @@
 #include "core/chunk/keeper.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
+#include "core/replica/quota_probe.h"
 #include "core/replica/reconcile/kinship.h"
 #include "core/replica/reconcile/travellers.h"
 #include "core/store/snapshots.h"
@@ -270,6 +271,18 @@ uint64_t replica_near_limits(struct replica *replica, uint32_t agents)
 {
     replica->quotas.agents = agents;
     return quotas_near(&replica->quotas, replica->store, replica->env->ops->mono_ns(replica->env));
+}
+
+enum err replica_probe_quota(struct replica *replica, struct workspace *ws, uint64_t ino)
+{
+    struct write write = {.action = WRITE_PUT, .key = {.kind = OBJECT_INODE, .ino = ino}};
+    struct object_version inode;
+    struct write_set all;
+    if (ws_get(ws, write.key, &inode) != OK || !inode.present)
+        return OK;
+    write.value = inode.value;
+    return quotas_add(&replica->quotas, replica->store, &(struct write_set){&write, 1}, false,
+                      &all);
 }
 
 bool replica_has_limits(struct replica *replica)

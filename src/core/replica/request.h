@@ -26,6 +26,13 @@ struct request_layer {
     void (*done)(struct request *request); /* of the layer above */
 };
 
+/* Whose write-back errors a sync reports: client/cache/write_errors.h. */
+struct sync_target {
+    uint64_t ino;               /* 0: only those of which no sync has told */
+    uint64_t file, newest_file; /* numbers of open files, which grow; 0: it has none */
+    bool peeks;                 /* the next sync reports them, too */
+};
+
 /* The caller owns the memory until the request has finished and request_end was called. */
 struct request {
     /* in: fill these after request_begin */
@@ -34,7 +41,9 @@ struct request {
     bool durable;    /* finish only after everything committed so far, this included, is durable */
     bool track;      /* `seen` is wanted */
     bool answered;   /* whoever asks for the change has answered it already */
-    uint8_t *into;   /* FS_READ: where the data goes, op.length bytes */
+    uint64_t token;  /* names the call across a restart: client/journal/restart.h; or 0 */
+    struct sync_target target;
+    uint8_t *into;               /* FS_READ: where the data goes, op.length bytes */
     struct chunk_direct *direct; /* its data bypasses the replica: core/chunk/direct.h; or NULL */
     /* For replica control, before each commit of the request: adds by ws_put what is committed with
      * it, or refuses the commit with an error, which ends the request. Also before the last of

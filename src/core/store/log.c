@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "core/store/store_private.h"
+#include "core/store/write_out.h"
 
 #define PIECE_ROOM     65536u     /* of a piece that collects small appends */
 #define REFERENCE_FROM 16384u     /* payloads from this size on are referenced, not copied */
@@ -305,6 +306,31 @@ const uint8_t *log_pending_bytes(struct store *store, struct place place, uint32
     return NULL;
 }
 
+void store_allow_write_out(struct store *store)
+{
+    store->log.writes_out = true;
+}
+
+/* The jobs do not know of it, and write the same bytes once more. */
+enum err store_write_out(struct store *store)
+{
+    struct log *log = &store->log;
+    for (const struct log_piece *p = log->first; p && log->writes_out; p = p->next) {
+        const uint64_t lsn = place_lsn(p->place);
+        if (p->written || lsn + p->len <= log->written_out)
+            continue;
+        const uint32_t done = log->written_out > lsn ? (uint32_t)(log->written_out - lsn) : 0;
+        const struct segment *segment = segments_find(&store->segments, p->place.segment);
+        struct env_iov rest = {p->data + done, p->len - done};
+        INVARIANT(segment && segment->file);
+        enum err err = store->env->ops->file_write(segment->file, p->place.offset + done, &rest, 1);
+        if (err != OK)
+            return err;
+        log->written_out = lsn + p->len;
+    }
+    return OK;
+}
+
 /* --- jobs --- */
 
 /* --- zeros ahead ---
@@ -338,6 +364,8 @@ static void plan_ahead(struct store *store, struct log_flush *flush)
 {
     struct segment *head = store->log.head;
     uint32_t end = flush->end.offset;
+    if (store->log.writes_out) /* the zeros could land on a record */
+        return;
     if (store->log.unsent || store->log.small < AHEAD_AFTER || !head ||
         flush->end.segment != head->number)
         return;

@@ -54,7 +54,9 @@ struct log {
     uint64_t pending;               /* bytes in pieces */
     struct place appended, written, durable;
     struct place whole; /* behind the last record that is written; a job may end inside the next */
-    uint64_t sequence;  /* of the next record */
+    bool writes_out;    /* write_out.h */
+    uint64_t written_out; /* likewise: up to this LSN */
+    uint64_t sequence;    /* of the next record */
     uint32_t incarnation;
     uint32_t segment_size; /* of the segment files that are made now: see spare.c */
     struct log_flush writer, syncer;

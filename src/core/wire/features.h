@@ -44,6 +44,7 @@ enum wire_scope {
     X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
     X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
     X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
+    X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

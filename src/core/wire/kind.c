@@ -37,17 +37,18 @@ LAYOUT(loan, CLIENT, SAME(serial), SAME(body));
 LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
 LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able));
 LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
-       AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to));
+       AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to),
+       AS(renew.resume, resume));
 LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers));
 LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.lease, lease),
-       AS(terms.sent_ns, serial));
+       AS(terms.sent_ns, serial), AS(terms.resume, resume));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
-       AS(request.epoch, lease.epoch), AS(request.behind, behind));
+       AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
@@ -226,7 +227,7 @@ const char *message_kind_name(enum message_kind kind)
 
 /* --- between a message and its head --- */
 
-STATIC_ASSERT(offsetof(struct message, reply) + sizeof(struct message_reply) ==
+STATIC_ASSERT(offsetof(struct message, request) + sizeof(struct message_request) ==
                   sizeof(struct message),
               "`zeroed` covers the union");
 

@@ -121,6 +121,22 @@ struct message_behind {
     uint64_t first;    /* all before that one have an answer of the primary */
 };
 
+/* Whether a change from before a suspension is made, if it has not been. */
+enum replay_rule {
+    REPLAY_NONE,         /* it is not such a one */
+    REPLAY_IF_UNCHANGED, /* if its precondition holds; else ABORTED */
+    REPLAY_NEVER,        /* LOCK_LOST */
+};
+
+/* Of a client with a journal: see replica/clients/suspension.c. */
+struct message_resume {
+    uint64_t incarnation;    /* counts its processes; 0: it has no journal */
+    uint64_t generation;     /* counts the suspensions of its session */
+    uint64_t locks_lost;     /* RENEWED: the last generation that began without its locks */
+    uint64_t precondition;   /* REQUEST: core/fs/precondition.h */
+    enum replay_rule replay; /* REQUEST */
+};
+
 /* Numbers for new inodes: from <= n < to. */
 struct message_numbers {
     uint64_t from, to;
@@ -149,6 +165,7 @@ struct message_renew {
     uint64_t epoch; /* of its leases */
     struct message_behind behind;
     uint64_t numbers_end; /* of its inode numbers; 0: a lazy replica shall give new ones */
+    struct message_resume resume;
 };
 
 /* OPENED, RENEWED */
@@ -157,8 +174,9 @@ struct message_terms {
     struct message_space space; /* of the replica that has the least left */
     uint32_t direct_least;      /* bytes from which I/O goes to the chunk servers; 0: never */
     struct message_numbers numbers;
-    uint64_t sent_ns;           /* RENEWED: echoed */
-    struct message_lease lease; /* RENEWED */
+    uint64_t sent_ns;             /* RENEWED: echoed */
+    struct message_lease lease;   /* RENEWED */
+    struct message_resume resume; /* RENEWED, if the client's generation is over */
 };
 
 struct message_request {
@@ -169,6 +187,7 @@ struct message_request {
     bool holds_locks;  /* only in a letter to PBFT replicas */
     uint64_t epoch;    /* of the lease under which a backup may answer this read; or 0 */
     struct message_behind behind;
+    struct message_resume resume;
 };
 
 struct message_reply {

@@ -151,3 +151,30 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
         (struct message_behind){behind->able != 0, behind->sequence, behind->after, behind->first};
     out->numbers = (struct message_numbers){behind->from, behind->to};
 }
+
+Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, struct arena *arena)
+{
+    if (!resume->incarnation && !resume->generation && !resume->locks_lost &&
+        !resume->precondition && resume->replay == REPLAY_NONE)
+        return NULL;
+    Pactfs__Wire__Resume *out = arena_alloc(arena, sizeof *out);
+    pactfs__wire__resume__init(out);
+    out->incarnation = resume->incarnation;
+    out->generation = resume->generation;
+    out->locks_lost = resume->locks_lost;
+    out->precondition = resume->precondition;
+    out->replay = resume->replay;
+    return out;
+}
+
+bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resume *out)
+{
+    if (!resume)
+        return true;
+    out->incarnation = resume->incarnation;
+    out->generation = resume->generation;
+    out->locks_lost = resume->locks_lost;
+    out->precondition = resume->precondition;
+    out->replay = (enum replay_rule)resume->replay;
+    return resume->replay <= REPLAY_NEVER;
+}

@@ -66,7 +66,7 @@ struct message {
     struct bytes payload; /* decode: what is behind the head. For encode see wire_encode. */
 
     union {
-        uint8_t zeroed[sizeof(struct message_reply)]; /* an initialiser clears only the first */
+        uint8_t zeroed[sizeof(struct message_request)]; /* an initialiser clears only the first */
         struct message_moved moved;
         struct message_open open;
         struct message_renew renew;

@@ -53,6 +53,7 @@ struct wire_head {
     struct message_behind behind;
     struct message_numbers numbers; /* in Behind */
     struct message_visit visit;
+    struct message_resume resume;
     struct wire_space space;
     const uint64_t *inos;
     const struct lock *locks;
@@ -146,6 +147,9 @@ bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct are
 
 Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct arena *arena);
 void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *out);
+
+Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, struct arena *arena);
+bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resume *out);
 
 /* visit.c. NULL: there is nothing to say, or was. */
 Pactfs__Wire__Visit *wire_pack_visit(const struct message_visit *visit, struct arena *arena);

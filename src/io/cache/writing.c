@@ -22,6 +22,7 @@
 
 #include "core/base/assert.h"
 #include "core/fs/inode.h"
+#include "core/replica/quota_probe.h"
 #include "io/cache/private.h"
 
 #define ALLOC_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE */
@@ -512,6 +513,8 @@ static void dispatch(struct writing *w)
     bool local = w->attr.ino && op->ino == w->attr.ino && !w->direct;
     if (op->code == FS_COMMIT) {
         flush(w, commit);
+    } else if (op->code == FS_SEEK || (op->code == FS_GETATTR && (op->flags & FS_GETATTR_QUOTA))) {
+        flush(w, pass_on);
     } else if (local && op->code == FS_GETATTR) {
         w->request->result = (struct fs_result){.attr = w->attr};
         answer(w, OK);
@@ -519,8 +522,6 @@ static void dispatch(struct writing *w)
         read_file(w);
     } else if (local && op->code == FS_WRITE && op->value.len) {
         write_file(w);
-    } else if (op->code == FS_SEEK) {
-        flush(w, pass_on);
     } else if (controls || fs_only_reads(op)) {
         pass_on(w);
     } else {

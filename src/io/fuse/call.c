@@ -86,6 +86,7 @@ static struct call *take(struct mount *mount)
     call->writes = 0;
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
     call->opcode = ((const struct fuse_in_header *)(const void *)mount->current->data)->opcode;
+    call->request.token = call->unique;
     call->since_ns = mount->now_ns;
     call->interrupted_ns = 0;
     call->in_outage = OUTAGE_WAITS;
@@ -223,6 +224,8 @@ void call_end(struct call *call)
     count(call);
     if (mount->options.shared)
         kernel_end(&call->kernel, !call->answered);
+    if (mount->options.replied)
+        mount->options.replied(mount->options.ctx, call->unique);
     request_end(&call->request);
     if (call->buffer)
         shared_unref(&call->buffer->shared);

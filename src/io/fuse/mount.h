@@ -73,6 +73,8 @@ struct mount_options {
     bool (*merges)(void *ctx);
     /* Why programs cannot rely on locks now, or NULL (core/lock/attribute.h). NULL: they can. */
     const char *(*lock_gap)(void *ctx);
+    /* The kernel has the answer to the call with this request.token. May be NULL. */
+    void (*replied)(void *ctx, uint64_t token);
     void *ctx;
 };
 
@@ -131,8 +133,6 @@ void mount_cache_pages(struct mount *mount, bool on);
 /* These inodes have no name left. The kernel is made to drop the names that it still has for them,
  * so that it forgets them soon, unless they are in use. */
 void mount_evict(struct mount *mount, const uint64_t *inos, uint32_t count);
-/* Changes that programs took for made are lost: see losses.c. */
-void mount_note_loss(struct mount *mount);
 
 struct mount_status {
     uint64_t messages; /* from the kernel */

@@ -105,17 +105,10 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
     opened_change(call, fi, reply_written);
 }
 
-static void reply_synced(struct call *call)
-{
-    if (losses_tell(call) && call->request.err == OK)
-        call->request.err = ERR_IO;
-    reply_status(call);
-}
-
 static void sync_published(struct call *call)
 {
     if (call->failed == OK) {
-        call_sync(call, reply_synced);
+        call_sync(call, reply_status);
         return;
     }
     call->request.err = call->failed;
@@ -126,6 +119,7 @@ void op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_in
 {
     (void)data_only; /* the log has both in one place */
     struct call *call = call_new(req, FS_GETATTR, ino);
+    call->request.target = opened_sync_target(call->mount, call->node, fi->fh);
     if (!session_publishes(call, fi, false, sync_published))
         sync_published(call);
 }

@@ -29,6 +29,12 @@ uint64_t opened_number(struct mount *mount, int flags)
     return ++mount->locks.files | (flags & O_DSYNC ? OPENED_SYNC : 0);
 }
 
+struct sync_target opened_sync_target(const struct mount *mount, uint64_t ino, uint64_t file)
+{
+    return (struct sync_target){
+        .ino = ino, .file = file & OPENED_NUMBER, .newest_file = mount->locks.files};
+}
+
 struct opened *opened_add(struct mount *mount, uint64_t file, uint64_t ino)
 {
     struct opened *opened = zalloc(sizeof *opened);
@@ -97,6 +103,10 @@ static void sync_published(struct call *call)
     sync->call = call;
     request_begin(&sync->request);
     sync->request.done = synced;
+    const struct fs_op *op = &call->request.op;
+    sync->request.target =
+        opened_sync_target(call->mount, op->code == FS_COPY ? op->ino2 : call->node, call->file);
+    sync->request.token = call->unique;
     if (agent_sync(call->mount->agent, &sync->request))
         synced(&sync->request);
 }

@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 
 #include "core/replica/open_version.h"
+#include "core/replica/request.h"
 #include "io/fuse/own_version.h"
 
 struct call;
@@ -22,6 +23,8 @@ struct edition;
 #define OPENED_SYNC (UINT64_C(1) << 63)
 /* Likewise: it reads through the page cache (pages.c). */
 #define OPENED_CACHED (UINT64_C(1) << 62)
+/* Without such flags. */
+#define OPENED_NUMBER ((UINT64_C(1) << 56) - 1)
 
 struct opened {
     RB_ENTRY(opened) link;
@@ -31,6 +34,7 @@ struct opened {
     struct fs_handle handle;     /* judged.c */
     struct open_version version; /* that it has used last */
     uint32_t pid;                /* the thread that opened it */
+    uint32_t writer;             /* session.c: the thread that last wrote; 0 after its close */
     bool writes;                 /* it is open for writing */
     bool written;                /* since the last version was made: closing.c */
     /* own_version.c */
@@ -43,6 +47,7 @@ RB_HEAD(opened_files, opened);
 
 /* Of a file that is opened with these flags: no other has it. */
 uint64_t opened_number(struct mount *mount, int flags);
+struct sync_target opened_sync_target(const struct mount *mount, uint64_t ino, uint64_t file);
 /* Hands a change that is made through an open file to the agent, as call_run. Where `reply` is to
  * say that it is durable, it runs when that is so. */
 void opened_change(struct call *call, const struct fuse_file_info *fi,

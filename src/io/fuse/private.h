@@ -22,7 +22,6 @@
 #include "io/fuse/interrupts.h"
 #include "io/fuse/judged.h"
 #include "io/fuse/lock.h"
-#include "io/fuse/losses.h"
 #include "io/fuse/making.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/opened.h"
@@ -140,7 +139,6 @@ struct mount {
     int work_error;       /* errno of umount */
     struct loser losers[LOSERS];
     struct session_looked session_looked[LOSERS];
-    struct losses losses;
     struct kernel_cache cache;
     struct notifier *notifier; /* NULL: not needed so far, or the mount is severed */
     struct accessed accessed;

@@ -26,7 +26,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "core/base/assert.h"
+#include "core/replica/quota_probe.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 #include "io/os/mountinfo.h"
@@ -235,6 +238,8 @@ void session_through(struct call *call, const struct fuse_file_info *fi)
     request->by_name = !opened;
     if (opened && !fs_only_reads(&request->op)) /* O_TRUNC, of one that only reads */
         opened->writes = true;
+    if (opened && request->op.code == FS_WRITE)
+        opened->writer = call->who;
     request->edition =
         opened ? opened->edition : editions_find(mount->options.editions, request->op.ino);
 }
@@ -301,21 +306,59 @@ bool session_goes_on(struct mount *mount, const struct opened *opened, uint32_t 
            (opened->pid != who && has_open(mount, opened->pid, opened->ino));
 }
 
+static void probed(struct request *request)
+{
+    struct call *call = request->ctx;
+    enum err err = request->err;
+    request_free(request);
+    free(request);
+    published(&call->publishing, err);
+}
+
+/* A child that has merely inherited the descriptor shall not wait for the volume. */
+static bool has_written(const struct opened *opened, uint32_t who)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%u/task/%u", who, opened->writer);
+    return opened->writer == who || access(path, F_OK) == 0;
+}
+
+/* A shell ignores the result of its last close, so the writer's own has to report the quota. */
+static void probe_quota(struct call *call, struct opened *opened)
+{
+    struct request *request = zalloc(sizeof *request);
+    opened->writer = 0;
+    request_begin(request);
+    request->op = (struct fs_op){.code = FS_GETATTR,
+                                 .ino = opened->ino,
+                                 .flags = FS_GETATTR_QUOTA,
+                                 .cred = call->request.op.cred};
+    request->edition = opened->edition;
+    request->done = probed;
+    request->ctx = call;
+    if (agent_execute(call->mount->agent, request))
+        probed(request);
+}
+
 bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool closes,
                        void (*next)(struct call *call))
 {
     struct mount *mount = call->mount;
-    const struct opened *opened = mount->options.editions ? opened_find(mount, fi->fh) : NULL;
+    struct opened *opened = mount->options.editions ? opened_find(mount, fi->fh) : NULL;
     call->failed = OK;
     if (!opened || !opened->writes || !edition_changed(opened->edition))
         return false;
     if (!closes && mount->options.share == SHARE_TRANSACTION)
         return false;
-    if (closes && session_goes_on(mount, opened, call->who))
+    bool stays_open = closes && session_goes_on(mount, opened, call->who);
+    if (stays_open && !has_written(opened, call->who))
         return false;
     call->published = next;
     call->publishing = (struct publishing){.goes_on = !closes, .done = published};
-    edition_publish(opened->edition, &call->publishing);
+    if (stays_open)
+        probe_quota(call, opened);
+    else
+        edition_publish(opened->edition, &call->publishing);
     return true;
 }
 

@@ -14,6 +14,7 @@
 #include "core/client/offline/hoard_read.h"
 #include "core/contract/traits.h"
 #include "core/store/start.h"
+#include "core/store/write_out.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/mount/copy_part.h"
@@ -298,6 +299,7 @@ static void attach(struct mounting *mounting)
         memcpy(name, connection->file->self, sizeof name);
     else
         gethostname(name, sizeof name - 1);
+    store_allow_write_out(host->store);
     stack_attach_hoard(&connection->stack,
                        &(struct hoard_options){.net = connection->net,
                                                .store = host->store,

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/client/journal/restart.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
 #include "io/os/mountinfo.h"
@@ -66,6 +67,7 @@ static void end_world(struct mounting *mounting)
         control_stop_listening(mounting->control);
     if (mounting->exit_code && !mounting->ready)
         service_failed(mounting->options->ready_fd, ERR_MOUNT, mounting->connection.error.text);
+    unsent_file_close(&mounting->journal, mounting->ready || !mounting->journal.region.restarts);
     entry_remove(&mounting->entry);
     json_t *answer = json_pack("{s:b}", "ok", 1);
     if (mounting->was_busy)
@@ -127,7 +129,8 @@ static void written_back(struct request *request)
 static void decided(void *ctx)
 {
     struct mounting *mounting = ctx;
-    bool writes = mounting->connection.stack.remote && !mounting->connection.guest;
+    bool writes =
+        mounting->ready && mounting->connection.stack.remote && !mounting->connection.guest;
     struct executor *executor = writes ? copy_host_executor(mounting) : NULL;
     struct request *last = &mounting->last;
     request_begin(last);
@@ -276,6 +279,13 @@ static void give_up(void *ctx)
     connection_give_up(ctx);
 }
 
+static void replied(void *ctx, uint64_t token)
+{
+    const struct connection *connection = ctx;
+    if (connection->stack.remote)
+        remote_replied(connection->stack.remote, token);
+}
+
 static bool stalled(void *ctx)
 {
     return connection_stalled(ctx);
@@ -333,6 +343,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .stalled = stalled,
                                   .give_up = give_up,
                                   .merges = merges,
+                                  .replied = replied,
                                   .lock_gap = lock_gap,
                                   .ctx = connection};
 }
@@ -390,6 +401,12 @@ static void renewed(void *ctx)
     journal_error("the session had ended: changes that were under way then have failed");
 }
 
+static void resumed(void *ctx, uint32_t changes)
+{
+    (void)ctx;
+    journal("the session had been suspended, and goes on with %u unsent changes", changes);
+}
+
 static void locks_lost(void *ctx, uint32_t count)
 {
     (void)ctx;
@@ -410,13 +427,12 @@ static void forgot(void *ctx)
 
 static void failed(void *ctx, enum err err)
 {
-    const struct mounting *mounting = ctx;
-    if (err == ERR_IO && mounting->mount)
-        mount_note_loss(mounting->mount);
+    (void)ctx;
     /* IO is what programs get for any change that was lost: it does not mean a disk here. */
     journal_error("a change that programs took for made could not be made: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
-                                : err_text(err));
+                  : err == ERR_ABORTED ? "another machine has changed the file meanwhile"
+                                       : err_text(err));
 }
 
 /* --- from time to time --- */
@@ -627,6 +643,15 @@ static enum err open_control(struct mounting *mounting)
     return err;
 }
 
+static void open_journal(struct mounting *mounting)
+{
+    struct connection *connection = &mounting->connection;
+    if (connection->isolated || connection->guest)
+        return;
+    unsent_file_open(&mounting->journal, connection->home, connection->volume, false, -1);
+    connection->events.journal = &mounting->journal.region;
+}
+
 static enum err start(struct mounting *mounting)
 {
     struct connection *connection = &mounting->connection;
@@ -638,6 +663,8 @@ static enum err start(struct mounting *mounting)
         err = entry_open(mounting);
     if (err == OK && !mounting->options->transaction)
         err = open_control(mounting);
+    if (err == OK)
+        open_journal(mounting);
     if (err == OK && expired)
         journal_error("%s", connection->error.text);
     if (err != OK || !taken)
@@ -680,6 +707,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
                                                           .holds = holds,
                                                           .recalled = recalled,
                                                           .renewed = renewed,
+                                                          .resumed = resumed,
                                                           .locks_lost = locks_lost,
                                                           .forgot = forgot,
                                                           .ctx = mounting};
@@ -695,7 +723,7 @@ int mounting_run(const struct mounting_options *options)
     mallopt(M_ARENA_MAX, HEAPS);
     struct mounting *mounting = zalloc(sizeof *mounting);
     mounting->options = options;
-    mounting->entry.folder = -1;
+    mounting->entry.folder = mounting->journal.lock = -1;
     mounting->activity.name = program_name;
     logging_watch(&mounting->activity, program_slow, mounting);
     prepare_connection(mounting, options);

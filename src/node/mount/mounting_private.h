@@ -42,6 +42,7 @@
 #include "node/mount/other_volumes.h"
 #include "node/mount/sharing.h"
 #include "node/mount/transaction.h"
+#include "node/mount/unsent_file.h"
 
 #define MOUNTING_WAITERS 16u
 
@@ -62,6 +63,7 @@ struct mounting {
     uv_timer_t deadline, tick, later;
     struct request last; /* before the end: all that was answered has been made */
     struct entry entry;
+    struct unsent_file journal;
     struct transacting *transacting; /* or NULL */
     struct other_volumes *others;    /* likewise */
     struct as_of *as_of;             /* or NULL */

@@ -29,3 +29,5 @@ test('agent causal', executable('agent_causal_test', 'causal_test.c', 'managers.
 # Its own objects, with the mutants, take the place of the library's.
 test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_model.c', 'kernel_programs.c', kernel_cache_sources,
   c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)
+test('agent journal', executable('agent_journal_test', 'journal_test.c', '../replica/manager.c', include_directories: include_directories('../replica'),
+  dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)

@@ -308,9 +308,9 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     leases_promised(remote, lease, slot->first_ns);
     leases_settle(remote, slot);
     if (lease->epoch && lease->epoch < leases->epoch)
-        return; /* what is here was supplied later */
-    if (!lease->epoch || !lease->known) {
-        if (!slot->read && !slot->asked.sequence) /* else it is known here */
+        return;                                              /* what is here was supplied later */
+    if (!lease->epoch || !lease->known || slot->inherited) { /* it may have been recalled since */
+        if (!slot->read && !slot->asked.sequence)            /* else it is known here */
             distrust(remote, slot);
         return;
     }
@@ -500,7 +500,7 @@ void leases_tick(struct remote *remote, uint64_t now)
 
 /* --- beginning and ending --- */
 
-void leases_new_session(struct remote *remote)
+void leases_revoked(struct remote *remote)
 {
     struct leases *leases = &remote->leases;
     for (uint32_t i = 0; i < RECALLS_MAX; i++) {
@@ -508,7 +508,14 @@ void leases_new_session(struct remote *remote)
         leases->recalls[i] = (struct recall){0};
     }
     cache_clear(&leases->cache, remote->order);
-    leases->epoch = leases->until = 0;
+    leases->until = 0;
+}
+
+void leases_new_session(struct remote *remote)
+{
+    struct leases *leases = &remote->leases;
+    leases_revoked(remote);
+    leases->epoch = 0;
     leases->stray_count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
         remote->slots[i].astray = false;

@@ -8,6 +8,7 @@
 
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
+#include "core/client/cache/write_errors.h"
 #include "core/client/session/remote.h"
 #include "core/fs/fs.h"
 #include "core/wire/message.h"
@@ -17,6 +18,7 @@
 struct remote;
 struct request;
 struct slot;
+struct unsent_entry;
 
 /* What the primary wants back. */
 struct recall {
@@ -51,8 +53,6 @@ struct inode_numbers {
 
 #define WRITE_BACK_HELD 16u
 
-#define LOST_FILES 256u
-
 struct write_back {
     bool able;
     uint64_t last; /* the number of the last change that was answered here */
@@ -69,9 +69,7 @@ struct write_back {
     int64_t time;
     uint32_t count; /* answered, and not made */
     size_t bytes;
-    enum err err;                    /* write_back.c, D5 */
-    uint64_t lost_files[LOST_FILES]; /* likewise; a ring, 0: none */
-    uint32_t losses;
+    struct write_errors *errors; /* write_back.c, D5; NULL: there has been none */
     struct owed *free, *all;
 };
 
@@ -93,6 +91,7 @@ void leases_found(struct remote *remote, struct slot *slot);
 void leases_promised(struct remote *remote, const struct message_lease *lease, uint64_t sent_ns);
 void leases_recall(struct remote *remote, uint32_t from, const struct message *message);
 void leases_new_session(struct remote *remote);
+void leases_revoked(struct remote *remote); /* the session goes on without them */
 void leases_wake(struct remote *remote);
 void leases_tick(struct remote *remote, uint64_t now);
 
@@ -109,8 +108,12 @@ bool leases_cannot_tell(const struct remote *remote, enum err err);
 
 /* True: the change has been answered, and is asked for. */
 bool write_back_answer(struct remote *remote, struct request *request);
-enum err write_back_error(struct remote *remote);              /* write_back.c, D5; once */
-bool write_back_has_lost(struct remote *remote, uint64_t ino); /* likewise */
+/* Asks for a change that the last process has answered. */
+void write_back_restore(struct remote *remote, struct unsent_entry *entry, const struct fs_op *op);
+/* D5: a change of these inodes (zeros do not count) has failed; NULL: of any. */
+void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t count,
+                           enum err err);
+enum err write_back_error(struct remote *remote, const struct request *sync); /* to report */
 /* The time of a change that is made here: it does not go back. */
 int64_t write_back_time(struct remote *remote);
 /* Somebody waits until all that was answered has been made. */

@@ -12,4 +12,5 @@ core_sources += files(
   'promises.c',
   'tokens.c',
   'write_back.c',
+  'write_errors.c',
 )

@@ -160,7 +160,7 @@ static void ask(struct remote *remote, uint64_t now)
     request->op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
     request->done = told;
     request->ctx = remote;
-    slots_ask(remote, request, 0);
+    slots_ask(remote, request, 0, NULL);
 }
 
 void promises_tick(struct remote *remote, uint64_t now)

@@ -12,8 +12,8 @@
  *   D3  What the cache holds of an inode is as it will be when all that was answered has been made;
  *       nothing that the primary says of it meanwhile replaces it.
  *   D4  A lease is given back when all has been made that was answered before it was asked back.
- *   D5  What could not be made, or was under way when the session ended, is told by the next sync.
- *       A lost write is also told by the next sync of its file.
+ *   D5  What could not be made, or was under way when the session ended, is told by syncs
+ *       (write_errors.h). With a journal it is also kept.
  *   D6  What nobody waits for goes out together: HELD_NS behind the first of it at the latest, and
  *       before anything else. Soon after a sync it is SYNCING_NS: the next sync will send it, and
  *       whatever arrives before that costs the replicas a write of its own.
@@ -36,10 +36,11 @@
 #include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
+#include "core/fs/precondition.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
-#define TOUCHED          8u
+#define TOUCHED          UNSENT_TOUCHED
 #define HELD_NS          UINT64_C(1000000)
 #define SYNCING_NS       UINT64_C(10000000)
 #define SYNCED_LATELY_NS UINT64_C(100000000)
@@ -57,6 +58,7 @@ struct owed {
     uint64_t sequence;
     uint64_t touched[TOUCHED];
     uint32_t touched_count;
+    struct unsent_entry *entry; /* in the journal; or NULL */
     uint8_t *bytes;
     size_t room, size;
 };
@@ -112,15 +114,17 @@ static bool has_number(const struct write_back *back)
     return numbers->next < numbers->to;
 }
 
-static bool has_room(const struct remote *remote, const struct fs_op *op)
+static bool has_room(struct remote *remote, const struct fs_op *op)
 {
     const struct write_back *back = &remote->write_back;
     uint64_t dirty_most = direct_dirty_limit(remote, op);
+    size_t joined = remote->options.sync == SYNC_ALWAYS ? 0 : JOINED_MAX; /* D7 */
     if (!dirty_most)
         dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
     return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
            slots_has_room(&remote->executor) && back->bytes + size_of(op) <= dirty_most &&
-           (!fs_takes_number(op) || has_number(back));
+           (!fs_takes_number(op) || has_number(back)) &&
+           recording_has_room(remote, size_of(op) + joined);
 }
 
 struct check {
@@ -204,20 +208,60 @@ static void copy_op(struct owed *owed, const struct fs_op *from)
 
 static void owed_done(struct request *request);
 
-/* D2. */
-static void ask_for(struct remote *remote, const struct fs_op *op, const struct check *check)
+static struct owed *owed_new(struct remote *remote, const struct fs_op *op, uint64_t sequence,
+                             const uint64_t touched[TOUCHED])
 {
-    struct write_back *back = &remote->write_back;
     struct owed *owed = owed_take(remote);
     request_begin(&owed->request);
     copy_op(owed, op);
     owed->request.done = owed_done;
-    owed->touched_count = check->count;
-    memcpy(owed->touched, check->touched, sizeof owed->touched);
-    back->count++;
-    back->bytes += owed->size;
-    owed->sequence = ++back->last;
-    slots_ask(remote, &owed->request, owed->sequence);
+    owed->sequence = sequence;
+    owed->entry = NULL;
+    memcpy(owed->touched, touched, sizeof owed->touched);
+    owed->touched_count = 0;
+    while (owed->touched_count < TOUCHED && touched[owed->touched_count])
+        owed->touched_count++;
+    remote->write_back.count++;
+    remote->write_back.bytes += owed->size;
+    return owed;
+}
+
+/* JR1 of journal/recording.c. `request` has been executed on the cache. */
+static void record(struct remote *remote, struct owed *owed, struct request *request)
+{
+    const struct bytes data = {owed->bytes, owed->size};
+    if (!remote->journal.file)
+        return;
+    struct unsent_change change = {.sequence = owed->sequence,
+                                   .precondition = owed->entry
+                                                       ? owed->entry->kept.change.precondition
+                                                       : fs_precondition(&request->ws),
+                                   .subject = request->result.attr.ino,
+                                   .size_after = request->result.attr.size};
+    memcpy(change.touched, owed->touched, sizeof change.touched);
+    unsent_change_pack(&change, &owed->request.op, data);
+    owed->entry = recording_answered(remote, request, &change, data, owed->entry);
+}
+
+/* D2. */
+static void ask_for(struct remote *remote, struct request *request, const struct fs_op *op,
+                    const struct check *check)
+{
+    struct owed *owed = owed_new(remote, op, ++remote->write_back.last, check->touched);
+    INVARIANT(owed->touched_count == check->count);
+    record(remote, owed, request);
+    slots_ask(remote, &owed->request, owed->sequence, owed->entry);
+}
+
+void write_back_restore(struct remote *remote, struct unsent_entry *entry, const struct fs_op *op)
+{
+    const struct unsent_change *change = &entry->kept.change;
+    struct owed *owed = owed_new(remote, op, change->sequence, change->touched);
+    owed->entry = entry;
+    for (uint32_t i = 0; i < owed->touched_count; i++)
+        cache_lead(&remote->leases.cache, owed->touched[i],
+                   (struct led){remote->order + 1, owed->sequence});
+    slots_restore(remote, &owed->request, entry);
 }
 
 static bool take_written(void *ctx, const struct ws_found *object)
@@ -235,7 +279,8 @@ static struct owed *last_held(const struct remote *remote, const struct fs_op *o
     if (remote->options.sync == SYNC_ALWAYS || back->held_count == 0 || op->code != FS_WRITE)
         return NULL;
     const struct slot *slot = back->held[back->held_count - 1];
-    if (!slot->asked.request || slot->asked.sequence != back->last || slot->head.data)
+    if (!slot->asked.request || slot->asked.sequence != back->last || slot->head.data ||
+        replay_is_pending(remote))
         return NULL;
     const struct fs_op *last = &slot->asked.request->op;
     bool same = last->code == FS_WRITE && last->ino == op->ino && !last->flags && !op->flags &&
@@ -246,8 +291,9 @@ static struct owed *last_held(const struct remote *remote, const struct fs_op *o
     return same && goes_on ? (struct owed *)(void *)slot->asked.request : NULL;
 }
 
-static void join(struct remote *remote, struct owed *owed, const struct fs_op *op)
+static void join(struct remote *remote, struct owed *owed, struct request *request)
 {
+    const struct fs_op *op = &request->op;
     struct fs_op *into = &owed->request.op;
     size_t before = owed->size - into->value.len, size = owed->size + op->value.len;
     if (size > owed->room) {
@@ -261,6 +307,8 @@ static void join(struct remote *remote, struct owed *owed, const struct fs_op *o
     into->now = op->now;
     owed->size = size;
     remote->write_back.bytes += op->value.len;
+    record(remote, owed, request);
+    remote->write_back.held[remote->write_back.held_count - 1]->asked.entry = owed->entry;
 }
 
 static void take_effect(struct remote *remote, struct request *request, struct check *check,
@@ -319,9 +367,9 @@ bool write_back_answer(struct remote *remote, struct request *request)
         leased_read_note_change(remote, &op);
         take_effect(remote, request, &check, last != NULL);
         if (last)
-            join(remote, last, &op);
+            join(remote, last, request);
         else
-            ask_for(remote, &op, &check);
+            ask_for(remote, request, &op, &check);
         request->keep_ns = leases->until - now;
     }
     grantor_answered(remote, request, check.made);
@@ -386,44 +434,58 @@ void write_back_hurry(struct remote *remote)
 void write_back_lose(struct remote *remote)
 {
     const struct write_back *back = &remote->write_back;
-    if (back->heir.loses && back->able && !back->handed_over && remote->busy)
+    if (back->heir.loses && back->able && !back->handed_over && remote->busy &&
+        !remote_is_recovering(remote))
         back->heir.loses(back->heir.ctx);
 }
 
-static uint64_t *find_lost(struct write_back *back, uint64_t ino)
+void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t count,
+                           enum err err)
 {
-    for (uint32_t i = 0; i < LOST_FILES && i < back->losses && ino; i++)
-        if (back->lost_files[i] == ino)
-            return &back->lost_files[i];
-    return NULL;
+    struct write_back *back = &remote->write_back;
+    if (!back->errors)
+        back->errors = zalloc(sizeof *back->errors);
+    if (!inos)
+        write_errors_note(back->errors, EVERY_INODE, err);
+    for (uint32_t i = 0; inos && i < count && inos[i]; i++)
+        write_errors_note(back->errors, inos[i], err);
+    recording_save_errors(remote);
 }
 
-bool write_back_has_lost(struct remote *remote, uint64_t ino)
+/* The hoard may have lost, with the last process, what that one's changes rest on. */
+static bool is_for_heir(const struct remote *remote, uint64_t sequence)
 {
-    uint64_t *lost = find_lost(&remote->write_back, ino);
-    if (lost)
-        *lost = 0;
-    return lost != NULL;
+    return sequence > remote->journal.last_restored;
+}
+
+/* D8. True: the heir has it. */
+static bool bequeath(struct remote *remote, struct owed *owed)
+{
+    struct write_back *back = &remote->write_back;
+    recording_failed(remote, owed->entry, ERR_MOVED); /* until remote_heir_done */
+    if (back->handed_over)
+        return true;
+    MARK(answered_change_failed);
+    back->failed = owed;
+    if (back->heir.loses)
+        back->heir.loses(back->heir.ctx);
+    bool taken = back->failed == NULL;
+    back->failed = NULL;
+    return taken;
 }
 
 static void owed_failed(struct remote *remote, struct owed *owed)
 {
-    struct write_back *back = &remote->write_back;
     enum err err = owed->request.err;
     if (err == ERR_TIMEOUT) /* it would seem that another fsync could help */
         err = ERR_IO;
-    MARK(answered_change_failed);
-    back->failed = owed;
-    if (back->heir.loses) /* D8 */
-        back->heir.loses(back->heir.ctx);
-    bool lost = back->failed != NULL;
-    back->failed = NULL;
-    if (!lost)
+    if (is_for_heir(remote, owed->sequence) && bequeath(remote, owed))
         return;
-    back->err = back->err ? back->err : err;
-    const struct fs_op *op = &owed->request.op;
-    if (err == ERR_IO && op->code == FS_WRITE && !find_lost(back, op->ino))
-        back->lost_files[back->losses++ % LOST_FILES] = op->ino;
+    recording_failed(remote, owed->entry, err);
+    if (!remote->journal.file || remote->options.journal->restarts ||
+        owed->sequence > remote->journal.last_restored) /* else its programs are gone */
+        write_back_note_error(remote, owed->touched, owed->touched_count, err);
+    recording_keep(remote, owed->entry, (struct bytes){owed->bytes, owed->size});
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, err);
 }
@@ -440,8 +502,7 @@ static void owed_done(struct request *request)
         cache_follow(&remote->leases.cache, owed->touched[i]);
     if (request->err != OK) {
         cache_clear(&remote->leases.cache, remote->order);
-        if (!back->handed_over)
-            owed_failed(remote, owed);
+        owed_failed(remote, owed);
     }
     request_end(request);
     if (owed->room > PAGE_BYTES * 16) { /* large ones are not hoarded */
@@ -452,12 +513,16 @@ static void owed_done(struct request *request)
     owed->next = back->free;
     back->free = owed;
     leases_followed(remote);
+    if (remote->journal.last_locked)
+        delegations_followed(remote);
 }
 
-enum err write_back_error(struct remote *remote)
+enum err write_back_error(struct remote *remote, const struct request *sync)
 {
-    enum err err = remote->write_back.err;
-    remote->write_back.err = OK;
+    struct write_errors *errors = remote->write_back.errors;
+    enum err err = errors ? write_errors_report(errors, &sync->target) : OK;
+    if (err != OK) /* a sync that is executed again must fail again */
+        remote->journal.reporting = sync->token;
     return err;
 }
 
@@ -516,7 +581,7 @@ void remote_hand_over(struct remote *remote,
         const struct request *request = find_owed(remote, i, &sent);
         if (failed && failed->sequence == i)
             request = &failed->request; /* it was certainly not made */
-        if (request)
+        if (request && is_for_heir(remote, i))
             each(ctx, &request->op, &sent);
     }
     back->failed = NULL;
@@ -565,6 +630,7 @@ void write_back_take_numbers(struct remote *remote, const struct message_numbers
 void write_back_free(struct remote *remote)
 {
     remote->env->ops->timer_stop(remote->env, &remote->write_back.timer);
+    free(remote->write_back.errors);
     while (remote->write_back.all) {
         struct owed *owed = remote->write_back.all;
         remote->write_back.all = owed->all;

@@ -240,6 +240,7 @@ void apart_part(struct apart_agent *a)
     a->kept.round_end = 0;
     a->plain = false;
     log_keep(a);
+    (void)store_write_out(a->options.store); /* else the first change fails */
     replica_succeed(a->replica);
     locks_part(a);
     a->unanswered_count = remote_unanswered(a->options.remote, a->unanswered, REMOTE_SLOTS_MAX);
@@ -441,6 +442,7 @@ struct apart_agent *apart_new(const struct apart_options *options)
         (uint32_t)options->env->ops->random(options->env) | 1u << 31; /* no machine's number */
     log_load(a);
     struct stamp last = store_last_stamp(options->store);
+    hoarded_opened(options->remote, last);
     a->born = a->kept.alone || follower_has_own(last) ? a->kept.seen : last.time;
     a->returned = a->born ? a->born : 1;
     if (a->kept.alone) {

@@ -89,6 +89,10 @@ static void copy_ended(struct apart_agent *a, struct request *request)
     bool unused = request->err != OK && request->op.new_ino && !request->answered;
     if (unused && number_of_change(request->op.new_ino) == log_last(a))
         a->next--;
+    if (request->err != OK)
+        hoarded_failed(a->options.remote, request);
+    else if (!fs_only_reads(&request->op))
+        request->err = store_write_out(a->options.store);
     if (a->state == APART_JOINING && !a->in_copy)
         apart_hurry(a);
 }
@@ -171,7 +175,8 @@ bool copy_ask(struct apart_agent *a, struct request *request)
         return request->err != OK || execute(a, request);
     }
     request->err = may_ask(a, op);
-    if (request->err != OK || was_answered(a, request))
+    if (request->err != OK || hoarded_repeats(a->options.remote, request) ||
+        was_answered(a, request))
         return true;
     find_numbers(a, op);
     if (copy_lacks(a, op)) {

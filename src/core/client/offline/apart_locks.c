@@ -30,6 +30,7 @@ static void take_out(struct apart_agent *a, struct request **link)
 static void tell_granted(struct apart_agent *a)
 {
     uint64_t session, number;
+    hoarded_locks(a->options.remote, a->locks);
     while (lock_granted(a->locks, &session, &number)) {
         struct request **link = find_waiting(a, NULL, number), *request = *link;
         if (!request)
@@ -97,6 +98,7 @@ void locks_part(struct apart_agent *a)
 {
     if (!a->locks)
         a->locks = lock_table_new();
+    hoarded_locks(a->options.remote, a->locks);
     remote_give_locks(a->options.remote, take_over, a);
 }
 
@@ -115,6 +117,7 @@ static void end(struct apart_agent *a)
         take_out(a, &a->for_locks);
         apart_wait(a, request);
     }
+    hoarded_locks(a->options.remote, NULL);
     lock_table_free(a->locks);
     a->locks = NULL;
     apart_joined(a);
@@ -177,6 +180,7 @@ void locks_free(struct apart_agent *a)
 {
     if (a->locks && a->stopped)
         lock_each(a->locks, 0, lose, a);
+    hoarded_locks(a->options.remote, NULL);
     request_free(&a->lock_request);
     lock_table_free(a->locks);
     free(a->held);

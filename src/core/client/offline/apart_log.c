@@ -155,6 +155,7 @@ enum err log_write_down(struct request *request)
     struct bytes nothing = {(const uint8_t *)"", 1}; /* its number is used */
     bool told = change_of(ws, op, &request->result, &change);
     bool numbered = op->new_ino && !request->answered;
+    hoarded_commits(a->options.remote, request, store_last_stamp(a->options.store));
     if (MUTANT(change_not_written_down) || (!told && !numbered))
         return OK;
     uint64_t number = numbered ? number_of_change(op->new_ino) : a->next++;

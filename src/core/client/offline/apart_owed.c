@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/client/journal/restart.h"
 #include "core/client/offline/apart_private.h"
 #include "core/replica/reconcile/trace.h"
 #include "core/store/replicate.h"
@@ -101,7 +102,8 @@ static bool owes(void *ctx)
 
 static bool is_owed(const struct apart_agent *a)
 {
-    return remote_owes(a->options.remote) && may_part(a);
+    return remote_owes(a->options.remote) && !remote_is_recovering(a->options.remote) &&
+           may_part(a);
 }
 
 /* P9. After that nobody waits for the copy for a while: it is slow. */
@@ -250,6 +252,7 @@ void owed_go_on(struct apart_agent *a)
         if (!end_first(a))
             return;
     }
+    remote_heir_done(a->options.remote);
     apart_parted(a);
 }
 

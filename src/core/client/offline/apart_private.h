@@ -18,11 +18,13 @@
 #ifndef PACTFS_AGENT_APART_PRIVATE_H
 #define PACTFS_AGENT_APART_PRIVATE_H
 
+#include "core/client/journal/hoarded.h"
 #include "core/client/offline/apart.h"
 #include "core/client/offline/apart_log.h"
 #include "core/lock/table.h"
 #include "core/replica/reconcile/ino_set.h"
 #include "core/replica/reconcile/take.h"
+#include "core/store/write_out.h"
 
 /* So much the disk has to have left: several times what may be owed (P7). */
 #define APART_ROOM (UINT64_C(64) << 20)

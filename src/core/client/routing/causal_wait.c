@@ -229,8 +229,6 @@ static void tell_synced(struct remote *remote, struct request *request)
 {
     if (request->err == OK)
         tell_token(remote, request);
-    else if (!remote->given_up)
-        remote->write_back.err = request->err;
 }
 
 static void synced(struct request *request)
@@ -242,6 +240,7 @@ static void synced(struct request *request)
 static bool tell_when_synced(struct remote *remote, struct request *request)
 {
     INVARIANT(!remote->options.synced); /* else the sync would replace the operation */
+    request->target = (struct sync_target){.peeks = true};
     request_push(request, remote, synced);
     if (!syncs_begin(&remote->executor, request))
         return false;

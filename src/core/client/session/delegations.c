@@ -16,6 +16,8 @@
  *   DC5  A claim lists all locks, and ends all delegations: the new primary knows of none.
  *   DC6  A delegation that is unused for F/2 is returned, so that the failure of a client that
  *        holds no lock delays nobody. A return is repeated until the primary is heard again.
+ *   DC7  With a journal, a return waits for the changes that were answered under a lock: JP4 of
+ *        journal/replay.c.
  */
 #include "core/client/session/delegations.h"
 
@@ -63,9 +65,25 @@ static struct delegation *add(struct remote *remote, uint64_t ino)
 
 /* --- returning --- */
 
+/* DC7 */
+static bool return_waits(struct remote *remote, uint64_t ino)
+{
+    struct delegation *file = find(remote, ino);
+    uint64_t after = file && file->after ? file->after : remote->journal.last_restored;
+    if (after && slots_first_unmade(remote) <= after)
+        return true;
+    if (file)
+        file->after = 0;
+    return false;
+}
+
 /* DC3 */
 static void send_return(struct remote *remote, uint32_t to, uint64_t ino, uint64_t number)
 {
+    if (return_waits(remote, ino)) {
+        write_back_hurry(remote);
+        return;
+    }
     struct message message = remote_message(remote, MESSAGE_CLAIMED);
     struct lock *locks = delegation_locks(remote->locks.table, 0, ino, &message.claim.lock_count);
     INVARIANT(message.claim.lock_count <= WIRE_LOCKS_MAX);
@@ -83,6 +101,7 @@ static void end(struct remote *remote, struct delegation *file)
 {
     INVARIANT(is_active(file));
     file->state = DELEGATION_RETURNED;
+    file->after = remote->journal.last_locked;
     file->acquisitions = 0;
     file->used_ns = remote_now(remote);
 }
@@ -91,6 +110,15 @@ static void give_back(struct remote *remote, struct delegation *file)
 {
     end(remote, file);
     send_return(remote, locate_primary(remote), file->ino, file->number);
+}
+
+void delegations_followed(struct remote *remote)
+{
+    for (uint32_t i = 0; i < DELEGATIONS; i++) {
+        const struct delegation *file = &remote->locks.delegations.files[i];
+        if (file->after && !return_waits(remote, file->ino))
+            send_return(remote, locate_primary(remote), file->ino, file->number);
+    }
 }
 
 /* One that is not known here was returned before, or its grant was lost. */
@@ -123,7 +151,8 @@ void delegations_forget(struct remote *remote)
 /* DC6. Once the primary is heard, its recalls arrive too. */
 static void confirm_return(const struct remote *remote, struct delegation *file)
 {
-    if (file->state == DELEGATION_RETURNED && remote->route.heard_ns > file->used_ns)
+    if (file->state == DELEGATION_RETURNED && !file->after &&
+        remote->route.heard_ns > file->used_ns)
         file->state = DELEGATION_NONE;
 }
 
@@ -250,6 +279,9 @@ bool delegation_answer(struct remote *remote, struct request *request)
         return false;
     if (!decide(remote->locks.table, request))
         return false;
+    request->op.lock.ino = request->op.ino;
+    if (request->err == OK && !(request->op.flags & FS_LOCK_TEST))
+        held_locks_note(remote, &request->op.lock);
     file->used_ns = remote->leases.used_ns = remote_now(remote);
     remote->leases.answered++;
     leases_wake(remote);

@@ -25,6 +25,7 @@ struct delegation {
     uint64_t ino, number;
     uint64_t used_ns;  /* or requested, or returned */
     uint64_t repeated; /* remote_status.repeated, when it was requested */
+    uint64_t after;    /* DC7: its return waits for this change; or 0 */
     uint32_t acquisitions;
     enum delegation_state state;
 };
@@ -46,6 +47,8 @@ void delegation_recalled(struct remote *remote, uint32_t from, const struct mess
 void delegations_reveal(struct remote *remote, const struct lock *lock);
 /* The primary that gave them is gone, or the session. */
 void delegations_forget(struct remote *remote);
+/* A change that was answered has ended. */
+void delegations_followed(struct remote *remote);
 bool delegations_in_use(const struct remote *remote);
 void delegations_tick(struct remote *remote, uint64_t now);
 

@@ -35,6 +35,8 @@
 #include "core/base/mark.h"
 #include "core/client/remote_private.h"
 
+#define WAIT_OF_CALL (UINT64_C(1) << 63)
+
 enum ask_state {
     ASK_BEHIND, /* another of its owner's is in a slot */
     ASK_SENT,   /* in a slot, or waiting for one */
@@ -94,9 +96,11 @@ void agent_locks_lose(struct remote *remote, const struct lock *lock)
 static bool forget_lost(struct remote *remote, const struct lock *lock)
 {
     struct lock *lost = find_lost(remote, lock);
-    if (lost)
-        *lost = remote->locks.lost[--remote->locks.lost_count];
-    return lost != NULL;
+    if (!lost)
+        return false;
+    *lost = remote->locks.lost[--remote->locks.lost_count];
+    held_locks_save(remote);
+    return true;
 }
 
 bool agent_locks_lost(const struct executor *executor, const struct lock *lock)
@@ -231,6 +235,7 @@ static void note_none(struct remote *remote, const struct lock *lock)
     struct lock none = *lock;
     none.type = LOCK_NONE;
     lock_note(remote->locks.table, 0, &none);
+    held_locks_note(remote, &none);
 }
 
 /* It was asked for together with locks that have been lost since. */
@@ -284,7 +289,7 @@ static void answered(struct request *request)
     enum err err = request->err;
     bool counts = delegation_take_reply(remote, request);
     if (err != OK && ask->weakened)
-        lose(remote, lock);
+        remote_lose_lock(remote, lock);
     bool lost = find_lost(remote, lock) && !remote->given_up;
     if (lost && !ask->undone && lock->type != LOCK_NONE) {
         undo(ask);
@@ -302,12 +307,12 @@ static void answered(struct request *request)
     }
     if (err == ERR_LOCK_LOST && lock->type == LOCK_NONE)
         err = OK; /* nothing is left to give back */
-    if (err == OK)
+    if (err == OK) {
         renewed_at(remote, ask->sent_ns);
-    if (err == OK)
         lock_note(remote->locks.table, 0, lock);
-    if (err == OK)
+        held_locks_note(remote, lock);
         acquired_lock(remote, lock);
+    }
     if (lost && !ask->undone)
         forget_lost(remote, lock);
     finish(ask, lost ? ERR_LOCK_LOST : err);
@@ -358,8 +363,9 @@ bool agent_locks_execute(struct executor *executor, struct request *request)
                              .request = request,
                              .lock = *lock,
                              .waits = !gives_back && (request->op.flags & FS_LOCK_WAIT)};
-    if (ask->waits)
-        ask->number = ++remote->locks.number;
+    if (ask->waits) /* after a restart, the same call is the same wait */
+        ask->number = request->token && remote->journal.file ? request->token | WAIT_OF_CALL
+                                                             : ++remote->locks.number;
     request_push(request, ask, answered);
     bool behind = has_ask(remote, lock, true);
     TAILQ_INSERT_TAIL(&remote->locks.asks, ask, link);
@@ -451,10 +457,13 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
         delegation_recalled(remote, from, message);
         return;
     }
+    if (remote->journal.kernel_unknown || replay_is_pending(remote))
+        return; /* it comes again; W3 needs the calls of the last process */
     remote->locks.claimed = message->number;
     if (!MUTANT(delegation_survives_claim))
         delegations_forget(remote);
     weaken(remote);
+    held_locks_save(remote);
     uint32_t count = lock_count(remote->locks.table, 0);
     claim.locks = calloc(count + 1, sizeof *claim.locks);
     INVARIANT(claim.locks != NULL);
@@ -493,6 +502,7 @@ void agent_locks_session_lost(struct remote *remote)
     struct lock_ask *ask;
     lock_each(locks->table, 0, lose, remote);
     lock_drop_session(locks->table, 0);
+    held_locks_save(remote);
     delegations_forget(remote);
     locks->era += locks->era > 0;
     TAILQ_FOREACH(ask, &locks->asks, link)

@@ -49,6 +49,7 @@ struct message remote_message(const struct remote *remote, enum message_kind kin
 /* What does not go out is as good as lost, and asked again in time. */
 void remote_say(struct remote *remote, uint32_t to, const struct message *message)
 {
+    recording_save(remote);
     enum err err = wire_send(remote->net, to, message, NULL, 0, &remote->scratch);
     (void)err;
     arena_reset(&remote->scratch);
@@ -81,6 +82,9 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
 {
     if (direct_deliver(remote, from, message))
         return;
+    if (remote->journal.kernel_unknown &&
+        (message->kind == MESSAGE_HOLDS || message->kind == MESSAGE_RECALL))
+        return; /* it comes again */
     if (remote->postponed)
         postponed_go_on(remote);
     grantor_hear(remote, from, message);
@@ -122,6 +126,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
     default:
         break;
     }
+    restart_go_on(remote);
 }
 
 void remote_lost(struct remote *remote, uint32_t node)
@@ -164,6 +169,7 @@ static void fire(struct env_timer *timer)
     leases_tick(remote, now);
     agent_locks_tick(remote, now);
     promises_tick(remote, now);
+    restart_go_on(remote);
     bool waits = remote->busy || !remote->session || !remote->route.serves;
     remote_wake(remote, now + (waits ? remote_quick(remote) : session_pause(remote)));
 }
@@ -207,12 +213,8 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
     INVARIANT(!options->tokens || (options->behind && options->read_one));
     INVARIANT(!options->lazy || options->stateless);
     struct remote *remote = calloc(1, sizeof *remote);
-    struct slot *slots = calloc(slot_count, sizeof *slots);
-    if (!remote || !slots) {
-        free(remote);
-        free(slots);
+    if (!remote)
         return ERR_NOMEM;
-    }
     remote->executor = (struct executor){.ops = &remote_ops, .reclaims = true};
     remote->options = *options;
     remote->options.nodes = NULL;
@@ -233,12 +235,14 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
     leases_init(remote);
     agent_locks_init(remote);
     remote_nodes(remote, options->nodes, options->node_count);
-    remote->slots = slots;
     remote->slot_count = slot_count;
-    for (uint32_t i = 0; i < slot_count; i++) {
-        arena_init(&slots[i].arena);
+    restart_open(remote);
+    remote->slots = zalloc(sizeof *remote->slots * remote->slot_count);
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        arena_init(&remote->slots[i].arena);
         remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
     }
+    restart_begin(remote);
     *out = remote;
     return OK;
 }
@@ -263,6 +267,7 @@ void remote_abandon(struct remote *remote)
     free(remote->slots);
     free(remote->waiting);
     free(remote->syncs);
+    free(remote->journal.file);
     free(remote);
 }
 
@@ -270,6 +275,10 @@ void remote_free(struct remote *remote)
 {
     if (!remote)
         return;
+    if (remote_is_recovering(remote) && remote_owes(remote)) {
+        remote_abandon(remote); /* the journal has them for the next mount */
+        return;
+    }
     promises_end(remote);
     INVARIANT(remote->busy == 0 && remote->waiting_count == 0 && remote->sync_count == 0);
     direct_close(remote);
@@ -338,13 +347,16 @@ uint64_t remote_unheard(const struct remote *remote)
 void remote_give_locks(struct remote *remote, void (*each)(void *ctx, const struct lock *lock),
                        void *ctx)
 {
-    lock_each(remote->locks.table, 0, each, ctx);
+    if (!remote->journal.adopted || remote->journal.resumed) /* else their owners are gone */
+        lock_each(remote->locks.table, 0, each, ctx);
     lock_drop_session(remote->locks.table, 0);
+    held_locks_save(remote);
 }
 
 void remote_lose_lock(struct remote *remote, const struct lock *lock)
 {
     agent_locks_lose(remote, lock);
+    held_locks_save(remote);
 }
 
 struct bytes remote_seen(const struct remote *remote)
@@ -375,7 +387,7 @@ void remote_status(struct remote *remote, struct remote_status *out)
 static void check_slot(const struct remote *remote, const struct slot *slot, uint32_t i)
 {
     bool is_free = (remote->free_slots[i / 64] >> i % 64) & 1;
-    INVARIANT(is_free == (slot->asked.request == NULL));
+    INVARIANT(is_free == (!slot->asked.request && !slot->reserved));
     if (is_free || !slot->head.data) {
         INVARIANT(!slot->sent);
         return;
@@ -395,7 +407,8 @@ void remote_check(const struct remote *remote)
         on_way += slot->sent ? slot->payload.len : 0;
     }
     INVARIANT(busy == remote->busy && on_way == remote->on_way);
-    INVARIANT(remote->waiting_count == 0 || busy + slots_reserve(remote) >= remote->slot_count);
+    INVARIANT(remote->waiting_count == 0 || remote_is_recovering(remote) ||
+              busy + remote->journal.reserved + slots_reserve(remote) >= remote->slot_count);
     INVARIANT(busy == 0 || remote->timer_at != UINT64_MAX);
     INVARIANT(remote->route.view.number == 0 || view_sound(&remote->route.view));
     cache_check(&remote->leases.cache);

@@ -33,6 +33,7 @@
 #define REMOTE_SLOTS_MAX 256u
 
 struct remote;
+struct unsent_region;
 
 struct remote_options {
     struct env *env;
@@ -67,6 +68,10 @@ struct remote_options {
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */
     bool synced; /* a change that was answered is on the disks only when it has been synced */
+    /* Outlives it; see journal/unsent.h. NULL: unsent changes end with the process or session. */
+    struct unsent_region *journal;
+    /* With a journal: the session had been suspended, with so many changes unsent. May be NULL. */
+    void (*resumed)(void *ctx, uint32_t changes);
     /* A change that was answered could not be made, or was lost with the session: the next sync
      * says so, too. May be NULL. */
     void (*failed)(void *ctx, enum err err);
@@ -158,6 +163,8 @@ void remote_hand_over(struct remote *remote,
                       void (*each)(void *ctx, const struct fs_op *op,
                                    const struct remote_identity *sent),
                       void *ctx);
+/* All that was handed over is durable there. */
+void remote_heir_done(struct remote *remote);
 /* Somebody who can make them when the primary is gone (D8 of write_back.c). */
 struct remote_heir {
     /* Could it make this now? Else it is not answered before it is made. */

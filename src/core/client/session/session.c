@@ -37,7 +37,7 @@ void remote_begin(struct remote *remote, uint64_t within_ns, void (*done)(void *
     remote->begun = done;
     remote->begun_ctx = ctx;
     remote->begin_until = now + within_ns;
-    if (remote->session)
+    if (remote->session && !remote->journal.adopted)
         tell_begun(remote, OK);
     else
         remote_wake(remote, now);
@@ -69,6 +69,8 @@ void session_use(struct remote *remote, uint64_t now)
         m.renew.numbers_end = remote->write_back.given.to;
     if (!remote->write_back.able && !remote->write_back.last && !m.renew.numbers_end)
         m.renew.behind.first = 0; /* it has never written back */
+    m.renew.resume.incarnation = remote->journal.incarnation;
+    m.renew.resume.generation = remote->journal.generation;
     m.visit.fence = agent_locks_fence(remote);
     remote->renewed_ns = now;
     remote->route.ops->ask(remote, &m);
@@ -134,8 +136,10 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     if (!remote->session || message->session != remote->session)
         return;
     locate_learn(remote, &message->terms.view);
-    if (!remote->route.ops->renewed(remote, from, message->terms.sent_ns))
+    if (!remote->route.ops->renewed(remote, from, message->terms.sent_ns) ||
+        !replay_renewed(remote, message))
         return;
+    restart_renewed(remote);
     if (message->terms.space.total)
         remote->space = message->terms.space;
     direct_offered(remote, message);
@@ -164,6 +168,7 @@ void session_lost(struct remote *remote)
     write_back_lose(remote);
     remote->session = remote->opening = 0;
     remote->write_back.able = false;
+    restart_session_lost(remote);
     remote->route.probe_ns = 0;
     remote->route.cautious = false;
     free(remote->holds.inos);
@@ -195,7 +200,7 @@ uint64_t session_pause(const struct remote *remote)
 
 void session_tick(struct remote *remote, uint64_t now)
 {
-    if (!remote->session && remote->begun && now >= remote->begin_until)
+    if (remote->begun && now >= remote->begin_until)
         tell_begun(remote, ERR_TIMEOUT);
     if (remote->session && now >= remote->renewed_ns + session_pause(remote))
         session_probe(remote, now);

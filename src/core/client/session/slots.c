@@ -36,18 +36,27 @@ static bool is_awaited(const struct remote *remote, const struct asked *asked)
            (asked->sequence == remote->write_back.last || remote->options.synced);
 }
 
+/* R2 of remote.h */
+static void give_identity(struct remote *remote, struct slot *slot, uint32_t to)
+{
+    if (slot->serial < restart_floor(remote))
+        slot->serial = restart_floor(remote);
+    slot->serial++;
+    slot->noted = *remote_noted(remote, to);
+    slot->fence = agent_locks_rest(remote, &slot->asked.request->op);
+}
+
 static void encode(struct remote *remote, struct slot *slot, uint32_t to)
 {
     struct message message = remote_message(remote, MESSAGE_REQUEST);
     const struct fs_op *op = &slot->asked.request->op;
     if (!slot->head.data || MUTANT(request_gets_new_serial)) {
-        slot->serial++;
+        if (!slot->inherited)
+            give_identity(remote, slot, to);
         slot->seen = remote->seen;
-        slot->noted = *remote_noted(remote, to);
         slot->asked.durable |= is_awaited(remote, &slot->asked);
         if (slot->asked.durable && remote->write_back.hurried < slot->asked.sequence)
             remote->write_back.hurried = slot->asked.sequence;
-        slot->fence = agent_locks_rest(remote, op);
         slot->first_ns = remote_now(remote);
         waited_end(&slot->asked.request->waited, slot->first_ns);
         waited_begin(&slot->asked.request->waited, WAIT_ANSWER, slot->first_ns);
@@ -71,6 +80,8 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
         message.request.op.new_ino = 0;
     if (remote->policy->describe)
         remote->policy->describe(remote, slot, to, &message);
+    recording_sends(remote, slot, to);
+    replay_describe(remote, slot, &message);
     arena_reset(&slot->arena);
     direct_encode(remote, slot, &message);
     slot->payload = op->code == FS_WRITE ? message.request.op.value : (struct bytes){NULL, 0};
@@ -166,7 +177,8 @@ uint32_t slots_reserve(const struct remote *remote)
  * astray comes first, so that it is not for long. */
 static struct slot *free_slot(struct remote *remote, const struct asked *asked)
 {
-    if (!asked->sequence && remote->slot_count - remote->busy <= slots_reserve(remote))
+    uint32_t left = remote->slot_count - remote->busy - remote->journal.reserved;
+    if (!asked->sequence && (left <= slots_reserve(remote) || remote_is_recovering(remote)))
         return NULL;
     for (uint32_t i = 0; i < remote->slot_count && remote->leases.stray_count; i++)
         if (remote->slots[i].astray && !remote->slots[i].asked.request)
@@ -184,6 +196,7 @@ static void occupy(struct remote *remote, struct slot *slot, const struct asked 
     INVARIANT(!slot->asked.request && !slot->sent);
     remote->free_slots[i / 64] &= ~(UINT64_C(1) << i % 64);
     slot->asked = *asked;
+    recording_placed(remote, slot);
     slot->read = answer_is_read(&asked->request->op);
     slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable;
     slot->leased = !slot->primary_now && leased_read_allowed(remote, &asked->request->op);
@@ -268,9 +281,11 @@ static uint64_t after_of(const struct remote *remote, const struct request *requ
     return remote->write_back.last - (sequence ? 1 : 0);
 }
 
-void slots_ask(struct remote *remote, struct request *request, uint64_t sequence)
+void slots_ask(struct remote *remote, struct request *request, uint64_t sequence,
+               struct unsent_entry *entry)
 {
     struct asked asked = {.request = request,
+                          .entry = entry,
                           .order = ++remote->order,
                           .at_ns = remote_now(remote),
                           .sequence = sequence,
@@ -300,11 +315,14 @@ bool slots_execute(struct executor *executor, struct request *request)
     struct remote *remote = remote_of(executor);
     if (given_up(remote, request))
         return true;
+    enum repetition repeats = restart_match(remote, request);
+    if (repeats != REPEATS_NOTHING)
+        return repeats == REPEATS_FINISHED;
     if (causal_wait_applies(&request->op))
         return causal_wait_execute(remote, request);
     if (!(request->durable && remote->options.synced) && remote->policy->answer(remote, request))
         return true;
-    slots_ask(remote, request, 0);
+    slots_ask(remote, request, 0, NULL);
     return false;
 }
 
@@ -353,6 +371,92 @@ static void tell_room(struct remote *remote)
     room(remote->room_ctx);
 }
 
+/* --- after a restart or a suspension --- */
+
+bool slots_reserve_for(struct remote *remote, struct unsent_entry *entry)
+{
+    uint32_t i = entry->slot - 1;
+    if (i >= remote->slot_count || remote->slots[i].reserved)
+        return false;
+    INVARIANT(!remote->slots[i].asked.request);
+    remote->slots[i].reserved = entry;
+    remote->free_slots[i / 64] &= ~(UINT64_C(1) << i % 64);
+    remote->journal.reserved++;
+    remote->leases.unsure++;
+    return true;
+}
+
+static void unreserve(struct remote *remote, struct slot *slot)
+{
+    uint32_t i = index_of(remote, slot);
+    INVARIANT(slot->reserved && remote->leases.unsure > 0);
+    slot->reserved = NULL;
+    remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
+    remote->journal.reserved--;
+    remote->leases.unsure--;
+}
+
+void slots_release(struct remote *remote, struct slot *slot)
+{
+    unreserve(remote, slot);
+    slot->astray = remote->options.caches && remote->session;
+    remote->leases.stray_count += slot->astray;
+}
+
+void slots_restore(struct remote *remote, struct request *request, struct unsent_entry *entry)
+{
+    const uint64_t sequence = entry->kept.change.sequence;
+    const struct asked asked = {.request = request,
+                                .entry = entry,
+                                .order = ++remote->order,
+                                .at_ns = remote_now(remote),
+                                .sequence = sequence,
+                                .after = sequence ? sequence - 1 : remote->write_back.last,
+                                .durable = request->durable};
+    request->err = OK;
+    waited_begin(&request->waited, WAIT_PRIMARY, asked.at_ns);
+    if (!entry->slot) {
+        enqueue(remote, &asked);
+        serve_waiting(remote);
+        return;
+    }
+    struct slot *slot = &remote->slots[entry->slot - 1];
+    INVARIANT(slot->reserved == entry);
+    unreserve(remote, slot);
+    slot->inherited = entry->serial != 0;
+    slot->tries = slot->inherited;
+    slot->serial = entry->serial;
+    slot->noted = entry->noted;
+    slot->fence = entry->fence;
+    slot->to = entry->to;
+    occupy(remote, slot, &asked);
+}
+
+void slots_serve(struct remote *remote)
+{
+    for (uint32_t before = 0; before != remote->waiting_count;) {
+        before = remote->waiting_count;
+        serve_waiting(remote);
+    }
+    tell_room(remote);
+}
+
+void slots_resume(struct remote *remote, bool locks_lost, bool fences)
+{
+    slots_unsend(remote, 0);
+    for (uint32_t i = 0; i < remote->waiting_count; i++)
+        waiting_at(remote, i)->fenced |= fences && !waiting_at(remote, i)->sequence;
+    for (uint32_t i = 0; i < remote->slot_count; i++) {
+        struct slot *slot = &remote->slots[i];
+        if (!slot->asked.request)
+            continue;
+        slot->outdated = true;
+        slot->asked.fenced |= fences && !slot->asked.sequence;
+        if (locks_lost && slot->asked.request->op.code == FS_LOCK)
+            slot->head = (struct bytes){NULL, 0}; /* its first reply may name a revoked lock */
+    }
+}
+
 /* --- a request ends --- */
 
 struct slot *slots_find(struct remote *remote, const struct message *message)
@@ -374,6 +478,7 @@ static void finish(struct remote *remote, struct slot *slot)
     INVARIANT(request != NULL && remote->busy > 0); /* R1 of remote.h */
     if (took > remote->status.longest_ns)
         remote->status.longest_ns = took;
+    recording_ended(remote, slot);
     waited_end(&request->waited, now);
     slots_take_back(remote, slot);
     direct_release(remote, slot);

@@ -5,7 +5,7 @@
  * Law
  *   W1  A sync ends when all changes that were asked for before it have been answered and, with
  *       options.synced, all that had been answered when it was asked for is on the disks.
- *   W2  When what was answered, and not synced, may be lost, the next sync says so, once.
+ *   W2  When what was answered, and not synced, may be lost, each open file's next sync says so.
  *   W3  A sync that has waited for options.patience_ns without progress ends with IO. The changes
  *       are still under way, and later syncs wait for them, too.
  */
@@ -53,15 +53,13 @@ static uint64_t oldest_change(const struct remote *remote)
 static bool end_sync(struct remote *remote, struct request *request)
 {
     bool acquires = remote->options.sync != SYNC_ALWAYS; /* AQ1 of acquired.c */
-    request->err = remote->given_up ? remote->given_up : write_back_error(remote);
-    if (write_back_has_lost(remote, request->op.ino) && request->err == OK)
-        request->err = ERR_IO;
+    request->err = remote->given_up ? remote->given_up : write_back_error(remote, request);
     if (request->err != OK ||
         (!acquires && (!remote->options.synced || remote->changes == remote->synced)))
         return true;
     request->op = (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .cred = {.checked = true}};
     request->durable = true;
-    slots_ask(remote, request, 0);
+    slots_ask(remote, request, 0, NULL);
     return false;
 }
 
@@ -72,10 +70,10 @@ void syncs_note(struct remote *remote, const struct slot *slot, uint64_t number)
         return;
     if (remote->changes == remote->synced)
         remote->unsynced_since = number;
-    if (!slot->read && !durable)
+    if (!slot->read && (!durable || slot->inherited))
         remote->changes++;
     if (slot->read && durable) /* a sync */
-        slot->asked.request->err = write_back_error(remote);
+        slot->asked.request->err = write_back_error(remote, slot->asked.request);
     if (!durable || slot->asked.covers <= remote->synced)
         return;
     INVARIANT(slot->asked.covers <= remote->changes);
@@ -88,7 +86,7 @@ void syncs_lapse(struct remote *remote, const struct view *view)
     if (remote->changes == remote->synced || view->lapse <= remote->unsynced_since)
         return;
     remote->synced = remote->changes;
-    remote->write_back.err = ERR_IO;
+    write_back_note_error(remote, NULL, 0, ERR_IO);
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, ERR_IO);
 }

@@ -112,6 +112,9 @@ struct call {
     bool caches;                     /* its sender keeps what it is supplied with */
     bool able;                       /* and writes back */
     uint64_t sequence, after, first; /* as in message_behind */
+    enum replay_rule replay;         /* these two as in message_resume */
+    uint64_t precondition;
+    bool revoked; /* its session has been suspended since it came */
     struct granted *wants[CALL_WANTS];
     uint32_t want_count;
     struct message_lease lease; /* goes with the answer, as do `inos` */
@@ -149,6 +152,12 @@ struct call {
 static inline bool call_is_near(const struct call *call)
 {
     return call->kind >= CALL_NEAR;
+}
+
+/* Its sender has answered it, under exclusive leases that it still has. */
+static inline bool call_is_written_back(const struct call *call)
+{
+    return call->sequence && call->replay == REPLAY_NONE;
 }
 
 /* Both give a call that is READY. */

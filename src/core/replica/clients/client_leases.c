@@ -344,7 +344,8 @@ bool client_leases_gather_all(struct clients *c)
 /* H3. What was answered under exclusive leases nobody else can have been promised. */
 static bool is_inherited(const struct call *call)
 {
-    return !call->sequence && now_ns(call->clients) < call->clients->leases.inherited_until;
+    return !call_is_written_back(call) &&
+           now_ns(call->clients) < call->clients->leases.inherited_until;
 }
 
 /* H1 and H4, for an object of a change that is about to be committed. */

@@ -122,16 +122,22 @@ static void recall(struct clients *c, struct delegated_file *file)
 }
 
 /* A primary that hands over refuses all lock requests, and must not wait for a client. */
-bool delegated_blocks(const struct call *call)
+static bool is_in_the_way(const struct call *call)
 {
     const struct clients *c = call->clients;
     return call->request.op.code == FS_LOCK && !call_is_near(call) && !c->group->yields &&
            find(c, call->request.op.ino) && !MUTANT(delegation_not_recalled);
 }
 
+/* A call that has waited for something else is executed again, to recall the delegation. */
+bool delegated_blocks(const struct call *call)
+{
+    return is_in_the_way(call) && find(call->clients, call->request.op.ino)->remind_ns;
+}
+
 bool delegated_delays(struct call *call)
 {
-    if (call->request.err != OK || !delegated_blocks(call))
+    if (call->request.err != OK || !is_in_the_way(call))
         return false;
     struct delegated_file *file = find(call->clients, call->request.op.ino);
     if (!file->remind_ns)
@@ -146,7 +152,7 @@ void delegated_tick(struct clients *c)
         if (!file->remind_ns)
             continue;
         const struct session *holder = session_find(c, file->session);
-        if (holder && session_is_silent(c, holder))
+        if (holder && session_is_silent(c, holder) && !suspension_took_locks(holder))
             c->locks.doomed = holder->id; /* DP3 */
         if (now_ns(c) >= file->remind_ns)
             recall(c, file);

@@ -109,6 +109,7 @@ static enum err mark(struct clients *c, struct session *session, struct stamp *n
     }
     if (!has_least(c) || !store_has_room(c->store))
         return ERR_AGAIN;
+    suspension_prepare(c, session);
     enum err err = MUTANT(lock_holder_not_marked)
                        ? OK
                        : session_put(c, session->id, LOCKS_MARK, (struct bytes){value, 1}, true);
@@ -186,6 +187,8 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
         calls_go_on(c);
     }
     if (m->claim.delegated_ino || session->claimed || m->serial != c->group->reign)
+        return;
+    if (suspension_in_force(session)) /* JP4 of core/client/journal/replay.c */
         return;
     session_heard(c, session, from, m);
     session->lock_number = m->claim.lock_number;
@@ -284,6 +287,8 @@ void clients_break_locks(struct clients *c, uint64_t session)
 static bool is_leaving(struct clients *c, uint64_t holder)
 {
     const struct session *session = session_find(c, holder);
+    if (session && suspension_took_locks(session))
+        return true;
     if (session && !session_is_silent(c, session))
         return false;
     if (session)

@@ -31,6 +31,7 @@ core_sources += files(
   'spill.c',
   'stateful.c',
   'stateless.c',
+  'suspension.c',
   'transaction.c',
   'trash.c',
   'write_back.c',

@@ -4,7 +4,7 @@
  *
  *   requests           serve.c: one in its five phases; call.h: its states; near.c: at any replica
  *   who asks           session.c; server.h: what is remembered, by stateful.c or by stateless.c
- *                      with answers.c and relay.c
+ *                      with answers.c and relay.c; suspension.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
  *   bound clients      paths.c: the directories above an inode; name_hints.c
  *   leases             client_leases.c: given and asked back; grants.c: who has which;

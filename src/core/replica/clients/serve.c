@@ -365,7 +365,7 @@ static enum err record(struct request *request)
     }
     if (call->reason)
         return ERR_BUSY;
-    enum err err = call->stateless.fence ? visitor_may(call) : OK;
+    enum err err = call->stateless.fence ? visitor_may(call) : suspension_permits(call);
     if (err != OK)
         return err;
     call->stepped |= request->result.again;
@@ -384,7 +384,7 @@ static void agreed(struct request *request)
     struct call *call = request->ctx;
     struct clients *c = call->clients;
     c->author.node = 0;
-    if (call_is_near(call) || call->reign != c->group->reign || call->reason)
+    if (call_is_near(call) || call->reign != c->group->reign || call->reason || call->revoked)
         return;
     /* What wrote something was looked at before; what failed has read all the same. */
     bool wrote = stamp_less(STAMP_ZERO, request->stamp);
@@ -462,7 +462,7 @@ void call_executed(struct call *call)
     call_enter(call, CALL_EXECUTED);
     bool near = call_is_near(call);
     bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
-    if (!ours || err == ERR_MOVED || store_index_is_damaged(c->store)) {
+    if (!ours || call->revoked || err == ERR_MOVED || store_index_is_damaged(c->store)) {
         call_redirect(call);
         return;
     }

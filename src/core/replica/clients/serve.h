@@ -11,6 +11,7 @@
 #include "core/replica/clients/call.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/schedule.h"
+#include "core/replica/clients/suspension.h"
 #include "core/replica/clients/write_back.h"
 #include "core/replica/execute.h"
 #include "core/wire/message.h"
@@ -57,6 +58,7 @@ struct session {
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
     struct stamp mark;    /* of the record that says so */
     struct write_back write_back;
+    struct suspension suspension;
 };
 RB_HEAD(sessions, session);
 

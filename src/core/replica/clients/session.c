@@ -113,6 +113,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     }
     struct session *session = session_add(ctx, key->ino);
     locks_loaded(session, key->sub);
+    suspension_load(session, key->sub, version);
     if (key->sub == SESSION_MARK)
         write_back_load(ctx, session, version->value);
     return true;

@@ -126,6 +126,19 @@ static void end(struct clients *c, struct session *session)
     c->group->ops->recorded(c->group);
 }
 
+/* False: it holds nothing that its client could come back for. */
+static bool suspend_expired(struct clients *c, struct session *session)
+{
+    return session->write_back.ahead && suspension_is_possible(c, session) &&
+           suspension_begin(c, session, REVOKE_LOCKS_TOO);
+}
+
+static bool has_expired(const struct clients *c, const struct session *session, uint64_t now)
+{
+    bool waits = suspension_in_force(session) && c->session_count < SESSIONS_MAX / 2;
+    return (now - session->heard) / (waits ? SUSPENDED_SESSIONS : 1) > c->timing.session;
+}
+
 /* I4 */
 static void tick(struct clients *c)
 {
@@ -134,9 +147,10 @@ static void tick(struct clients *c)
     if (!serves(c) || !has_least(c))
         return;
     RB_FOREACH(session, sessions, &c->sessions)
-    if (now - session->heard > c->timing.session) {
+    if (has_expired(c, session, now)) {
         MARK(session_expired);
-        session_end(c, session->id);
+        if (!suspend_expired(c, session))
+            session_end(c, session->id);
         return; /* one a tick: it is a commit */
     }
 }
@@ -162,8 +176,17 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     struct message answer = session_answer(c, m, m->session);
+    if (session && m->renew.resume.generation > session->suspension.generation) {
+        clients_moved(c, from, m);
+        if (m->number <= c->group->view.number) /* the volume has lost that record */
+            session_end(c, session->id);
+        return;
+    }
     answer.err = session ? OK : ERR_SESSION;
-    if (session) {
+    if (session && !suspension_hears(c, session, &m->renew.resume)) {
+        if (!suspension_tell(c, session, &answer.terms.resume))
+            return;
+    } else if (session) {
         if (m->renew.caches)
             client_leases_promise(c, session, &answer.terms.lease);
         write_back_heard(c, session, m);
@@ -180,8 +203,13 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     session_heard(c, session, from, m);
+    if (!suspension_hears(c, session, &m->request.resume)) {
+        clients_moved(c, from, m); /* so it renews its session */
+        return;
+    }
     write_back_heard(c, session, m);
-    if (!session_find(c, m->session))
+    if (!session_find(c, m->session) ||
+        session->suspension.generation != m->request.resume.generation)
         return; /* others went on, and it was in their way */
     struct slot *slot = session_slot(session, m->slot);
     switch (serve_asked_before(c, slot, session_key(m->session, m->slot), from, m)) {
@@ -208,6 +236,9 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->sequence = m->request.behind.sequence;
     call->after = m->request.behind.after;
     call->first = m->request.behind.first;
+    call->replay = m->request.resume.replay;
+    call->precondition = m->request.resume.precondition;
+    call->caches &= call->replay == REPLAY_NONE;
     serve_new(call, slot, m);
 }
 
@@ -263,7 +294,8 @@ static struct session *locker(struct call *call)
 /* K4: whom others wait for, or whose claim. */
 static bool is_doomed(struct clients *c, const struct session *session)
 {
-    if (!session_is_silent(c, session) || client_leases_protect(c, session))
+    if (!session_is_silent(c, session) || client_leases_protect(c, session) ||
+        suspension_took_locks(session))
         return false;
     if (session->marked && !session->claimed)
         return c->locks.wanted;
@@ -278,6 +310,10 @@ static void take_back(struct clients *c)
     RB_FOREACH(session, sessions, &c->sessions)
     if (is_doomed(c, session)) {
         MARK(lock_holder_silent);
+        if (suspension_is_possible(c, session)) {
+            suspension_begin(c, session, REVOKE_LOCKS_TOO);
+            return;
+        }
         tell(c->group, "a client that holds locks is not heard of: its session ends");
         session_end(c, session->id);
         return; /* one a tick: it is a commit */
@@ -286,12 +322,19 @@ static void take_back(struct clients *c)
 
 /* --- what its machine has open --- */
 
+/* A client that has only been paused for a while keeps its unlinked files. */
+static bool holds_nothing(const struct clients *c, const struct session *session)
+{
+    return suspension_in_force(session) &&
+           now_ns(c) - session->heard > SUSPENDED_HOLDS * c->timing.failover;
+}
+
 static void ask_holders(struct clients *c)
 {
     struct session *session;
     RB_FOREACH(session, sessions, &c->sessions)
     {
-        session->held = MUTANT(orphan_holders_not_asked);
+        session->held = holds_nothing(c, session) || MUTANT(orphan_holders_not_asked);
         if (session->from)
             orphans_ask(c, session->from, session->id, session->asker);
     }

@@ -41,6 +41,7 @@
 #include "core/base/grow.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/fetch.h"
+#include "core/replica/quota_probe.h"
 #include "core/replica/reconcile/replay.h"
 #include "core/replica/reconcile/trace.h"
 
@@ -438,6 +439,9 @@ static void finish(struct transaction *t, struct call *call)
     struct request *request = &call->request;
     t->waits_since = 0;
     t->barred = false;
+    if (request->err == OK && request->op.code == FS_GETATTR &&
+        (request->op.flags & FS_GETATTR_QUOTA))
+        request->err = replica_probe_quota(t->clients->replica, &t->ws, request->op.ino);
     count_bytes(t);
     if (request->err == OK && !fs_only_reads(&request->op)) {
         note_made(t, request);

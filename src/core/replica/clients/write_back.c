@@ -17,7 +17,7 @@
  *       agent does not wait for any more is not made: those before it may never come.
  *   J3  A session that is ahead, and has not given back a lease when its promise has ended, is
  *       ended by a record before that is done to which it was in the way: no primary makes a change
- *       of it any more.
+ *       of it any more. If its client has a journal, it is suspended instead: suspension.c.
  *   J4  A new primary serves others only when each session that is ahead has come back, and all
  *       that it had answered has been made, or it has been ended.
  *   J5  That a session is ahead is committed before the session knows it.
@@ -65,6 +65,7 @@ bool write_back_record(struct clients *c, struct session *session)
     uint8_t mark[WRITE_BACK_MARK];
     if (session->write_back.ahead)
         return true;
+    suspension_prepare(c, session);
     session->write_back.ahead = true;
     struct bytes value = write_back_mark(&session->write_back, mark);
     if (session_put(c, session->id, SESSION_MARK, value, false) == OK)
@@ -80,6 +81,9 @@ bool write_back_end(struct clients *c, struct session *session)
         lessee_revoke(c, session);
         return true;
     }
+    if (!session->write_back.cut_off && suspension_is_possible(c, session))
+        return suspension_begin(c, session,
+                                session->write_back.away ? REVOKE_LOCKS_TOO : REVOKE_LEASES);
     if (!session->write_back.cut_off)
         tell(c->group,
              "the session of a client that was silent for %" PRIu64
@@ -129,7 +133,9 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
 bool write_back_waits(const struct call *call)
 {
     struct clients *c = call->clients;
-    if (c->away_count && !call->sequence && !MUTANT(reign_waits_for_nobody))
+    if (call->revoked)
+        return false;
+    if (c->away_count && !call_is_written_back(call) && !MUTANT(reign_waits_for_nobody))
         return true;
     const struct session *session = call->kind == CALL_OWN ? NULL : lessee_find(c, call->session);
     return session && session->write_back.able && call->after >= session->write_back.turn &&
@@ -141,6 +147,10 @@ enum err write_back_refuses(const struct call *call)
     const struct session *session =
         call->sequence ? lessee_find(call->clients, call->session) : NULL;
     const struct write_back *w = session ? &session->write_back : NULL;
+    if (call->revoked)
+        return ERR_MOVED;
+    if (call->replay == REPLAY_NEVER)
+        return ERR_LOCK_LOST;
     if (!w || !w->able)
         return OK;
     if (call->sequence < w->turn && !MUTANT(owed_after_gap))

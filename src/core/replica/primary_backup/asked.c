@@ -102,6 +102,15 @@ static enum err keeps_snapshots(const struct group *group)
     return err;
 }
 
+static bool lacks(const struct group *group, enum wire_feature feature)
+{
+    const struct primary *p = seen(group);
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        if (p->peers[i].version && !wire_has(p->peers[i].version, feature))
+            return true;
+    return false;
+}
+
 static uint64_t grace(const struct group *group)
 {
     return detector_grace(seen(group));
@@ -124,6 +133,7 @@ const struct group_ops primary_group = {
     .answers_reads = answers_reads,
     .knows_leader = knows_leader,
     .knows_limits = knows_limits,
+    .lacks = lacks,
     .has_room = has_room,
     .tell_room = tell_room,
     .recorded = recorded,

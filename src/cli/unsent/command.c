@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command.c: pactfs unsent.
+ */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/dry_run.h"
+#include "admin/hint.h"
+#include "cli/unsent/unsent.h"
+#include "io/nofollow.h"
+
+static void print_set(const json_t *set, size_t most)
+{
+    const json_t *files = json_object_get(set, "files");
+    const char *id = answer_text(set, "id"), *volume = answer_text(set, "volume");
+    struct table table = {.columns = 4, .indent = "  "};
+    char bytes[32];
+    printf("\nUnsent changes to '%s' are kept on this machine:\n", volume);
+    for (size_t i = 0; i < json_array_size(files) && i < most; i++) {
+        const json_t *file = json_array_get(files, i);
+        table_cell(&table, "%s", answer_text(file, "path"));
+        table_cell(&table, "%llu", answer_number(file, "changes"));
+        table_cell(&table, "%s", print_bytes(answer_number(file, "bytes"), bytes, sizeof bytes));
+        table_cell(&table, "%s", answer_text(file, "cause"));
+    }
+    table_print(&table, (const char *const[]){"PATH", "CHANGES", "DATA", "CAUSE"});
+    if (json_array_size(files) > most)
+        say_hint("  For the other %zu files: pactfs unsent\n", json_array_size(files) - most);
+    if (strcmp(answer_text(set, "state"), "pending") == 0)
+        say_hint("  Their mount is gone. To send them: pactfs mount %s DIR\n", volume);
+    say_hint("  To recover them into a new directory: pactfs unsent --recover %s unsent-%s\n", id,
+             id);
+}
+
+void unsent_print(const json_t *sets, size_t most)
+{
+    for (size_t i = 0; i < json_array_size(sets); i++)
+        print_set(json_array_get(sets, i), most);
+}
+
+static int recover(const char *home, const char *file, int fd, const char *dir)
+{
+    struct unsent_name name;
+    struct set *set = unsent_name_parse(file, &name) ? set_read(home, &name, fd) : NULL;
+    int code = set ? set_recover(set, dir) : complain("cannot read %s: %s", file, strerror(errno));
+    set_free(set);
+    return code == EXIT_DONE ? code : complain("the changes stay in the home");
+}
+
+/* With `dir` NULL it is only deleted. */
+static int take_out(const char *home, const char *file, const char *dir)
+{
+    char path[HOME_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/" UNSENT_FOLDER, home);
+    int folder = open_named(path, O_RDONLY | O_DIRECTORY, 0);
+    if (folder < 0)
+        return complain("cannot open %s: %s", path, open_error(errno));
+    int fd = unsent_file_lock(folder, file, 0), code = EXIT_DONE;
+    if (fd < 0)
+        code = complain("cannot use %s/%s: %s", path, file,
+                        errno == EAGAIN ? "a mount is using it; try again" : strerror(errno));
+    else if (dir)
+        code = recover(home, file, fd, dir);
+    if (code == EXIT_DONE && unlinkat(folder, file, 0) != 0)
+        code = complain("cannot delete %s/%s: %s", path, file, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    close(folder);
+    return code;
+}
+
+static int settle(const struct arguments *arguments, const char *home, json_t *set)
+{
+    const char *dir = arguments->words[0];
+    const size_t count = json_array_size(json_object_get(set, "files"));
+    if (dir && access(dir, F_OK) == 0)
+        return complain("%s exists; name a new directory", dir);
+    if (dry_run(arguments) && dir)
+        return dry_run_report(arguments, json_incref(set),
+                              "move the changes of %zu files from the home to %s", count, dir);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, json_incref(set),
+                              "discard the only copy of the changes of %zu files", count);
+    int code = take_out(home, answer_text(set, "name"), dir);
+    if (code != EXIT_DONE)
+        return code;
+    if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b}", "ok", 1));
+    else if (dir)
+        printf("the written files are in %s/files, and %s/changes lists all changes; the volume is "
+               "unchanged\n",
+               dir, dir);
+    else
+        printf("discarded the changes of %zu files\n", count);
+    return code;
+}
+
+static int run(const struct arguments *arguments, const char *home, json_t *sets, const char *id)
+{
+    for (size_t i = 0; id && i < json_array_size(sets); i++)
+        if (strcmp(answer_text(json_array_get(sets, i), "id"), id) == 0)
+            return settle(arguments, home, json_array_get(sets, i));
+    if (id)
+        return complain("there are no unsent changes with the ID '%s'; pactfs unsent lists them",
+                        id);
+    if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:O}", "ok", 1, "unsent", sets));
+    else if (json_array_size(sets))
+        unsent_print(sets, SIZE_MAX);
+    else
+        printf("no unsent changes are kept on this machine\n");
+    return EXIT_DONE;
+}
+
+int command_unsent(const struct arguments *arguments)
+{
+    const char *recovered = option_value(arguments, "--recover");
+    const char *discarded = option_value(arguments, "--discard");
+    if ((recovered && discarded) || !recovered != !arguments->words[0]) {
+        complain("choose one of: pactfs unsent, pactfs unsent --recover ID DIR, pactfs unsent "
+                 "--discard ID");
+        return EXIT_USAGE;
+    }
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    if (!home)
+        return EXIT_FAILED;
+    json_t *sets = unsent_sets(home->path);
+    int code = run(arguments, home->path, sets, recovered ? recovered : discarded);
+    json_decref(sets);
+    free(home);
+    return code;
+}

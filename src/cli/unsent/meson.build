@@ -1,0 +1,5 @@
+cli_sources += files(
+  'command.c',
+  'recover.c',
+  'sets.c',
+)

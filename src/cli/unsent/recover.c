@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * recover.c: writes a set of unsent changes into a new directory. The volume is only read.
+ *
+ *     DIR/files/PATH   each written file: what the volume has now, with the writes on top
+ *     DIR/changes      every change in order, one JSON object on each line
+ */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/unsent/unsent.h"
+#include "core/base/text.h"
+#include "core/fs/inode.h"
+#include "io/json_name.h"
+#include "io/nofollow.h"
+
+/* --- files. Each of these returns false with errno. --- */
+
+static bool write_at(int fd, struct bytes data, uint64_t offset)
+{
+    for (size_t done = 0; done < data.len;) {
+        ssize_t wrote = pwrite(fd, data.data + done, data.len - done, (off_t)(offset + done));
+        if (wrote <= 0)
+            return false;
+        done += (size_t)wrote;
+    }
+    return true;
+}
+
+/* Holes stay holes. */
+static bool copy_data(int from, int to)
+{
+    uint8_t buffer[1u << 17];
+    for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0;) {
+        ssize_t got = pread(from, buffer, sizeof buffer, at);
+        if (got <= 0)
+            return got == 0;
+        if (!write_at(to, (struct bytes){buffer, (size_t)got}, (uint64_t)at))
+            return false;
+        at += got;
+    }
+    return errno == ENXIO;
+}
+
+static bool copy_base(const struct set *set, const struct set_inode *inode, int to)
+{
+    char path[2 * HOME_PATH_MAX];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/%s", set->mount, inode->now);
+    int from = open_named(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
+    if (from < 0)
+        return false;
+    errno = ESTALE;
+    bool copied = fstat(from, &st) == 0 && st.st_ino == inode->ino && copy_data(from, to);
+    close(from);
+    return copied;
+}
+
+static uint64_t offset_of(const struct set_change *change)
+{
+    const struct fs_op *op = &change->op;
+    return op->flags & FS_WRITE_APPEND ? change->kept.change.size_after - op->value.len
+                                       : op->offset;
+}
+
+static bool apply(const struct set_change *change, int fd)
+{
+    const bool writes = change->op.code == FS_WRITE;
+    if (!writes && !(change->op.set & FS_SET_SIZE))
+        return true;
+    return ftruncate(fd, (off_t)change->kept.change.size_after) == 0 &&
+           (!writes || write_at(fd, change->op.value, offset_of(change)));
+}
+
+/* Two files may have had the same name in turn. */
+static int create(int files, uint64_t ino, char path[HOME_PATH_MAX])
+{
+    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+    for (char *slash = path; (slash = strchr(slash, '/')); *slash++ = '/') {
+        *slash = 0;
+        mkdirat(files, path, 0700);
+    }
+    int fd = openat(files, path, flags, 0600);
+    if (fd >= 0)
+        return fd;
+    snprintf(path, HOME_PATH_MAX, "inode-%" PRIu64, ino);
+    return openat(files, path, flags, 0600);
+}
+
+static int recover_file(const struct set *set, const struct set_inode *inode, int files)
+{
+    char path[HOME_PATH_MAX];
+    set_path(set, inode->ino, path);
+    int fd = create(files, inode->ino, path);
+    bool good = fd >= 0 && (!inode->now || copy_base(set, inode, fd));
+    for (uint32_t i = 0; i < set->count && good; i++)
+        good = set_subject(&set->changes[i]) != inode->ino || apply(&set->changes[i], fd);
+    good = good && fsync(fd) == 0;
+    if ((fd >= 0 && close(fd) != 0) || !good)
+        return complain("cannot recover %s: %s", path, open_error(errno));
+    if (inode->gone)
+        printf("%s was deleted in the volume, so it has only the unsent writes\n", path);
+    if (inode->now || inode->created || inode->gone)
+        return EXIT_DONE;
+    return complain("%s has only the unsent writes, with holes between: %s", path,
+                    set->mount[0] ? "it was not found in time. Look for it with find -inum"
+                                  : "mount the volume for the rest of it");
+}
+
+/* --- the list --- */
+
+static void put_number(json_t *line, const char *key, uint64_t number)
+{
+    json_object_set_new(line, key, json_integer((json_int_t)number));
+}
+
+static void put_text(json_t *line, const char *key, struct bytes bytes, bool in_hex)
+{
+    struct text text = {0};
+    for (size_t i = 0; i < bytes.len; i++)
+        text_add(&text, in_hex ? "%02x" : "%c", bytes.data[i]);
+    if (bytes.len)
+        json_object_set_new(line, key, json_name(text_string(&text)));
+    text_free(&text);
+}
+
+static void put_attributes(json_t *line, const struct fs_op *op)
+{
+    const bool makes = fs_makes_inode(op->code);
+    if (makes || (op->set & FS_SET_MODE))
+        put_number(line, "mode", makes ? op->mode & ~op->umask : op->attr.mode);
+    if (makes || (op->set & FS_SET_UID))
+        put_number(line, "uid", makes ? op->cred.uid : op->attr.uid);
+    if (makes || (op->set & FS_SET_GID))
+        put_number(line, "gid", makes ? op->cred.gid : op->attr.gid);
+    if (op->set & FS_SET_SIZE)
+        put_number(line, "size", op->attr.size);
+    if (op->set & FS_SET_MTIME)
+        put_number(line, "mtime_ns", (uint64_t)op->attr.mtime);
+    if (op->rdev)
+        put_number(line, "rdev", op->rdev);
+}
+
+static json_t *describe(const struct set *set, const struct set_change *change)
+{
+    const struct fs_op *op = &change->op;
+    char path[HOME_PATH_MAX];
+    set_path(set, op->ino, path);
+    json_t *line =
+        json_pack("{s:s, s:o}", "change", fs_code_name(op->code), "path", json_name(path));
+    put_text(line, "name", op->name, false);
+    if (op->name2.len) {
+        set_path(set, op->ino2, path);
+        json_object_set_new(line, "new_path", json_name(path));
+        put_text(line, "new_name", op->name2, false);
+    }
+    if (op->code == FS_WRITE) {
+        put_number(line, "offset", offset_of(change));
+        put_number(line, "length", op->value.len);
+    } else {
+        put_text(line, op->code == FS_SYMLINK ? "target" : "hex", op->value,
+                 op->code != FS_SYMLINK);
+    }
+    put_attributes(line, op);
+    put_number(line, "inode", set_subject(change));
+    put_number(line, "time_ns", (uint64_t)op->now);
+    return line;
+}
+
+static bool write_list(const struct set *set, int top)
+{
+    int fd = create_anew(top, "changes", 0600);
+    if (fd < 0)
+        return false;
+    FILE *list = allocated(fdopen(fd, "w"));
+    bool good = true;
+    for (uint32_t i = 0; i < set->count && good; i++) {
+        json_t *line = describe(set, &set->changes[i]);
+        good = json_dumpf(line, list, 0) == 0 && fputc('\n', list) != EOF;
+        json_decref(line);
+    }
+    good = good && fflush(list) == 0 && fsync(fd) == 0 && fsync(top) == 0;
+    return fclose(list) == 0 && good;
+}
+
+static int fill(const struct set *set, int top, const char *dir)
+{
+    const struct set_inode *all = set->inodes.entries;
+    int code = EXIT_DONE, files = -1;
+    if (mkdirat(top, "files", 0700) == 0)
+        files = openat(top, "files", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    for (uint32_t i = 0; i < set->inodes.count && files >= 0; i++)
+        if (all[i].has_data && recover_file(set, &all[i], files) != EXIT_DONE)
+            code = EXIT_FAILED;
+    if (files < 0 || !write_list(set, top))
+        code = complain("cannot write into %s: %s", dir, open_error(errno));
+    if (files >= 0)
+        close(files);
+    return code;
+}
+
+int set_recover(const struct set *set, const char *dir)
+{
+    bool created = false;
+    int top = open_named_directory(dir, &created);
+    if (top < 0)
+        return complain("cannot create %s: %s", dir, open_error(errno));
+    int code = created ? fill(set, top, dir) : complain("%s exists; name a new directory", dir);
+    close(top);
+    return code;
+}

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * sets.c: reads the sets of unsent changes, and names their files.
+ */
+#include <dirent.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "admin/mounts.h"
+#include "cli/paths_now.h"
+#include "cli/unsent/unsent.h"
+#include "core/base/assert.h"
+#include "core/base/grow.h"
+#include "core/fs/dir.h"
+#include "core/fs/inode.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+#define DEPTH_MOST 64u /* of directories that only the changes name */
+
+static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct set_inode)};
+
+/* --- changes --- */
+
+static void add(struct set *set, const struct set_change *change)
+{
+    set->changes = grow(set->changes, set->count, &set->room, sizeof *set->changes);
+    set->changes[set->count++] = *change;
+}
+
+static void add_entry(void *ctx, const struct kept_change *kept, struct bytes data)
+{
+    struct set_change change = {.kept = *kept};
+    if (unsent_change_unpack(&kept->change, data, &change.op))
+        add(ctx, &change);
+}
+
+/* Numbers begin anew after a reboot; times do not go back within a mount. */
+static int by_time(const void *a, const void *b)
+{
+    const struct unsent_change *x = &((const struct set_change *)a)->kept.change;
+    const struct unsent_change *y = &((const struct set_change *)b)->kept.change;
+    if (x->now != y->now)
+        return x->now < y->now ? -1 : 1;
+    return x->sequence < y->sequence ? -1 : x->sequence > y->sequence;
+}
+
+uint64_t set_subject(const struct set_change *change)
+{
+    return change->kept.change.subject ? change->kept.change.subject : change->op.ino;
+}
+
+/* --- their files --- */
+
+static bool is_plain_name(struct bytes name)
+{
+    return name.len && !name_is_dot(name) && !name_is_up(name) &&
+           !memchr(name.data, '/', name.len) && !memchr(name.data, 0, name.len);
+}
+
+static void note_change(struct set *set, const struct set_change *change)
+{
+    const struct fs_op *op = &change->op;
+    const uint64_t subject = set_subject(change);
+    const bool second = op->code == FS_RENAME || op->code == FS_LINK;
+    const struct bytes name = second ? op->name2 : op->name;
+    hash_add(&set->inodes, by_ino, &op->ino, NULL);
+    if (second)
+        hash_add(&set->inodes, by_ino, &op->ino2, NULL);
+    struct set_inode *inode = hash_add(&set->inodes, by_ino, &subject, NULL);
+    if ((second || subject != op->ino) && is_plain_name(name)) {
+        inode->parent = second ? op->ino2 : op->ino;
+        inode->name = name;
+    }
+    if (inode->changes++ == 0)
+        inode->cause = unsent_err_unpack(&change->kept.reason);
+    inode->created |= fs_makes_inode(op->code);
+    inode->has_data |= op->code == FS_WRITE || (op->set & FS_SET_SIZE) ||
+                       (op->code == FS_MKNOD && (op->mode & FS_TYPE) == FS_REG);
+    inode->bytes += op->code == FS_WRITE ? op->value.len : 0;
+}
+
+static void search(struct set *set)
+{
+    const struct set_inode *all = set->inodes.entries;
+    set->found = json_array();
+    for (uint32_t i = 0; i < set->inodes.count; i++)
+        if (all[i].ino != FS_ROOT_INO && !all[i].created)
+            json_array_append_new(set->found, json_pack("{s:I}", "ino", (json_int_t)all[i].ino));
+    paths_now_find(set->mount, set->found);
+    for (size_t i = 0; i < json_array_size(set->found); i++) {
+        const json_t *one = json_array_get(set->found, i);
+        const uint64_t ino = (uint64_t)json_get_integer(one, "ino");
+        struct set_inode *inode = hash_find(&set->inodes, by_ino, &ino);
+        INVARIANT(inode != NULL);
+        inode->now = json_get_string(one, "now");
+        inode->gone = json_is_null(json_object_get(one, "now"));
+    }
+}
+
+void set_path(const struct set *set, uint64_t ino, char path[HOME_PATH_MAX])
+{
+    struct bytes names[DEPTH_MOST];
+    uint32_t depth = 0;
+    const struct set_inode *inode = hash_find(&set->inodes, by_ino, &ino);
+    while (inode && inode->parent && depth < DEPTH_MOST) {
+        names[depth++] = inode->name;
+        ino = inode->parent;
+        inode = hash_find(&set->inodes, by_ino, &ino);
+    }
+    if (inode && inode->now)
+        snprintf(path, HOME_PATH_MAX, "%s", inode->now);
+    else if (ino == FS_ROOT_INO)
+        snprintf(path, HOME_PATH_MAX, "%s", depth ? "" : ".");
+    else
+        snprintf(path, HOME_PATH_MAX, "inode-%" PRIu64, ino);
+    for (size_t len = strlen(path); depth > 0 && len + FS_NAME_MAX + 2 < HOME_PATH_MAX; depth--)
+        len += (size_t)snprintf(path + len, HOME_PATH_MAX - len, "%s%.*s", len ? "/" : "",
+                                (int)names[depth - 1].len, (const char *)names[depth - 1].data);
+}
+
+struct set *set_read(const char *home, const struct unsent_name *name, int fd)
+{
+    size_t len = 0;
+    uint8_t *bytes = unsent_file_read(fd, &len);
+    struct bytes rest = {bytes, len};
+    if (!bytes)
+        return NULL;
+    struct set *set = zalloc(sizeof *set);
+    set->bytes = bytes;
+    if (name->is_journal)
+        unsent_each(rest, add_entry, set);
+    else
+        for (struct set_change change; kept_change_next(&rest, &change.kept, &change.op);)
+            add(set, &change);
+    if (set->count == 0)
+        return set;
+    qsort(set->changes, set->count, sizeof *set->changes, by_time);
+    for (uint32_t i = 0; i < set->count; i++)
+        note_change(set, &set->changes[i]);
+    mounts_dir_of(home, name->volume, set->mount);
+    if (set->mount[0])
+        search(set);
+    return set;
+}
+
+void set_free(struct set *set)
+{
+    if (!set)
+        return;
+    json_decref(set->found);
+    hash_free(&set->inodes);
+    free(set->changes);
+    free(set->bytes);
+    free(set);
+}
+
+/* --- the list --- */
+
+static const char *cause_text(enum err cause)
+{
+    switch (cause) {
+    case OK:
+        return "not sent yet";
+    case ERR_ABORTED:
+        return "changed by another machine";
+    case ERR_LOCK_LOST:
+        return "a lock was lost";
+    case ERR_IO:
+    case ERR_UNSURE:
+    case ERR_MOVED:
+        return "unconfirmed; the volume may have it";
+    default:
+        return err_text(cause);
+    }
+}
+
+static json_t *files_of(const struct set *set)
+{
+    const struct set_inode *all = set->inodes.entries;
+    json_t *files = json_array();
+    char path[HOME_PATH_MAX];
+    for (uint32_t i = 0; i < set->inodes.count; i++) {
+        if (!all[i].changes)
+            continue;
+        set_path(set, all[i].ino, path);
+        json_array_append_new(
+            files, json_pack("{s:o, s:I, s:I, s:I, s:s}", "path", json_name(path), "inode",
+                             (json_int_t)all[i].ino, "changes", (json_int_t)all[i].changes, "bytes",
+                             (json_int_t)all[i].bytes, "cause", cause_text(all[i].cause)));
+    }
+    return files;
+}
+
+static bool is_locked(int fd)
+{
+    struct flock whole = {.l_type = F_WRLCK};
+    return fcntl(fd, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+}
+
+static void list_one(const char *home, int folder, const char *file, json_t *sets)
+{
+    struct unsent_name name;
+    if (!unsent_name_parse(file, &name))
+        return;
+    int fd = openat(folder, file, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    struct set *set = name.is_journal && is_locked(fd) ? NULL : set_read(home, &name, fd);
+    close(fd);
+    if (set && set->count)
+        json_array_append_new(sets, json_pack("{s:s, s:s, s:s, s:s, s:o}", "id", name.id, "volume",
+                                              name.volume, "name", file, "state",
+                                              name.is_journal ? "pending" : "kept", "files",
+                                              files_of(set)));
+    set_free(set);
+}
+
+json_t *unsent_sets(const char *home)
+{
+    char path[HOME_PATH_MAX + 16];
+    json_t *sets = json_array();
+    snprintf(path, sizeof path, "%s/" UNSENT_FOLDER, home);
+    DIR *dir = opendir(path);
+    for (const struct dirent *one; dir && (one = readdir(dir));)
+        list_one(home, dirfd(dir), one->d_name, sets);
+    if (dir)
+        closedir(dir);
+    return sets;
+}

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * recording.c: what a client writes to its journal, and when.
+ *
+ * Invariants
+ *   JR1  A change is answered here only when the journal has it, with its data and its result.
+ *   JR2  A change is sent only when the journal has its slot and serial. The slot is used again
+ *        only when the journal has the outcome.
+ *   JR3  A result stays until its call has been answered.
+ *   JR4  The session's state is recorded before a message or an answer shows it.
+ *   JR5  An answered change that fails leaves the journal only when it is stored elsewhere.
+ */
+#include "core/base/assert.h"
+#include "core/client/remote_private.h"
+
+/* --- the session: JR4 --- */
+
+static void save_seen(struct remote *remote)
+{
+    const struct bytes seen = remote_seen(remote);
+    const uint64_t sum = checksum64(seen.data, seen.len, 0);
+    if (sum != remote->journal.seen_sum)
+        unsent_set_note(remote->journal.file, NOTE_SEEN, seen.data, seen.len);
+    remote->journal.seen_sum = sum;
+}
+
+void recording_save(struct remote *remote)
+{
+    struct journaling *journal = &remote->journal;
+    if (!journal->file)
+        return;
+    struct session_note note = {.incarnation = journal->incarnation,
+                                .session = remote->session,
+                                .generation = journal->generation,
+                                .slot_count = remote->slot_count,
+                                .incomplete = journal->incomplete,
+                                .adopted = journal->adopted,
+                                .writes_back = remote->write_back.able,
+                                .last = remote->write_back.last,
+                                .next_ino = remote->write_back.given.next,
+                                .ino_end = remote->write_back.given.to,
+                                .time = remote->write_back.time,
+                                .era = remote->locks.era,
+                                .locks_until = remote->locks.until,
+                                .claimed = remote->locks.claimed,
+                                .changes = remote->changes,
+                                .synced = remote->synced,
+                                .unsynced_since = remote->unsynced_since,
+                                .seen_time = remote->seen.time,
+                                .seen_node = remote->seen.node,
+                                .moves = remote->route.moves,
+                                .way = remote->route.way,
+                                .grantor = remote->leases.grantor.node};
+    memcpy(note.seal, remote->seal, sizeof note.seal);
+    if (remote->sight)
+        save_seen(remote);
+    if (memcmp(&note, &journal->saved, sizeof note) == 0)
+        return;
+    unsent_set_note(journal->file, NOTE_SESSION, &note, sizeof note);
+    journal->saved = note;
+}
+
+void recording_save_errors(struct remote *remote)
+{
+    const struct write_errors *errors = remote->write_back.errors;
+    if (remote->journal.file)
+        unsent_set_note(remote->journal.file, NOTE_ERRORS, errors, errors ? sizeof *errors : 0);
+}
+
+/* --- results: JR3 --- */
+
+static struct unsent_result result_of(const struct request *request)
+{
+    const struct fs_result *result = &request->result;
+    return (struct unsent_result){.err = unsent_err_pack(request->err),
+                                  .attr = result->attr,
+                                  .attr2 = result->attr2,
+                                  .length = result->length,
+                                  .version_ino = result->version.ino,
+                                  .version_time = result->version.token.time,
+                                  .version_node = result->version.token.node,
+                                  .handle = result->handle};
+}
+
+static struct unsent_entry *add(struct remote *remote, const struct unsent_entry *entry,
+                                struct bytes data)
+{
+    struct journaling *journal = &remote->journal;
+    struct unsent_entry *added = unsent_add(journal->file, entry, data);
+    INVARIANT(!added || journal->call_count < UNSENT_ENTRIES);
+    if (added && added->token)
+        journal->calls[journal->call_count++] = added;
+    journal->incomplete |= !added;
+    return added;
+}
+
+void recording_done(struct remote *remote, const struct request *request, uint64_t hoard_time)
+{
+    struct unsent_entry entry = {.state = UNSENT_DONE,
+                                 .token = request->token,
+                                 .hoard_time = hoard_time,
+                                 .result = result_of(request),
+                                 .kept.change = {.code = request->op.code, .set = request->op.set}};
+    entry.result.err = unsent_err_pack(OK);
+    if (!add(remote, &entry, (struct bytes){NULL, 0}))
+        recording_save(remote);
+}
+
+bool recording_is_of(const struct unsent_entry *entry, const struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    return entry->token == request->token && entry->kept.change.code == op->code &&
+           entry->kept.change.set == op->set && !op->txn && !fs_only_reads(op);
+}
+
+void recording_forget(struct remote *remote, uint32_t index)
+{
+    struct journaling *journal = &remote->journal;
+    struct unsent_entry *entry = journal->calls[index];
+    INVARIANT(index < journal->call_count && entry->token);
+    if (index < journal->inherited) {
+        journal->calls[index] = journal->calls[--journal->inherited];
+        index = journal->inherited;
+    }
+    journal->calls[index] = journal->calls[--journal->call_count];
+    UNSENT_SET(journal->file, entry->token, 0);
+    if (entry->state == UNSENT_DONE)
+        unsent_settle(journal->file, entry);
+}
+
+void remote_replied(struct remote *remote, uint64_t token)
+{
+    if (token == remote->journal.reporting)
+        recording_save_errors(remote);
+    for (uint32_t i = remote->journal.call_count; i-- > 0;)
+        if (remote->journal.calls[i]->token == token)
+            recording_forget(remote, i);
+}
+
+/* --- changes --- */
+
+bool recording_has_room(struct remote *remote, size_t size)
+{
+    struct journaling *journal = &remote->journal;
+    return !journal->file ||
+           (journal->phase == RESTART_OVER && unsent_has_room(journal->file, size));
+}
+
+/* JR1 */
+struct unsent_entry *recording_answered(struct remote *remote, const struct request *request,
+                                        const struct unsent_change *change, struct bytes data,
+                                        struct unsent_entry *joined)
+{
+    const struct unsent_entry entry = {.state = UNSENT_OWED,
+                                       .token = request->token,
+                                       .locked = lock_count_all(remote->locks.table) > 0 ||
+                                                 (joined && joined->locked),
+                                       .slot = joined ? joined->slot : 0,
+                                       .result = result_of(request),
+                                       .kept.change = *change};
+    recording_save(remote); /* its number, and that of its inode, are used up */
+    struct unsent_entry *added = add(remote, &entry, data);
+    INVARIANT(added && (!joined || !joined->serial));
+    if (joined)
+        unsent_settle(remote->journal.file, joined);
+    if (entry.locked)
+        remote->journal.last_locked = change->sequence;
+    return added;
+}
+
+static uint32_t slot_number(const struct remote *remote, const struct slot *slot)
+{
+    return (uint32_t)(slot - remote->slots) + 1;
+}
+
+/* In another slot the primary might have a read of the last process, which waits for it. */
+void recording_placed(struct remote *remote, const struct slot *slot)
+{
+    if (slot->asked.entry)
+        UNSENT_SET(remote->journal.file, slot->asked.entry->slot, slot_number(remote, slot));
+}
+
+static struct unsent_entry *add_asked(struct remote *remote, const struct slot *slot)
+{
+    const struct request *request = slot->asked.request;
+    const bool repeats = !request->op.txn && !fs_only_reads(&request->op);
+    const struct unsent_entry entry = {
+        .state = UNSENT_ASKED,
+        .replay = slot->asked.fenced ? REPLAY_NEVER : REPLAY_NONE,
+        .token = repeats ? request->token : 0,
+        .slot = slot_number(remote, slot),
+        .kept.change = {.code = request->op.code, .set = request->op.set}};
+    INVARIANT(!slot->asked.sequence);
+    return add(remote, &entry, (struct bytes){NULL, 0});
+}
+
+/* JR2 */
+void recording_sends(struct remote *remote, struct slot *slot, uint32_t to)
+{
+    struct unsent *file = remote->journal.file;
+    if (file && !slot->read && !slot->asked.entry)
+        slot->asked.entry = add_asked(remote, slot);
+    recording_save(remote);
+    struct unsent_entry *entry = slot->asked.entry;
+    if (!entry)
+        return;
+    INVARIANT(entry->slot == slot_number(remote, slot));
+    UNSENT_SET(file, entry->noted, slot->noted);
+    UNSENT_SET(file, entry->fence, slot->fence);
+    UNSENT_SET(file, entry->to, to);
+    UNSENT_SET(file, entry->serial, slot->serial);
+}
+
+/* JR2 */
+void recording_ended(struct remote *remote, const struct slot *slot)
+{
+    struct unsent_entry *entry = slot->asked.entry;
+    const struct request *request = slot->asked.request;
+    recording_save(remote);
+    if (!entry)
+        return;
+    INVARIANT(entry->state == (slot->asked.sequence ? UNSENT_OWED : UNSENT_ASKED));
+    if (entry->state == UNSENT_ASKED && entry->token)
+        UNSENT_SET(remote->journal.file, entry->result, result_of(request));
+    if (entry->state == UNSENT_OWED && request->err != OK)
+        recording_failed(remote, entry, request->err);
+    else
+        unsent_settle(remote->journal.file, entry);
+}
+
+/* --- failures: JR5 --- */
+
+void recording_failed(struct remote *remote, struct unsent_entry *entry, enum err err)
+{
+    if (!entry)
+        return;
+    INVARIANT(entry->state == UNSENT_OWED || entry->state == UNSENT_FAILED);
+    UNSENT_SET(remote->journal.file, entry->kept.reason, unsent_err_pack(err));
+    UNSENT_SET(remote->journal.file, entry->state, UNSENT_FAILED);
+}
+
+void recording_keep(struct remote *remote, struct unsent_entry *entry, struct bytes data)
+{
+    struct unsent_region *region = remote->options.journal;
+    if (!entry)
+        return;
+    INVARIANT(entry->state == UNSENT_FAILED);
+    if (region->keep(region, &entry->kept, data))
+        unsent_settle(remote->journal.file, entry);
+}
+
+void remote_heir_done(struct remote *remote)
+{
+    struct unsent *file = remote->journal.file;
+    for (uint32_t i = 0; file && i < UNSENT_ENTRIES; i++) {
+        struct unsent_entry *entry = &file->entries[i];
+        if (entry->state == UNSENT_FAILED && unsent_err_unpack(&entry->kept.reason) == ERR_MOVED &&
+            entry->kept.change.sequence > remote->journal.last_restored)
+            unsent_settle(file, entry);
+    }
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * suspension.c: where others cannot wait for a silent client (J3 and J4 of write_back.c, K4 of
+ * locks.c), the session of one with a journal is suspended instead of ended. It keeps its replies
+ * and inode numbers, so the client can send its changes later, exactly once. The client's half is
+ * core/client/journal/replay.c.
+ *
+ * Invariants
+ *   SU1  A suspension is a record that begins the session's next generation. No request of an
+ *        earlier generation is executed behind it, by any primary.
+ *   SU2  It revokes all leases. It revokes the locks only if others want one, or in a failover.
+ *   SU3  The client learns the generation when the record is committed and revoked locks are gone.
+ *   SU4  A change that was answered in an earlier generation is committed only if its precondition
+ *        holds. It waits for others' leases like any change, and gets none.
+ *   SU5  Nobody waits for a suspended session, except for its locks.
+ *   SU6  The record deletes an object of the session, as its end would: a hoard stops following
+ *        there (P8 of core/client/offline/apart.h). So two slots take turns.
+ */
+#include <inttypes.h>
+
+#include "core/fs/precondition.h"
+#include "core/replica/clients/private.h"
+
+#define SUSPENSION_MARKS UINT64_C(0xfffffffc) /* this slot, and the next */
+#define MARK_BYTES       17u
+
+/* --- what is recorded --- */
+
+static uint64_t slot_of(uint64_t generation)
+{
+    return SUSPENSION_MARKS + generation % 2;
+}
+
+static struct bytes encode(const struct suspension *suspension, uint8_t mark[MARK_BYTES])
+{
+    struct cursor cur = cursor_over(mark, MARK_BYTES);
+    put_u8(&cur, suspension->state == SUSPENSION_IN_FORCE);
+    put_u64(&cur, suspension->generation);
+    put_u64(&cur, suspension->locks_lost);
+    INVARIANT(!cur.bad && cursor_left(&cur) == 0);
+    return (struct bytes){mark, MARK_BYTES};
+}
+
+void suspension_load(struct session *session, uint64_t slot, const struct object_version *version)
+{
+    struct cursor cur = cursor_over(version->value.data, version->value.len);
+    struct suspension *suspension = &session->suspension;
+    if ((slot != slot_of(0) && slot != slot_of(1)) || version->value.len < MARK_BYTES)
+        return;
+    suspension->state = get_u8(&cur) ? SUSPENSION_IN_FORCE : SUSPENSION_POSSIBLE;
+    suspension->generation = get_u64(&cur);
+    suspension->locks_lost = get_u64(&cur);
+    suspension->recorded = version->stamp;
+}
+
+static bool record_possible(struct clients *c, struct session *session)
+{
+    uint8_t mark[MARK_BYTES] = {0};
+    struct suspension next = session->suspension;
+    next.state = SUSPENSION_POSSIBLE;
+    if (session_put(c, session->id, slot_of(next.generation), encode(&next, mark), true) != OK)
+        return false;
+    session->suspension = next;
+    return true;
+}
+
+void suspension_prepare(struct clients *c, struct session *session)
+{
+    if (session->suspension.incarnation && session->suspension.state == SUSPENSION_IMPOSSIBLE)
+        record_possible(c, session);
+}
+
+/* SU1, SU6 */
+static bool record_suspension(struct clients *c, struct session *session, enum revocation what)
+{
+    uint8_t mark[MARK_BYTES] = {0}, exists[WRITE_BACK_MARK] = {0};
+    const uint64_t id = session->id;
+    struct suspension next = session->suspension;
+    struct write_back level = session->write_back;
+    level.ahead = false;
+    next.state = SUSPENSION_IN_FORCE;
+    next.generation++;
+    if (what == REVOKE_LOCKS_TOO)
+        next.locks_lost = next.generation;
+    struct write writes[] = {
+        {.action = WRITE_PUT,
+         .key = session_key(id, slot_of(next.generation)),
+         .value = encode(&next, mark)},
+        {.action = WRITE_DELETE, .key = session_key(id, slot_of(next.generation - 1))},
+        {.action = WRITE_PUT,
+         .key = session_key(id, SESSION_MARK),
+         .value = write_back_mark(&level, exists)},
+        {.action = WRITE_DELETE, .key = session_key(id, LOCKS_MARK)},
+    };
+    uint32_t count = what == REVOKE_LOCKS_TOO && session->marked ? 4 : 3;
+    if (replica_commit(c->replica, &(struct write_set){writes, count}, true) != OK)
+        return false;
+    next.recorded = store_last_stamp(c->store);
+    session->suspension = next;
+    return true;
+}
+
+/* --- suspending --- */
+
+bool suspension_is_possible(const struct clients *c, const struct session *session)
+{
+    return session->suspension.state != SUSPENSION_IMPOSSIBLE &&
+           !c->group->ops->lacks(c->group, WIRE_FEATURE_SUSPENSION);
+}
+
+bool suspension_in_force(const struct session *session)
+{
+    return session->suspension.state == SUSPENSION_IN_FORCE;
+}
+
+bool suspension_took_locks(const struct session *session)
+{
+    return suspension_in_force(session) && !session->marked &&
+           session->suspension.locks_lost == session->suspension.generation;
+}
+
+static void revoke_leases(struct clients *c, struct session *session)
+{
+    struct write_back *w = &session->write_back;
+    for (uint32_t i = 0; i < session->slot_count; i++)
+        if (session->slots[i].call)
+            session->slots[i].call->dropped = session->slots[i].call->revoked = true;
+    client_leases_outlive(c, session);
+    client_leases_forget(c, session);
+    INVARIANT(!session->held_grants.count && !session->recalled_grants.count); /* SU2 */
+    session->epoch++;
+    session->due = session->passed_over = session->crowded = false;
+    c->away_count -= w->away;
+    w->ahead = w->away = w->owes = false;
+}
+
+static void revoke_locks(struct clients *c, struct session *session)
+{
+    session->marked = false;
+    session->claimed = true; /* a claim that is on its way counts no more */
+    if (c->locks.doomed == session->id)
+        c->locks.doomed = 0;
+    INVARIANT(suspension_took_locks(session));
+    locks_session_ended(c, session->id, session->suspension.recorded);
+}
+
+bool suspension_begin(struct clients *c, struct session *session, enum revocation what)
+{
+    INVARIANT(session->suspension.state != SUSPENSION_IMPOSSIBLE);
+    if (!serves(c) || !record_suspension(c, session, what))
+        return false;
+    tell(c->group,
+         "the session of a client that was silent for %" PRIu64
+         " ms is suspended: it loses its leases%s",
+         (now_ns(c) - session->heard) / 1000000, what == REVOKE_LEASES ? "" : " and locks");
+    revoke_leases(c, session);
+    transactions_end(c, session->id); /* SU5 */
+    if (what == REVOKE_LOCKS_TOO)
+        revoke_locks(c, session);
+    c->group->ops->recorded(c->group);
+    return true;
+}
+
+/* --- resuming --- */
+
+/* What only the last process knew of ends, and recalls that it missed are repeated. */
+static void note_restart(struct clients *c, struct session *session)
+{
+    transactions_end(c, session->id);
+    snapshot_reads_end(c, session->id);
+    session->reminded = 0;
+    session->remind_at = 0;
+}
+
+bool suspension_hears(struct clients *c, struct session *session, const struct message_resume *said)
+{
+    struct suspension *suspension = &session->suspension;
+    if (said->incarnation > suspension->incarnation) {
+        if (suspension->incarnation)
+            note_restart(c, session);
+        suspension->incarnation = said->incarnation;
+    }
+    if (said->generation != suspension->generation) /* SU1 */
+        return false;
+    if (suspension_in_force(session) && has_least(c) && !c->group->yields && !c->group->stopping &&
+        record_possible(c, session))
+        c->group->ops->recorded(c->group);
+    return true;
+}
+
+/* SU3 */
+bool suspension_tell(const struct clients *c, const struct session *session,
+                     struct message_resume *out)
+{
+    const struct suspension *suspension = &session->suspension;
+    bool holds = lock_count(c->locks.table, session->id) || delegated_to(c, session->id);
+    out->generation = suspension->generation;
+    out->locks_lost = suspension->locks_lost;
+    return !stamp_less(c->group->committed, suspension->recorded) &&
+           !(holds && suspension_took_locks(session));
+}
+
+/* SU1, SU4 */
+enum err suspension_permits(struct call *call)
+{
+    if (call->revoked)
+        return ERR_MOVED;
+    INVARIANT(call->replay != REPLAY_NEVER);
+    if (call->replay == REPLAY_NONE || call->stepped)
+        return OK;
+    INVARIANT(!call->caches);
+    return fs_precondition(&call->request.ws) == call->precondition ? OK : ERR_ABORTED;
+}

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * unsent_file.c: see unsent_file.h.
+ */
+#include "node/mount/unsent_file.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+#include "io/nofollow.h"
+#include "io/os/clock.h"
+#include "node/home.h"
+#include "node/journal.h"
+
+/* Left to the replicas and the registry, which may share the disk. */
+#define SPARED         (UINT64_C(8) << 20)
+#define SPARED_TO_GROW (UINT64_C(64) << 20)
+#define FULL_NS        UINT64_C(1000000000)
+
+/* --- names and locks --- */
+
+bool unsent_name_parse(const char *name, struct unsent_name *out)
+{
+    const char *kind = strrchr(name, '.');
+    const size_t digits = sizeof out->id - 1, stem = kind ? (size_t)(kind - name) : 0;
+    if (stem < digits + 2 || stem - digits > sizeof out->volume || name[stem - digits - 1] != '.' ||
+        strspn(kind - digits, "0123456789abcdef") != digits)
+        return false;
+    *out = (struct unsent_name){.is_journal = strcmp(kind, ".journal") == 0};
+    memcpy(out->volume, name, stem - digits - 1);
+    memcpy(out->id, kind - digits, digits);
+    return out->is_journal || strcmp(kind, ".kept") == 0;
+}
+
+int unsent_file_lock(int folder, const char *name, int flags)
+{
+    struct flock whole = {.l_type = F_WRLCK};
+    struct stat st;
+    int fd = openat(folder, name, O_RDWR | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
+    if (fd < 0 || (fcntl(fd, F_OFD_SETLK, &whole) == 0 && fstat(fd, &st) == 0 &&
+                   S_ISREG(st.st_mode) && st.st_nlink == 1))
+        return fd;
+    close(fd);
+    errno = EAGAIN;
+    return -1;
+}
+
+uint8_t *unsent_file_read(int fd, size_t *len)
+{
+    struct stat st;
+    uint8_t *bytes = fstat(fd, &st) == 0 ? malloc((size_t)st.st_size + 1) : NULL;
+    ssize_t got = 1;
+    for (*len = 0; bytes && got > 0 && *len<(size_t)st.st_size; *len += got> 0 ? (size_t)got : 0)
+        got = pread(fd, bytes + *len, (size_t)st.st_size - *len, (off_t)*len);
+    if (got >= 0)
+        return bytes;
+    free(bytes);
+    return NULL;
+}
+
+static uint32_t random_number(void)
+{
+    uint32_t number = 0;
+    INVARIANT(getrandom(&number, sizeof number, 0) == (ssize_t)sizeof number);
+    return number;
+}
+
+static int create(struct unsent_file *file, bool is_journal)
+{
+    char name[sizeof file->name] = {0};
+    snprintf(name, sizeof name, "%s.%08x.%s", file->volume, random_number(),
+             is_journal ? "journal" : "kept");
+    memcpy(is_journal ? file->name : file->kept_name, name, sizeof name);
+    return unsent_file_lock(file->folder, name, O_CREAT | O_EXCL);
+}
+
+static bool leaves_free(const struct unsent_file *file, uint64_t bytes)
+{
+    struct statvfs disk;
+    if (fstatvfs(file->folder, &disk) != 0 || !disk.f_blocks)
+        return true;
+    errno = ENOSPC;
+    return (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
+}
+
+/* --- the region --- */
+
+static struct unsent_file *file_of(struct unsent_region *region)
+{
+    return OWNER(region, struct unsent_file, region);
+}
+
+static void write_region(struct unsent_region *region, size_t at, const void *data, size_t len)
+{
+    memcpy(file_of(region)->map + at, data, len);
+    if (!*(volatile size_t *)&region->size)
+        journal_error("the journal of unsent changes cannot be written any more. Check the disk of "
+                      "the home; until the next mount, every change waits for the replicas");
+}
+
+static void grow_region(struct unsent_region *region, size_t size)
+{
+    struct unsent_file *file = file_of(region);
+    INVARIANT(size > region->size && size <= UNSENT_MOST);
+    if (clock_ns(CLOCK_MONOTONIC) < file->full_until_ns)
+        return;
+    if (leaves_free(file, SPARED_TO_GROW) &&
+        posix_fallocate(file->lock, (off_t)region->size, (off_t)(size - region->size)) == 0)
+        region->size = size;
+    else
+        file->full_until_ns = clock_ns(CLOCK_MONOTONIC) + FULL_NS;
+}
+
+/* Nothing is appended behind a torn change, so each process and each failure begins a new file. */
+static bool keep(struct unsent_region *region, const struct kept_change *kept, struct bytes data)
+{
+    struct unsent_file *file = file_of(region);
+    uint64_t zeros = 0;
+    const struct iovec parts[] = {{(void *)(uintptr_t)kept, sizeof *kept},
+                                  {(void *)(uintptr_t)data.data, data.len},
+                                  {&zeros, unsent_padded(data.len) - data.len}};
+    if (!leaves_free(file, SPARED))
+        return false;
+    int fd = unsent_file_lock(file->folder, file->kept_name, O_APPEND);
+    if (fd < 0 && (fd = create(file, false)) >= 0)
+        journal_error("changes that could not be made are kept in the home; see: pactfs unsent");
+    bool written =
+        fd >= 0 && writev(fd, parts, 3) == (ssize_t)(sizeof *kept + unsent_padded(data.len));
+    if (fd >= 0)
+        close(fd);
+    if (!written)
+        file->kept_name[0] = 0;
+    return written;
+}
+
+/* --- UF2: a file system that copies on write can run out of space, and any can fail --- */
+
+static struct unsent_file *volatile guarded;
+static struct sigaction unguarded;
+
+static void on_bus_error(int number, siginfo_t *info, void *context)
+{
+    struct unsent_file *file = guarded;
+    const bool sent = info->si_code <= 0;
+    (void)context;
+    if (file && !sent && (uintptr_t)info->si_addr - (uintptr_t)file->map < UNSENT_MOST &&
+        mmap(file->map, UNSENT_MOST, PROT_READ | PROT_WRITE,
+             MAP_FIXED | MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0) != MAP_FAILED) {
+        file->region.size = 0;
+        unlinkat(file->folder, file->name, 0);
+        return;
+    }
+    sigaction(number, &unguarded, NULL); /* the instruction faults again */
+    if (sent)
+        raise(number);
+}
+
+static void guard(struct unsent_file *file)
+{
+    const struct sigaction action = {.sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO};
+    INVARIANT(!guarded);
+    guarded = file;
+    sigaction(SIGBUS, &action, &unguarded);
+}
+
+/* --- opening --- */
+
+/* How many changes it holds; -1: it is not for this version. */
+static int count_changes(int fd)
+{
+    size_t len = 0;
+    uint8_t *all = unsent_file_read(fd, &len);
+    const struct bytes region = {all, len};
+    bool usable = all && len <= UNSENT_MOST && unsent_is_readable(region);
+    int count = usable ? (int)unsent_each(region, NULL, NULL) : -1;
+    free(all);
+    return count;
+}
+
+static bool is_same_file(int folder, const char *name, int fd)
+{
+    struct stat named, open;
+    return fstatat(folder, name, &named, AT_SYMLINK_NOFOLLOW) == 0 && fstat(fd, &open) == 0 &&
+           named.st_ino == open.st_ino && named.st_dev == open.st_dev;
+}
+
+/* Takes the journal that `lock` is of; or, without one, the fullest whose mount is gone. */
+static void find(struct unsent_file *file, const char *path, int lock)
+{
+    DIR *dir = opendir(path);
+    struct unsent_name parsed;
+    int most = -1;
+    for (const struct dirent *one; dir && (one = readdir(dir));) {
+        if (!unsent_name_parse(one->d_name, &parsed) || !parsed.is_journal ||
+            (lock >= 0 ? !is_same_file(file->folder, one->d_name, lock)
+                       : strcmp(parsed.volume, file->volume) != 0))
+            continue;
+        int fd = lock >= 0 ? fcntl(lock, F_DUPFD_CLOEXEC, 3)
+                           : unsent_file_lock(file->folder, one->d_name, 0);
+        int count = fd >= 0 ? count_changes(fd) : -1, unused = count > most ? file->lock : fd;
+        if (count > most) {
+            most = count;
+            file->lock = fd;
+            snprintf(file->name, sizeof file->name, "%s", one->d_name);
+        }
+        if (unused >= 0)
+            close(unused);
+    }
+    if (dir)
+        closedir(dir);
+}
+
+/* A copy of the file is as little to be trusted as the file after a reboot. */
+static uint64_t boot_of(const struct stat *st)
+{
+    char id[64];
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    ssize_t len = fd >= 0 ? read(fd, id, sizeof id) : -1;
+    if (fd >= 0)
+        close(fd);
+    return len > 0 ? checksum64(id, (size_t)len, st->st_ino) : random_number();
+}
+
+/* Not through `lock`: the mapping of a dying process would keep it. False with errno. */
+static bool map(struct unsent_file *file)
+{
+    struct stat st;
+    if (fstat(file->lock, &st) != 0)
+        return false;
+    if (st.st_size < (off_t)UNSENT_LEAST && (errno = posix_fallocate(file->lock, 0, UNSENT_LEAST)))
+        return false;
+    int fd = openat(file->folder, file->name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    void *bytes = mmap(NULL, UNSENT_MOST, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    close(fd);
+    if (bytes == MAP_FAILED)
+        return false;
+    file->region.bytes = file->map = bytes;
+    file->region.size = st.st_size < (off_t)UNSENT_LEAST ? UNSENT_LEAST : (size_t)st.st_size;
+    file->region.boot = boot_of(&st);
+    guard(file);
+    return true;
+}
+
+/* UF3 */
+static void let_go(struct unsent_file *file, bool ends)
+{
+    if (file->lock < 0)
+        return;
+    if (ends && count_changes(file->lock) == 0)
+        unlinkat(file->folder, file->name, 0);
+    close(file->lock);
+    file->lock = -1;
+}
+
+void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
+                      int lock)
+{
+    char path[HOME_PATH_MAX + 16];
+    bool created;
+    *file = (struct unsent_file){
+        .region = {.restarts = restarts, .write = write_region, .grow = grow_region, .keep = keep},
+        .lock = -1};
+    snprintf(file->volume, sizeof file->volume, "%s", volume);
+    snprintf(path, sizeof path, "%s/" UNSENT_FOLDER, home);
+    file->folder = open_named_directory(path, &created);
+    if (file->folder >= 0 && (!restarts || lock >= 0))
+        find(file, path, lock);
+    if (lock >= 0)
+        close(lock);
+    if (file->folder >= 0 && file->lock < 0 && leaves_free(file, SPARED))
+        file->lock = create(file, true);
+    if (file->lock >= 0 && map(file))
+        return;
+    journal_error("cannot keep a journal in %.300s: %s. Until the next mount, every change waits "
+                  "for the replicas",
+                  path, open_error(errno));
+    let_go(file, true);
+}
+
+void unsent_file_close(struct unsent_file *file, bool ends)
+{
+    if (!file->region.write)
+        return;
+    guarded = NULL;
+    if (file->map)
+        munmap(file->map, UNSENT_MOST);
+    let_go(file, ends);
+    if (file->folder >= 0)
+        close(file->folder);
+    *file = (struct unsent_file){.lock = -1};
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * unsent_file.h: a mount's journal (core/client/journal/unsent.h) as a mapped file in its home.
+ *
+ *     HOME/unsent/VOLUME.ID.journal   locked while its mount exists; the next mount takes it over
+ *     HOME/unsent/VOLUME.ID.kept      changes that could not be made (journal/change.h)
+ *
+ * Invariants
+ *   UF1  Only the holder of a file's lock changes or deletes it.
+ *   UF2  Space is allocated before it is written. If the mapping faults all the same, the journal
+ *        is deleted, because it would be out of date, and the mount writes through.
+ *   UF3  Otherwise a journal is deleted only when it holds no change.
+ */
+#ifndef PACTFS_NODE_MOUNT_UNSENT_FILE_H
+#define PACTFS_NODE_MOUNT_UNSENT_FILE_H
+
+#include "core/client/journal/unsent.h"
+
+#define UNSENT_FOLDER "unsent"
+
+struct unsent_name {
+    char volume[128], id[9];
+    bool is_journal;
+};
+
+struct unsent_file {
+    struct unsent_region region; /* first; `write` is NULL until it is open */
+    int lock;                    /* goes to the mount's next process; -1: there is no journal */
+    int folder;
+    uint8_t *map;
+    char volume[128], name[256], kept_name[256];
+    uint64_t full_until_ns;
+};
+
+/* At most one in a process. `lock`: that of the last process, if it `restarts`; else -1. Without
+ * room the region has no size, as the log says. */
+void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
+                      int lock);
+/* `ends`: no process will go on with this mount. */
+void unsent_file_close(struct unsent_file *file, bool ends);
+
+/* False: it is not the name of such a file. */
+bool unsent_name_parse(const char *name, struct unsent_name *out);
+/* Opens and locks one; -1 with errno. EAGAIN: it is in use. */
+int unsent_file_lock(int folder, const char *name, int flags);
+/* All of an open file; the caller's, by free. NULL: it cannot be read. */
+uint8_t *unsent_file_read(int fd, size_t *len);
+
+#endif
