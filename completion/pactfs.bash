@@ -13,7 +13,7 @@ _pactfs() {
     local word=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]} options=
     COMPREPLY=()
     if [ "$COMP_CWORD" = 1 ]; then
-        mapfile -t COMPREPLY < <(compgen -W 'up down status doctor explain scrub mount umount sync clean checkpoint serve init
+        mapfile -t COMPREPLY < <(compgen -W 'up down status doctor explain scrub mount umount handover sync clean checkpoint serve init
             invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions cache unsent take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help --help --version' -- "$word")
         return
     fi
@@ -33,6 +33,7 @@ _pactfs() {
     jobs) options='--why --log --wait --cancel --move --on --remove --json --dry-run --help' ;;
     token) options='--wait --timeout --json --help' ;;
     down) options='--force --dry-run --help' ;;
+    handover) options='--all --force --home --dry-run --help' ;;
     umount) options='--force --home --dry-run --help' ;;
     init) options='--listen --name --rack --cell --etcd --etcd-tls --no-start --json --help' ;;
     join) options='--listen --name --rack --no-start --json --help' ;;
@@ -62,7 +63,7 @@ _pactfs() {
     record) options='--workload --clients --keys --operations --seconds --seed --fsync --sessions --keep --output --help' ;;
     sim) options='--contract --seeds --seed --jobs --set --minutes --hours --patience --transcript --trace --history --svg --no-shrink
         --keep-going --list --json --help' ;;
-    help) options='up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
+    help) options='up down status doctor explain scrub mount umount handover sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash
         versions cache unsent take conflicts
         agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log' ;;
     *) options='--help' ;;
@@ -137,7 +138,7 @@ _pactfs() {
         mapfile -t COMPREPLY < <(compgen -d -- "$word")
         case $command in
         mount | where | explain | scrub | clean | backup | cache | take | conflicts | agree | top | metrics | log) [[ $before == -* || ${#plain[@]} -gt 0 ]] || _pactfs_names volumes ;;
-        umount | txn) [[ $before == -* ]] || _pactfs_names mounts ;;
+        umount | handover | txn) [[ $before == -* ]] || _pactfs_names mounts ;;
         quota)
             [ ${#plain[@]} = 0 ] && mapfile -t -O ${#COMPREPLY[@]} COMPREPLY < <(compgen -W 'set remove' -- "$word")
             _pactfs_names mounts

@@ -8,7 +8,7 @@ function __pactfs_names
     end
     $words[1] complete $argv[1] $home 2>/dev/null
 end
-set -l commands up down status doctor explain scrub mount umount sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
+set -l commands up down status doctor explain scrub mount umount handover sync clean checkpoint serve init invite join nodes where ring s3 leave quarantine disk volume quota snapshot restore trash salvage versions \
     cache unsent take conflicts agree certificates web txn backup records apply run jobs group token demo check record sim top metrics log help
 set -l verbs create list show set label delete restore purge move rescue
 set -l trials kill stop cont cut slow corrupt heal status down
@@ -32,7 +32,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from top" -x -l sort -a "operation
 complete -c pactfs -n "__fish_seen_subcommand_from up status doctor explain scrub top" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from scrub" -l files -d "list the files that cannot be read"
 complete -c pactfs -n "__fish_seen_subcommand_from scrub" -l snapshots -d "also in snapshots"
-complete -c pactfs -n "__fish_seen_subcommand_from down umount" -l force -d "also while programs use it"
+complete -c pactfs -n "__fish_seen_subcommand_from down umount handover" -l force -d "also while programs use it"
 complete -c pactfs -n "__fish_seen_subcommand_from take" -l force -d "changes may be lost"
 complete -c pactfs -n "__fish_seen_subcommand_from txn" -x -l retry -d "how often, when others were faster"
 complete -c pactfs -n "__fish_seen_subcommand_from txn" -x -l timeout -d "in seconds"
@@ -87,7 +87,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from group" -l force -d "start ane
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l wait -d "until the mount includes this token"
 complete -c pactfs -n "__fish_seen_subcommand_from token" -x -l timeout -d "in seconds"
 complete -c pactfs -n "__fish_seen_subcommand_from group token" -l json -d "print JSON"
-set -l cell group status doctor explain scrub mount umount txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache unsent take conflicts agree certificates web top metrics log
+set -l cell group status doctor explain scrub mount umount handover txn backup apply invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache unsent take conflicts agree certificates web top metrics log
 complete -c pactfs -n "__fish_seen_subcommand_from $cell" -r -l home -d "of this machine in its cell"
 complete -c pactfs -n "__fish_seen_subcommand_from apply init join invite nodes where ring s3 leave quarantine disk volume quota snapshot restore trash versions cache unsent take conflicts agree certificates web demo" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from records; and not __fish_seen_subcommand_from put get delete scan load" -f -a "put get delete scan load"
@@ -122,6 +122,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from s3" -l force -d "do not look 
 complete -c pactfs -n "__fish_seen_subcommand_from s3 disk" -l dry-run -d "change nothing"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"
+complete -c pactfs -n "__fish_seen_subcommand_from handover" -l all -d "all mounts"
 complete -c pactfs -n "__fish_seen_subcommand_from mount restore" -x -l at -d "a snapshot, or a time"
 complete -c pactfs -n "__fish_seen_subcommand_from restore" -l over -d "in the place of what is there"
 complete -c pactfs -n "__fish_seen_subcommand_from versions" -x -l show -d "writes one out: its number"
@@ -179,7 +180,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from salvage" -l json -d "print JS
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l user -a "(__fish_complete_users)" -d "for all files of a user"
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l group -a "(__fish_complete_groups)" -d "for all files of a group"
 complete -c pactfs -n "__fish_seen_subcommand_from quota" -x -l files -d "how many"
-complete -c pactfs -n "__fish_seen_subcommand_from umount txn quota" -a "(__pactfs_names mounts)"
+complete -c pactfs -n "__fish_seen_subcommand_from umount handover txn quota" -a "(__pactfs_names mounts)"
 complete -c pactfs -n "__fish_seen_subcommand_from leave" -f -a "(__pactfs_names nodes)"
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -a "(__pactfs_names scenarios)"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -r -l contract -a "(__pactfs_names presets)" -d "a preset or a file"
@@ -231,4 +232,4 @@ complete -c pactfs -n "__fish_seen_subcommand_from sim" -l list -d "scenarios an
 complete -c pactfs -n "__fish_seen_subcommand_from sim" -l json -d "print JSON"
 complete -c pactfs -n "__fish_seen_subcommand_from $commands" -l help -d "about this command"
 complete -c pactfs -n "__fish_seen_subcommand_from help" -f -a "$commands"
-complete -c pactfs -n "__fish_seen_subcommand_from ring snapshot versions cache unsent records jobs certificates web down umount demo" -l dry-run -d "change nothing"
+complete -c pactfs -n "__fish_seen_subcommand_from ring snapshot versions cache unsent records jobs certificates web down umount handover demo" -l dry-run -d "change nothing"

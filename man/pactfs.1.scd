@@ -16,6 +16,7 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *mount* _DIR_ [_HOME_] [*--allow-other*]++
 *pactfs* *mount* *--all* [_DIR_] [*--home* _HOME_]... [*--allow-other*]++
 *pactfs* *umount* _DIR_|[_HOME_] [*--force*] [*--home* _HOME_]++
+*pactfs* *handover* _DIR_|*--all* [*--force*] [*--home* _HOME_]++
 *pactfs* *clean* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
 *pactfs* *sync*|*checkpoint* [_HOME_]++
 *pactfs* *serve* [_HOME_] [*--mount* _DIR_|*--last-mount*] [*--cache* _SIZE_] [*--allow-other*] [*--rebuild-index*] [*--log* _LEVEL_] [*--slow* _TIME_]++
@@ -141,6 +142,10 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *umount*
 	Unmount, and leave the volume running. *--force* works as for *down*.
+
+*handover*
+	Restart the process of a cell's mount, or of *--all*, with this program. Open files and locks stay. *--force* proceeds even if
+	the volume is unreachable, or open files have unpublished changes.
 
 # CELLS
 

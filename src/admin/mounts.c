@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <mntent.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -126,6 +127,13 @@ enum mount_state mounts_state(const char *home, const struct mount_entry *entry)
     json_decref(status);
     client_close(&client);
     return state;
+}
+
+long mounts_process(const char *home, const char *id)
+{
+    struct mount_entry entry;
+    const bool runs = load(home, id, &entry) && mounts_state(home, &entry) != MOUNT_DEAD;
+    return runs && load(home, id, &entry) && entry.runs ? entry.pid : 0; /* as of its answer */
 }
 
 struct search {
@@ -279,6 +287,20 @@ static bool find_process(const char *dir, char home[HOME_PATH_MAX],
 bool mounts_home_of(const char *dir, char home[HOME_PATH_MAX])
 {
     return find_process(dir, home, agent_of);
+}
+
+void mounts_everywhere(void (*each)(void *ctx, const char *home, const struct mount_entry *entry),
+                       void *ctx)
+{
+    char home[HOME_PATH_MAX];
+    struct mount_entry entry;
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    for (const struct mntent *one; table && (one = getmntent(table));)
+        if (strcmp(one->mnt_type, "fuse.pactfs") == 0 && mounts_home_of(one->mnt_dir, home) &&
+            mounts_find(home, one->mnt_dir, &entry))
+            each(ctx, home, &entry);
+    if (table)
+        endmntent(table);
 }
 
 bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],

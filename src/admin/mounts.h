@@ -19,6 +19,11 @@ struct mount_entry {
 /* Calls each(ctx, entry) for every mount of the home. */
 void mounts_each(const char *home, void (*each)(void *ctx, const struct mount_entry *entry),
                  void *ctx);
+/* Likewise for the mounts of all homes that this user may look at; maybe twice for one. */
+void mounts_everywhere(void (*each)(void *ctx, const char *home, const struct mount_entry *entry),
+                       void *ctx);
+/* The process that serves the mount now: after a restart it is another. 0: none. */
+long mounts_process(const char *home, const char *id);
 /* False: there is none at `dir`. Of several it is the one that is mounted, or about to be. */
 bool mounts_find(const char *home, const char *dir, struct mount_entry *out);
 /* The home from which the mount at `dir` was made, by its process, whatever home that is. False: no

@@ -98,6 +98,9 @@ json_t *start_process(struct background *process)
         answer = start_once(process, false);
     if (way == GROUP_ROOT && answer_ok(answer))
         group_leave(process->pid);
+    const json_int_t keeper = json_integer_value(json_object_get(answer, "keeper"));
+    if (way == GROUP_ROOT && keeper)
+        group_leave((pid_t)keeper);
     return answer;
 }
 

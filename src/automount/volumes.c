@@ -131,7 +131,7 @@ static void leave(struct space_volume *volume, const struct mount_entry *entry, 
     json_decref(answer);
 }
 
-/* Until its process has ended. */
+/* Until its process has ended. After a restart that is no child. */
 static void attend(struct space_volume *volume, const struct mount_entry *entry)
 {
     struct space *space = volume->cell->space;
@@ -139,7 +139,8 @@ static void attend(struct space_volume *volume, const struct mount_entry *entry)
     struct pollfd until[] = {
         {.fd = (int)syscall(SYS_pidfd_open, (pid_t)entry->pid, 0), .events = POLLIN},
         {.fd = space->end[0], .events = POLLIN}};
-    while (waitpid((pid_t)entry->pid, NULL, WNOHANG) == 0) {
+    while (waitpid((pid_t)entry->pid, NULL, WNOHANG) == 0 ||
+           (until[0].fd >= 0 && !until[0].revents)) {
         poll(until, 2, LOOK_MS);
         if (until[0].revents)
             continue;
@@ -181,6 +182,16 @@ static void began(struct space_volume *volume, const json_t *answer)
     pthread_mutex_unlock(&space->lock);
 }
 
+/* False: the mount has ended with its process. */
+static bool follow_restart(const char *home, struct mount_entry *entry)
+{
+    const long ended = entry->pid;
+    entry->pid = mounts_process(home, entry->id);
+    if (entry->pid == ended) /* the next one has not written the entry yet */
+        sleep(1);
+    return entry->pid != 0;
+}
+
 static void *live(void *ctx)
 {
     struct space_volume *volume = ctx;
@@ -199,7 +210,9 @@ static void *live(void *ctx)
     snprintf(entry.id, sizeof entry.id, "%s", answer_text(answer, "id"));
     began(volume, answer);
     if (answer_ok(answer)) {
-        attend(volume, &entry);
+        do
+            attend(volume, &entry);
+        while (follow_restart(start.home, &entry));
         mount_clear_stale(entry.dir); /* it may have been killed */
     }
     json_decref(answer);

@@ -39,6 +39,10 @@ static void add_trouble(const char *home, const struct mount_entry *entry, json_
     const char *trouble = answer_text(status, "trouble"), *state = answer_text(status, "state");
     if (state[0])
         json_object_set_new(one, "state", json_string(state));
+    if (json_object_get(status, "restarts")) {
+        json_object_set(one, "restarts", json_object_get(status, "restarts"));
+        json_object_set(one, "crashes", json_object_get(status, "crashes"));
+    }
     if (trouble[0])
         json_object_set_new(one, "trouble", json_string(trouble));
     if (json_object_get(status, "cache"))
@@ -79,6 +83,9 @@ static void print_mounts(const json_t *mounts)
         else
             say_hint(": its process has DIED; clear it away with: pactfs umount %s\n",
                      shell_word(answer_text(one, "dir")));
+        if (answer_number(one, "restarts"))
+            printf("          restarts of its process: %llu, of which %llu after a crash\n",
+                   answer_number(one, "restarts"), answer_number(one, "crashes"));
         if (json_object_get(one, "trouble"))
             printf("          TROUBLE: %s\n", answer_text(one, "trouble"));
         const json_t *cache = json_object_get(one, "cache");

@@ -26,6 +26,7 @@ int command_explain(const struct arguments *arguments);
 int command_scrub(const struct arguments *arguments);
 int command_backup(const struct arguments *arguments);
 int command_mount(const struct arguments *arguments);
+int command_handover(const struct arguments *arguments);
 int command_umount(const struct arguments *arguments);
 int command_store(const struct arguments *arguments); /* sync, checkpoint, clean */
 int command_sim(const struct arguments *arguments);

@@ -7,8 +7,22 @@
 #include "admin/caches.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
+#include "node/mount/keeper.h"
 #include "node/mount/mounting.h"
 #include "node/mount/time_text.h"
+
+/* Programs have the mount open, so it waits for the cell as a hard mount of NFS does. */
+static int take_over(struct mounting_options *options, struct keeper *keeper)
+{
+    static struct keeper_notes notes;
+    notes = *keeper_notes(keeper);
+    options->inherited = keeper;
+    options->home = notes.home;
+    options->dir = notes.dir;
+    options->at_ns = notes.at_ns;
+    options->patience_ns = UINT64_MAX;
+    return mounting_run(options);
+}
 
 int command_agent(const struct arguments *arguments)
 {
@@ -43,6 +57,9 @@ int command_agent(const struct arguments *arguments)
     options.source = option_value(arguments, "--source");
     options.hides = options.source != NULL;
     prctl(PR_SET_NAME, "pactfs"); /* as pactfs mount starts it, the kernel would call it "exe" */
+    struct keeper *keeper = keeper_inherit();
+    if (keeper)
+        return take_over(&options, keeper);
     if (ready && (options.ready_fd = ready_descriptor(ready)) < 0)
         return complain("--ready-fd names no open descriptor; it is for pactfs mount");
     if (at && !time_parse(at, time_now(), &options.at_ns))

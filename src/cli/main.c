@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "io/os/crash_note.h"
 #include "mount_helper/helper.h"
+#include "node/mount/keeper.h"
 
 #define COMMANDS_MAX 64u
 
@@ -83,6 +84,8 @@ static int run(int argc, char **argv)
 int main(int argc, char **argv)
 {
     crash_note_install();
+    if (argc > 0 && strcmp(argv[0], KEEPER_TITLE) == 0)
+        return keeper_main(argc, argv);
     hint_begin(find_command, argv);
     if (argc > 0 && is_mount_helper(argv[0]))
         return mount_helper(argc, argv);

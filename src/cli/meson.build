@@ -17,6 +17,7 @@ cli_sources += files(
   'command_quarantine.c',
   'command_quota.c',
   'command_record.c',
+  'command_handover.c',
   'command_restore.c',
   'command_ring.c',
   'command_s3.c',

@@ -101,7 +101,7 @@ class Hints(volume.Case):
 
     def kill_mount(self):
         mount, = json.loads(self.said('status', self.home, '--json'))['mounts']
-        os.kill(mount['pid'], signal.SIGKILL)
+        os.killpg(mount['pid'], signal.SIGKILL)  # with its keeper
         until = time.monotonic() + volume.TIMEOUT
         while 'DIED' not in (status := self.said('status', self.home)):
             self.assertLess(time.monotonic(), until)

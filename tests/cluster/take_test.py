@@ -7,7 +7,6 @@ A cell of one node; the laptop; and whoever works on the volume meanwhile, on th
 import errno
 import os
 import shutil
-import signal
 import sqlite3
 import stat
 import subprocess
@@ -198,7 +197,7 @@ class Take(unittest.TestCase):
     def kill(self):
         """The mount's process dies, and the volume is mounted anew."""
         pid, = self.laptop.agents(self.here)
-        os.kill(pid, signal.SIGKILL)
+        mm.kill_all([pid])
         self.assertTrue(mm.wait_gone(pid))
         self.laptop.run('umount', self.here, '--home', self.laptop.home)
         self.laptop.mount('work', 'here')

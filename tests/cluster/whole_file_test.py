@@ -10,7 +10,6 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import unittest
@@ -74,7 +73,7 @@ class WholeFile(unittest.TestCase):
 
     def kill(self, where):
         pid, = self.client.agents(where)
-        os.kill(pid, signal.SIGKILL)
+        mm.kill_all([pid])
         self.assertTrue(mm.wait_gone(pid))
 
     def traffic(self):

@@ -7,7 +7,6 @@ import glob
 import json
 import os
 import pathlib
-import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -120,9 +119,7 @@ def make_cache(node):
     trees.write(f'{mount}/image', IMAGE)
     with contextlib.suppress(OSError), open(f'{mount}/draft', 'wb', buffering=0) as file:
         file.write(DRAFT)
-        for pid in node.agents(mount):
-            os.kill(pid, signal.SIGKILL)
-            mm.wait_gone(pid)
+        mm.kill_all(node.agents(mount))
 
 
 def make(machines):

@@ -9,7 +9,6 @@ import os
 import random
 import re
 import shutil
-import signal
 import statistics
 import subprocess
 import threading
@@ -163,8 +162,7 @@ class Migration(Hosts):
             rounds, agents = self.works(guest), self.alpha.agents()
             self.alpha.cut()
             began = time.monotonic()
-            for pid in agents:
-                os.kill(pid, signal.SIGKILL)
+            mm.kill_all(agents)
             guest.end()
             guest = self.take_over(self.beta, rounds)
             took.append(time.monotonic() - began)

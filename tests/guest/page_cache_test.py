@@ -67,7 +67,7 @@ class PageCache(unittest.TestCase):
                 for kind in {' '.join(KINDS)}; do race $kind 1000000 /srv/a/k{turn} /srv/k{turn}/k{turn} >/dev/null 2>&1 & done
                 under_way() {{ [ "$(stat -c %s /srv/a/k{turn}/append 2>/dev/null || echo 0)" -gt 80 ]; }}
                 ended() {{ ! pgrep -r RSD -f "^race |^pactfs-notifier $mount *$|^[^ ]* agent .* /srv/k{turn}$" >/dev/null; }}
-                await under_way; kill -9 $mount; await ended; umount /srv/k{turn}''', 120)
+                await under_way; kill -9 -$mount; await ended; umount /srv/k{turn}''', 120)
 
 
 if __name__ == '__main__':

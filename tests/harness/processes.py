@@ -105,8 +105,24 @@ def signal_all(pids, number):
             os.kill(pid, number)
 
 
+def keepers_of(pid):
+    """The standby process of a mount's process. It has no command line for a moment when it starts, but the program's name."""
+    if text_of(f'/proc/{pid}/cmdline').split('\0')[1:2] != ['agent']:
+        return []
+    return [child for child in children_of(pid) if text_of(f'/proc/{child}/comm').startswith(('exe', 'pactfs'))]
+
+
+def kill_keeper(pid):
+    """A mount's process is stopped, so that it starts no other keeper, and can then be killed for good. Other processes are left alone."""
+    if keepers_of(pid):
+        signal_all([pid], signal.SIGSTOP)
+        kill_all(keepers_of(pid))
+
+
 def kill_all(pids):
-    """Kills the processes at once, as a power cut does, and waits for them."""
+    """Kills the processes at once, as a power cut does, and waits for them. A mount does not survive that."""
+    for pid in pids:
+        kill_keeper(pid)
     signal_all(pids, signal.SIGKILL)
     for pid in pids:
         wait_gone(pid)

@@ -10,12 +10,14 @@
             self.up(*nodes)
             self.assertEqual(site.read(nodes[1].mount('v') + '/file'), b'synced')
 """
+import contextlib
 import glob
 import itertools
 import json
 import os
 import re
 import signal
+import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -220,6 +222,41 @@ class Machine:
     def kill_mount(self, where):
         kill_all(self.release_mount(where))
         detach(where)
+
+    def ask_mount(self, where, **request):
+        """The answer of the mount's process; None: it ended instead."""
+        folder = os.open(f'{self.home}/mounts', os.O_PATH)
+        try:
+            for name in os.listdir(f'{self.home}/mounts'):
+                with contextlib.suppress(OSError, ValueError), socket.socket(socket.AF_UNIX) as peer:
+                    if '.' not in name and json.loads(text_of(f'{self.home}/mounts/{name}'))['dir'] == where:
+                        peer.settimeout(PATIENCE_S)
+                        peer.connect(f'/proc/self/fd/{folder}/{name}.control')
+                        peer.sendall(json.dumps(request).encode() + b'\n')
+                        return json.loads(peer.makefile().readline())
+            return None
+        finally:
+            os.close(folder)
+
+    def mount_status(self, where):
+        return self.ask_mount(where, request='status') or {}
+
+    def await_successor(self, where, old):
+        pid, = until(f'{where} has another process', lambda: set(self.mount_pids(where)) - set(old))
+        supervisor.watch(pid, f'the mount {where}')
+        until(f'{where} is served again', lambda: self.mount_status(where).get('state') == 'mounted')
+
+    def crash_mount(self, where):
+        """Kills the mount's process alone, and waits until its keeper serves the mount."""
+        old = self.release_mount(where)
+        signal_all(old, signal.SIGKILL)
+        self.await_successor(where, old)
+
+    def hand_over(self, where, *words):
+        """`program` takes the mount over."""
+        old = self.release_mount(where)
+        self.run('handover', where, *words)
+        self.await_successor(where, old)
 
     def add_store(self, name, server):
         self.run('s3', 'add', name, '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,

@@ -19,7 +19,7 @@ import sys
 import tempfile
 import traceback
 
-from .processes import PACTFS, PATIENCE_S, detach, family_of, kill_all, libc, mounts_below, run, signal_all, text_of, wait_gone
+from .processes import PACTFS, PATIENCE_S, detach, family_of, kill_all, kill_keeper, libc, mounts_below, run, signal_all, text_of, wait_gone
 
 SETUP_TIMED_OUT = os.EX_TEMPFAIL  # the only exit code after which scripts/test runs a test again
 SKIPPED = 77
@@ -99,6 +99,8 @@ class Child(subprocess.Popen):
     def send_signal(self, sig):
         if sig in ENDINGS:
             release(self.pid)
+        if sig == signal.SIGKILL and self.poll() is None:
+            kill_keeper(self.pid)
         super().send_signal(sig)
 
     def wait(self, timeout=PATIENCE_S):

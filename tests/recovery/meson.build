@@ -4,6 +4,7 @@ recovery_tests += 'clock'
 recovery_tests += 'dry_run'
 recovery_tests += ['salvage', 'bad_sectors', 'backup_settings']
 recovery_tests += 'patience'
+recovery_tests += 'mount_restart'
 recovery_tests += 'health'
 recovery_tests += 'addresses'
 recovery_tests += 'autonomy'

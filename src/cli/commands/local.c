@@ -19,6 +19,8 @@ static const struct option for_mount[] = {{"--at", "'10m ago'"},
 static const struct option for_scrub[] = {
     {"--files", NULL}, {"--snapshots", NULL}, HOME_OPTION, JSON, HELP, END};
 static const struct option for_umount[] = {HOME_OPTION, FORCE, DRY_RUN, HELP, END};
+static const struct option for_handover[] = {{"--all", NULL}, HOME_OPTION, FORCE,
+                                             DRY_RUN,         HELP,        END};
 static const struct option for_down[] = {FORCE, DRY_RUN, HELP, END};
 static const struct option for_up[] = {MOUNT,
                                        JSON,
@@ -182,6 +184,17 @@ const struct command local_commands[] = {
      "  pactfs umount ~/work\n"
      "  pactfs umount ~/vol",
      for_umount, 0, 1, command_umount_any},
+    {"handover", "handover DIR [--force] [--home HOME] | handover --all [--force]",
+     "restart a mount's process with this program",
+     "For upgrades of the mounts of a cell's volumes. Open files and locks stay, and calls only\n"
+     "wait. If the new process fails, the earlier program takes over again.\n"
+     "--all: all such mounts of this user; as root, of this machine.\n"
+     "--force: even if the volume is out of reach, or open files would lose unpublished changes.\n"
+     "Exit code 3: nothing is mounted there.\n"
+     "\n"
+     "  pactfs handover ~/work\n"
+     "  pactfs handover --all",
+     for_handover, 0, 1, command_handover},
     {"sync", "sync [HOME]", "write everything that PactFS has received to the disk",
      "This does not include data in the kernel's page cache; fsync does.\n" DEFAULTS "\n"
      "\n"

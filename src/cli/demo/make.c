@@ -523,6 +523,9 @@ static void stop_mount(void *ctx, const struct mount_entry *entry)
 static void stop_agent(struct demo_process *agent)
 {
     if (!demo_wait(agent, DEMO_GONE, STOP_MS)) {
+        const pid_t group = getpgid((pid_t)agent->pid); /* its own, with its keeper */
+        if (group > 1 && group != getpgrp())
+            killpg(group, SIGKILL);
         demo_signal(agent, SIGKILL);
         demo_wait(agent, DEMO_GONE, STOP_MS);
     }

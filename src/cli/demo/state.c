@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "admin/mounts.h"
 #include "admin/wait.h"
 #include "cli/demo/demo.h"
 #include "io/json.h"
@@ -82,6 +83,18 @@ static unsigned at_most(const json_t *array, unsigned most)
     return size < most ? (unsigned)size : most;
 }
 
+/* A mount's process may have been restarted. */
+static void follow_mounts(struct demo *demo)
+{
+    struct mount_entry entry;
+    for (unsigned i = 0; i < demo->mount_count && demo->node_count; i++) {
+        struct demo_mount *mount = &demo->mounts[i];
+        if (mount->agent.pid && demo_life(&mount->agent) == DEMO_GONE &&
+            mounts_find(demo->nodes[i % demo->node_count].home, mount->dir, &entry) && entry.runs)
+            mount->agent = demo_process_of((pid_t)entry.pid);
+    }
+}
+
 bool demo_load(struct demo *demo)
 {
     char path[HOME_PATH_MAX + 32];
@@ -104,6 +117,7 @@ bool demo_load(struct demo *demo)
     demo->node_count = json ? at_most(nodes, DEMO_NODES_MAX) : DEMO_NODES_MAX;
     for (unsigned i = 0; i < demo->node_count; i++)
         load_node(json_array_get(nodes, i), &demo->nodes[i]);
+    follow_mounts(demo);
     json_decref(json);
     return true;
 }

@@ -57,6 +57,8 @@ struct agent {
     bool room_asked;
     void (*drained)(void *ctx);
     void *drained_ctx;
+    void (*counted)(void *ctx, const struct ref *ref);
+    void *counted_ctx;
 };
 
 struct agent_limits agent_limits_default(void)
@@ -268,6 +270,20 @@ void agent_ref(struct agent *agent, uint64_t ino)
     struct ref *ref = refs_add(&agent->refs, ino);
     INVARIANT(ref->count < UINT32_MAX);
     ref->count++;
+    if (agent->counted)
+        agent->counted(agent->counted_ctx, ref);
+}
+
+struct ref *agent_find_ref(struct agent *agent, uint64_t ino)
+{
+    return refs_find(&agent->refs, ino);
+}
+
+void agent_watch_refs(struct agent *agent, void (*counted)(void *ctx, const struct ref *ref),
+                      void *ctx)
+{
+    agent->counted = counted;
+    agent->counted_ctx = ctx;
 }
 
 static void last_reference_gone(struct agent *agent, struct ref *ref)
@@ -289,6 +305,8 @@ void agent_forget(struct agent *agent, uint64_t ino, uint64_t count)
     struct ref *ref = refs_find(&agent->refs, ino);
     INVARIANT(ref != NULL && ref->count >= count);
     ref->count -= (uint32_t)count;
+    if (agent->counted)
+        agent->counted(agent->counted_ctx, ref);
     if (ref->count == 0)
         last_reference_gone(agent, ref);
 }

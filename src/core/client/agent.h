@@ -16,6 +16,7 @@
 #include "core/client/executor.h"
 
 struct agent;
+struct ref;
 struct ref_note;
 
 struct agent_limits {
@@ -77,6 +78,12 @@ void agent_settled(struct agent *agent, uint64_t ino, uint32_t who);
 /* What the mount notes of an inode (client/refs.h), zeros at first; NULL when the kernel does not
  * know it. It goes with the last reference. Valid until the next reference comes or goes. */
 struct ref_note *agent_note(struct agent *agent, uint64_t ino);
+
+/* The whole entry, likewise; NULL for the root. */
+struct ref *agent_find_ref(struct agent *agent, uint64_t ino);
+/* counted(ctx, ref) runs in agent_ref and agent_forget, with the new count. NULL: no more. */
+void agent_watch_refs(struct agent *agent, void (*counted)(void *ctx, const struct ref *ref),
+                      void *ctx);
 
 /* The kernel has let go of everything: it unmounted, or died. */
 void agent_forget_all(struct agent *agent);

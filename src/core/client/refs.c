@@ -20,7 +20,7 @@
 
 #define SIZE_FIRST 16u
 
-STATIC_ASSERT(sizeof(struct ref) == 56, "a million inodes take 84 MB at most");
+STATIC_ASSERT(sizeof(struct ref) == 64, "a million inodes take 96 MB at most");
 STATIC_ASSERT((REFS_PARTS & (REFS_PARTS - 1)) == 0, "some bits of a hash say which part");
 
 static uint64_t hash_of(uint64_t ino)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * refs.h: how often a kernel knows each inode, 56 bytes an inode.
+ * refs.h: how often a kernel knows each inode, 64 bytes an inode.
  *
  * From inode number to a count and a mark: REFS_PARTS open-addressing tables. Inode 0 is the empty
  * place.
@@ -42,6 +42,7 @@ struct ref {
                             bits */
     uint32_t asker;      /* who was told of its attributes: 0, a thread, or REF_SEVERAL */
     uint32_t loser;      /* who took one of several names away and may not know yet; likewise */
+    uint32_t record;     /* its number in the mount's ledger (io/fuse/ledger.h), or 0 */
     struct ref_note note;
 };
 

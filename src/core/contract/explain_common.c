@@ -105,14 +105,11 @@ void explain_crash(struct speaker *s, const struct contract *c)
             rounded(contract_timing(c).lapse, lapse));
     say(s, "A call that is under way when the primary fails is asked again of the next one, and "
            "takes effect once.");
-    if (c->cache == CACHE_WRITE_BACK)
-        say(s, "If only the client process of a mount is killed, programs there get an error "
-               "(Transport endpoint is not connected), they do not hang; its journal keeps the "
-               "last changes.");
-    else
+    if (c->cache != CACHE_WRITE_BACK)
         say(s, "If a machine that mounts the volume crashes, each of its calls that was not "
-               "answered is either done or not. If only its client process is killed, programs on "
-               "that mount get an error (Transport endpoint is not connected), they do not hang.");
+               "answered is either done or not.");
+    say(s, "If only the client process of a mount is killed, another takes over while programs "
+           "wait.");
 }
 
 void explain_care(struct speaker *s, const struct contract *c)

@@ -310,10 +310,24 @@ static int bind_socket(int home_fd, const char *name)
 enum err control_open(uv_loop_t *loop, int home_fd, const struct control_events *events,
                       struct control **out)
 {
-    const char *name = events->name ? events->name : CONTROL_NAME;
-    int fd = bind_socket(home_fd, name);
+    int fd = bind_socket(home_fd, events->name ? events->name : CONTROL_NAME);
     if (fd < 0)
         return err_from_errno(errno);
+    *out = control_adopt(loop, home_fd, events, fd);
+    return OK;
+}
+
+int control_listener(const struct control *control)
+{
+    int fd = -1;
+    uv_fileno((const uv_handle_t *)&control->listener, &fd);
+    return fd;
+}
+
+struct control *control_adopt(uv_loop_t *loop, int home_fd, const struct control_events *events,
+                              int listener)
+{
+    const char *name = events->name ? events->name : CONTROL_NAME;
     struct control *control = calloc(1, sizeof *control);
     INVARIANT(control != NULL && strlen(name) < sizeof control->name);
     snprintf(control->name, sizeof control->name, "%s", name);
@@ -321,12 +335,11 @@ enum err control_open(uv_loop_t *loop, int home_fd, const struct control_events 
     control->home_fd = home_fd;
     INVARIANT(uv_pipe_init(loop, &control->listener, 0) == 0);
     INVARIANT(uv_timer_init(loop, &control->grace) == 0);
-    INVARIANT(uv_pipe_open(&control->listener, fd) == 0);
+    INVARIANT(uv_pipe_open(&control->listener, listener) == 0);
     INVARIANT(uv_listen((uv_stream_t *)&control->listener, BACKLOG, on_connection) == 0);
     control->open_handles = 2;
     control->listening = true;
-    *out = control;
-    return OK;
+    return control;
 }
 
 static void handle_closed(uv_handle_t *handle)

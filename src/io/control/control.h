@@ -41,6 +41,10 @@ struct control_events {
  * replaced: the caller holds the home's lock. IO and others from the operating system. */
 enum err control_open(uv_loop_t *loop, int home_fd, const struct control_events *events,
                       struct control **out);
+/* The same on `listener`, which it takes over: the control_listener of an earlier process. */
+struct control *control_adopt(uv_loop_t *loop, int home_fd, const struct control_events *events,
+                              int listener);
+int control_listener(const struct control *control);
 
 /* Stops listening and removes the socket; peers stay connected. */
 void control_stop_listening(struct control *control);

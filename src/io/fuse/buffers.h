@@ -13,6 +13,7 @@
 #define BUFFER_HEADER 4096u
 #define BUFFER_SIZE   (BUFFER_HEADER + FS_IO_MAX)
 
+struct ledger;
 struct pool;
 
 struct buffer {
@@ -20,13 +21,24 @@ struct buffer {
     struct pool *pool;
     struct buffer *next;
     uint8_t *data; /* BUFFER_SIZE bytes, at a page */
+    uint32_t slot; /* in the ledger */
+    bool resident;
 };
 
-struct pool *pool_new(void);
+/* With a ledger, which must outlive the pool, the buffers lie there. */
+struct pool *pool_new(struct ledger *ledger);
 /* Buffers in use are freed with their last reference. */
 void pool_free(struct pool *pool);
 /* With one reference. Never NULL. */
 struct buffer *buffer_get(struct pool *pool);
+/* Likewise; all its pages are in memory. */
+struct buffer *buffer_get_resident(struct pool *pool);
+/* False: too many of those are in use for another request to keep one. */
+bool pool_spares_resident(const struct pool *pool);
+/* A dead process's buffer, with one reference. Once for each slot, before any buffer_get. */
+struct buffer *buffer_inherit(struct pool *pool, uint32_t slot);
+/* Frees half of the buffers that were not needed since the last call. */
+void pool_trim(struct pool *pool);
 uint32_t pool_in_use(const struct pool *pool);
 
 #endif

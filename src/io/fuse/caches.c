@@ -47,12 +47,17 @@ static void invalidate(struct kernel_cache *cache, struct kernel_invalidation it
     invalidate_item(mount_of(cache), item);
 }
 
-static void batch_run(struct env_wait *wait)
+static void batch_invalidate(struct env_wait *wait)
 {
     const struct batch_wait *waiting = OWNER(wait, struct batch_wait, wait);
     struct kernel_invalidation *items = waiting->batch->items;
     for (uint32_t i = 0; i < waiting->batch->count; i++)
         items[i].unknown = invalidate_item(waiting->mount, items[i]) == ENOENT;
+}
+
+static void batch_run(struct env_wait *wait)
+{
+    wire_blocking(OWNER(wait, struct batch_wait, wait)->mount, batch_invalidate, wait);
 }
 
 static void batch_done(struct env_wait *wait)

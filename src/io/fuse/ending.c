@@ -76,6 +76,8 @@ void mount_sever(struct mount *mount)
         return;
     mount->severed = true;
     mount_stop_reading(mount);
+    if (mount->options.keeping)
+        mount->options.keeping->severed(mount->options.keeping->ctx);
     replace_descriptor(mount->fd);
     replace_descriptor(fuse_session_fd(mount->mounter));
     agent_on_ready(mount->agent, NULL, NULL);
@@ -115,6 +117,7 @@ static void handle_closed(uv_handle_t *handle)
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);
     pool_free(mount->pool);
+    resume_free(mount);
     free(mount->dir);
     free(mount);
     closed(ctx, &how);

@@ -13,6 +13,7 @@
 #include "io/fuse/shm.h"
 
 struct mount;
+struct mount_resumption;
 struct call;
 struct lock_user;
 RB_HEAD(lock_users, lock_user);
@@ -37,6 +38,8 @@ bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info
 bool lock_needs_flush(const struct mount *mount, int flags);
 /* Has a program of this machine locked the inode, and not closed it since? */
 bool lock_is_used(struct mount *mount, uint64_t ino);
+/* From the ledger of an earlier process. */
+void lock_users_restore(struct mount *mount, const struct mount_resumption *how);
 void lock_users_free(struct mount *mount);
 /* What is told of a file that is opened: how it is used, and its number. */
 void shared_opened(struct mount *mount, struct fuse_file_info *fi);

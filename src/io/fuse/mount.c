@@ -60,7 +60,7 @@ void mount_stop_reading(struct mount *mount)
 
 static void start_reading(struct mount *mount)
 {
-    if (mount->severed || mount->polling)
+    if (mount->severed || mount->polling || mount->resumable.held)
         return;
     int problem = uv_poll_start(&mount->poll, UV_READABLE, readable);
     INVARIANT(problem == 0);
@@ -85,15 +85,13 @@ static void pause_reading(struct mount *mount)
     interrupts_watch(mount);
 }
 
-/* A buffer that nobody else holds. */
-static struct buffer *fresh_buffer(struct mount *mount)
+void mount_hold_requests(struct mount *mount, bool hold)
 {
-    if (mount->current && mount->current->shared.refs == 1)
-        return mount->current;
-    if (mount->current)
-        shared_unref(&mount->current->shared);
-    mount->current = buffer_get(mount->pool);
-    return mount->current;
+    mount->resumable.held = hold;
+    if (hold)
+        mount_stop_reading(mount);
+    else if (!mount->paused)
+        start_reading(mount);
 }
 
 static void device_gone(struct mount *mount)
@@ -114,8 +112,7 @@ static uint32_t drain(struct mount *mount)
             pause_reading(mount);
             break;
         }
-        struct buffer *buffer = fresh_buffer(mount);
-        ssize_t got = read(mount->fd, buffer->data, BUFFER_SIZE);
+        ssize_t got = resume_read(mount);
         if (got >= (ssize_t)sizeof(struct fuse_in_header)) {
             mount->now_ns = uv_hrtime();
             if (!backlog_takes(mount, (size_t)got))
@@ -378,6 +375,11 @@ static enum err mount_failed(struct store_error *error, const struct mount *moun
                    last_words[0] ? last_words : strerror(errno));
 }
 
+static bool is_inherited(const struct mount_options *options)
+{
+    return options->keeping && options->keeping->device >= 0;
+}
+
 /* Lets one session mount and another, which reads and writes by wire.c, work on the same device. */
 static enum err start_sessions(struct mount *mount, struct store_error *error)
 {
@@ -390,9 +392,11 @@ static enum err start_sessions(struct mount *mount, struct store_error *error)
     mount->session = new_session(&mount->options, mount);
     if (!mount->mounter || !mount->session)
         return mount_failed(error, mount);
-    if (fuse_session_mount(mount->mounter, mount->dir) != 0)
+    const bool inherited = is_inherited(&mount->options);
+    if (!inherited && fuse_session_mount(mount->mounter, mount->dir) != 0)
         return mount_failed(error, mount);
-    int fd = fcntl(fuse_session_fd(mount->mounter), F_DUPFD_CLOEXEC, 3);
+    const int device = inherited ? mount->options.keeping->device : fuse_session_fd(mount->mounter);
+    int fd = fcntl(device, F_DUPFD_CLOEXEC, 3);
     if (fd < 0 || fcntl(fd, F_SETFL, O_RDWR | O_NONBLOCK) < 0 ||
         fuse_session_custom_io(mount->session, &io, fd) != 0) {
         if (fd >= 0)
@@ -437,8 +441,7 @@ static void start_handles(struct mount *mount)
 /* The kernel sends FUSE_INIT at once; with it answered, read-ahead can be set. */
 static void greet(struct mount *mount)
 {
-    struct buffer *buffer = fresh_buffer(mount);
-    ssize_t got = read(mount->fd, buffer->data, BUFFER_SIZE);
+    ssize_t got = resume_read(mount);
     if (got >= (ssize_t)sizeof(struct fuse_in_header))
         wire_dispatch(mount, (size_t)got);
     if (mount->started && geteuid() == 0)
@@ -449,7 +452,9 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
                     struct mount **out, struct store_error *error)
 {
     error->text[0] = 0;
-    enum err err = options->over ? OK : point_check(options->dir, options->hides, error);
+    const bool inherited = is_inherited(options); /* then a look at `dir` would wait for us */
+    enum err err =
+        options->over || inherited ? OK : point_check(options->dir, options->hides, error);
     if (err != OK)
         return err;
     struct mount *mount = calloc(1, sizeof *mount);
@@ -460,7 +465,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     mount->agent = agent;
     mount->options = *options;
     mount->fd = -1;
-    mount->dir = realpath(options->dir, NULL);
+    mount->dir = inherited ? strdup(options->dir) : realpath(options->dir, NULL);
     mount->options.dir = mount->dir;
     if (!mount->options.spin_us)
         mount->options.spin_us = SPIN_DEFAULT_US;
@@ -473,12 +478,16 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
         free(mount);
         return err;
     }
-    mount->pool = pool_new();
+    resume_begin(mount);
+    mount->pool = pool_new(mount->resumable.ledger);
     caches_init(mount);
     mount->ahead = options->shared ? ahead_new(mount) : NULL;
     mount->renewals = options->shared && options->renews ? renewals_new(mount) : NULL;
     start_handles(mount);
-    greet(mount);
+    if (inherited)
+        resume_inherit(mount);
+    else
+        greet(mount);
     start_reading(mount);
     *out = mount;
     return OK;

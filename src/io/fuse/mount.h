@@ -23,6 +23,7 @@ struct activity;
 struct mount;
 struct editions;
 struct file_cache;
+struct mount_keeping;
 
 /* Among `flags`, for a mount that is `read_only`: its locks are the kernel's alone. */
 #define MOUNT_NOLOCK "nolock"
@@ -59,6 +60,7 @@ struct mount_options {
     uint32_t readahead_kb; /* 0: 1024. Root only, others get the kernel's default */
     uint32_t spin_us;      /* after a request, look for the next one this long before sleeping;
                               UINT32_MAX: never      sleep less, 0: the default */
+    const struct mount_keeping *keeping; /* resume.h; NULL: it ends with its process */
     /* Somebody else unmounted it, or the connection broke. Runs once, on the loop, unless
      * mount_close was called before; the mount is no longer usable and must be closed. */
     void (*on_unmounted)(void *ctx);

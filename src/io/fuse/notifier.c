@@ -32,7 +32,7 @@ struct channel {
 
 struct notifier {
     uv_loop_t *loop;
-    int device;
+    int device, lifeline;
     struct entrance entrance;
     char secret[48];         /* a name is this, and a slot's digit */
     struct channel *channel; /* NULL: there is no process */
@@ -46,9 +46,11 @@ struct notifier *notifier_new(const struct mount *mount)
     uint64_t random[2];
     const ssize_t got = getrandom(random, sizeof random, 0);
     INVARIANT(got == (ssize_t)sizeof random);
-    *notifier = (struct notifier){.loop = mount->loop,
-                                  .device = mount->fd,
-                                  .entrance = {.major = mount->major, .minor = mount->minor}};
+    *notifier = (struct notifier){
+        .loop = mount->loop,
+        .device = mount->fd,
+        .lifeline = mount->options.keeping ? mount->options.keeping->lifeline : -1,
+        .entrance = {.major = mount->major, .minor = mount->minor}};
     snprintf(notifier->entrance.path, sizeof notifier->entrance.path, "%s", mount->dir);
     snprintf(notifier->secret, sizeof notifier->secret, ".pactfs-%016" PRIx64 "%016" PRIx64 "-",
              random[0], random[1]);
@@ -128,8 +130,8 @@ int notifier_start(struct notifier *notifier)
     int fd = -1;
     if (notifier->channel)
         return 0;
-    const int error =
-        notifier_process_start(notifier->device, &notifier->entrance, notifier->secret, &fd);
+    const int error = notifier_process_start(notifier->device, notifier->lifeline,
+                                             &notifier->entrance, notifier->secret, &fd);
     if (error)
         return error;
     notifier->channel = zalloc(sizeof *notifier->channel);

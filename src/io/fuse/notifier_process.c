@@ -3,8 +3,8 @@
  * notifier_process.c: see notifier_process.h.
  *
  * Invariants
- *   NP1  The process holds its end of the channel and a clone of the device, and no other file.
- *   NP2  It reads requests only after the channel has closed, and ends when its workers have.
+ *   NP1  The process holds its end of the channel, a clone of the device and the lifeline alone.
+ *   NP2  It reads requests only after channel and lifeline have closed. It ends with its workers.
  */
 #include "io/fuse/notifier_process.h"
 
@@ -36,7 +36,7 @@
 #define TITLE    "pactfs-notifier"
 
 struct process {
-    int channel, device;
+    int channel, device, lifeline;
     const struct entrance *entrance;
     const char *secret;
     pid_t mount;
@@ -147,13 +147,7 @@ static void detach(struct process *process)
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     setsid();
-    const unsigned channel = (unsigned)process->channel, device = (unsigned)process->device;
-    const unsigned low = channel < device ? channel : device, high = channel + device - low;
-    if (low > 0)
-        close_range(0, low - 1, 0);
-    if (high > low + 1)
-        close_range(low + 1, high - 1, 0);
-    close_range(high + 1, UINT_MAX, 0);
+    process_keep_only((const int[]){process->channel, process->device, process->lifeline}, 3);
     (void)!chdir("/");
 }
 
@@ -169,6 +163,10 @@ static _Noreturn void serve(struct process *process)
     }
     struct pollfd channel = {.fd = process->channel}; /* POLLHUP alone */
     while (poll(&channel, 1, -1) < 0)
+        ;
+    struct pollfd lifeline = {.fd = process->lifeline}; /* the mount's next process replies */
+    while (lifeline.fd >= 0 && atomic_load(&process->workers) > 0 &&
+           poll(&lifeline, 1, DRAIN_MS) <= 0)
         ;
     refuse_requests(process);
     _exit(EXIT_SUCCESS);
@@ -202,10 +200,11 @@ static int fork_away(struct process *process)
     _exit(grandchild < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
 }
 
-int notifier_process_start(int device, const struct entrance *entrance, const char *secret,
-                           int *channel)
+int notifier_process_start(int device, int lifeline, const struct entrance *entrance,
+                           const char *secret, int *channel)
 {
-    struct process process = {.entrance = entrance, .secret = secret, .mount = getpid()};
+    struct process process = {
+        .lifeline = lifeline, .entrance = entrance, .secret = secret, .mount = getpid()};
     int ends[2];
     int error = clone_device(device, &process.device);
     if (error)

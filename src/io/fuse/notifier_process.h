@@ -24,8 +24,8 @@ struct notifier_message {
 /* Forks a process that serves the jobs from *channel, a SOCK_SEQPACKET socket, until the caller
  * closes that. It is not the caller's child, and its command line is "pactfs-notifier" and the
  * caller's process ID. NOTIFIER_LOOK looks up `secret` followed by the slot's
- * digit. Returns 0 or an errno. */
-int notifier_process_start(int device, const struct entrance *entrance, const char *secret,
-                           int *channel);
+ * digit. `lifeline`: see resume.h; or -1. Returns 0 or an errno. */
+int notifier_process_start(int device, int lifeline, const struct entrance *entrance,
+                           const char *secret, int *channel);
 
 #endif

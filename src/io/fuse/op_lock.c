@@ -35,6 +35,7 @@ struct lock_user {
     uint64_t file;    /* through which it locked last */
     uint64_t version; /* the inode that has its locks */
     bool holds;       /* it may have some */
+    uint32_t record;  /* in the ledger, or 0 */
 };
 
 static int user_order(const struct lock_user *a, const struct lock_user *b)
@@ -55,6 +56,17 @@ static struct lock_user *user_find(struct mount *mount, const struct lock *lock)
     return RB_FIND(lock_users, &mount->locks.users, &key);
 }
 
+static void user_record(struct mount *mount, struct lock_user *user)
+{
+    struct ledger *ledger = mount->resumable.ledger;
+    const struct locker_record record = {user->ino,     user->owner, user->file,
+                                         user->version, user->whole, user->holds};
+    if (!ledger)
+        return;
+    ledger_facts(ledger)->locks_used = true;
+    user->record = ledger_put(ledger, LEDGER_LOCKERS, user->record, &record, sizeof record);
+}
+
 static struct lock_user *user_note(struct mount *mount, const struct lock *lock, uint64_t file)
 {
     struct lock_user *user = user_find(mount, lock);
@@ -68,6 +80,7 @@ static struct lock_user *user_note(struct mount *mount, const struct lock *lock,
         user->version = own_version_inode(mount, file, lock->ino);
     user->holds = true;
     user->file = file;
+    user_record(mount, user);
     return user;
 }
 
@@ -76,6 +89,40 @@ static void user_remove(struct mount *mount, struct lock_user *user)
     RB_REMOVE(lock_users, &mount->locks.users, user);
     free(user);
     mount->locks.idle_ns = mount->now_ns;
+}
+
+/* The call gives back its locks. */
+static void user_leave(const struct call *call, struct lock_user *user)
+{
+    resume_end_locker(call, user->record);
+    user_remove(call->mount, user);
+}
+
+void lock_users_restore(struct mount *mount, const struct mount_resumption *how)
+{
+    struct ledger *ledger = mount->resumable.ledger;
+    for (uint32_t number = 0; (number = ledger_next(ledger, LEDGER_LOCKERS, number));) {
+        const struct locker_record *record = ledger_get(ledger, LEDGER_LOCKERS, number);
+        struct lock lock = {.ino = record->ino, .owner = record->owner, .whole = record->whole};
+        if (user_find(mount, &lock)) { /* it locked again while it was leaving */
+            ledger_drop(ledger, LEDGER_LOCKERS, number);
+            continue;
+        }
+        struct lock_user *user = allocated(malloc(sizeof *user));
+        *user = (struct lock_user){.ino = lock.ino,
+                                   .owner = lock.owner,
+                                   .whole = lock.whole,
+                                   .file = record->file,
+                                   .version = record->version,
+                                   .holds = record->holds,
+                                   .record = number};
+        RB_INSERT(lock_users, &mount->locks.users, user);
+        lock.ino = user->version;
+        if (user->holds && !how->same_session)
+            how->lose(how->ctx, &lock);
+        if (agent_lock_lost(mount->agent, &lock))
+            shm_inherit_loss(mount, &lock, how);
+    }
 }
 
 bool lock_needs_flush(const struct mount *mount, int flags)
@@ -129,6 +176,8 @@ static struct call *locking(fuse_req_t req, const struct lock *lock, uint32_t fl
     struct call *call = call_new(req, FS_LOCK, lock->ino);
     call->request.op.lock = *lock;
     call->request.op.flags = flags;
+    if (call->mount->resumable.ledger) /* the next process would need the request */
+        return call;
     /* It may wait for hours, and the request's bytes are not needed. */
     shared_unref(&call->buffer->shared);
     call->buffer = NULL;
@@ -177,8 +226,10 @@ static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool wai
     struct lock_user *user = user_find(call->mount, lock);
     call->file = file;
     if (lock->type == LOCK_NONE) {
-        if (user && lock->first == 0 && lock->last == LOCK_END)
+        if (user && lock->first == 0 && lock->last == LOCK_END) {
             user->holds = false;
+            user_record(call->mount, user);
+        }
         run_on(call, user ? user->version : lock->ino, reply_lock);
     } else if (user && user->holds) {
         acquire(call);
@@ -268,7 +319,7 @@ static void give_back_published(struct call *call)
         return;
     }
     uint64_t version = user->version;
-    user_remove(mount, user);
+    user_leave(call, user);
     run_on(call, version, reply_published);
 }
 
@@ -299,7 +350,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         fuse_reply_err(req, 0);
     } else {
         struct call *call = giving_back(req, user);
-        user_remove(mount, user);
+        user_leave(call, user);
         shm_run(call, reply_closed);
     }
 }
@@ -319,7 +370,7 @@ static void release_next(struct call *call)
     uint64_t version = user->version;
     call->request.op.lock =
         (struct lock){.owner = user->owner, .last = LOCK_END, .whole = user->whole};
-    user_remove(mount, user);
+    user_leave(call, user);
     run_on(call, version, release_next);
 }
 

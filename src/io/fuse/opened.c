@@ -51,6 +51,11 @@ struct opened *opened_find(struct mount *mount, uint64_t file)
     return RB_FIND(opened_files, &mount->opened, &key);
 }
 
+struct opened *opened_next(struct mount *mount, struct opened *opened)
+{
+    return opened ? RB_NEXT(opened_files, NULL, opened) : RB_MIN(opened_files, &mount->opened);
+}
+
 void opened_remove(struct mount *mount, struct opened *opened)
 {
     own_version_closed(mount, opened);

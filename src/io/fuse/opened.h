@@ -57,6 +57,8 @@ void opened_change(struct call *call, const struct fuse_file_info *fi,
 struct opened *opened_add(struct mount *mount, uint64_t file, uint64_t ino);
 /* NULL: nothing is known of it. */
 struct opened *opened_find(struct mount *mount, uint64_t file);
+/* Each of them; NULL: the first, or there is no other. */
+struct opened *opened_next(struct mount *mount, struct opened *opened);
 void opened_remove(struct mount *mount, struct opened *opened);
 /* All of them, as if they had been closed, and nothing published. */
 void opened_free(struct mount *mount);

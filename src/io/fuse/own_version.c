@@ -100,6 +100,14 @@ void own_version_closed(struct mount *mount, struct opened *opened)
         LIST_REMOVE(opened, moved_link);
 }
 
+void own_version_restore(struct mount *mount, struct opened *opened, uint64_t nodeid,
+                         const struct open_version *version)
+{
+    note_use(mount, opened->file, place_inode(nodeid), opened->user);
+    if (version->ino)
+        note_version(mount, opened, *version);
+}
+
 /* --- requests --- */
 
 /* OV2 */

@@ -14,6 +14,7 @@
 struct call;
 struct fuse_file_info;
 struct mount;
+struct open_version;
 struct opened;
 
 struct own_versions {
@@ -25,6 +26,9 @@ struct own_versions {
 /* The thread has opened this file; it is about to be forgotten. */
 void own_version_opened(struct mount *mount, uint64_t file, uint64_t ino, uint32_t who);
 void own_version_closed(struct mount *mount, struct opened *opened);
+/* An earlier process of the mount has followed this file, which the kernel opened by `nodeid`. */
+void own_version_restore(struct mount *mount, struct opened *opened, uint64_t nodeid,
+                         const struct open_version *version);
 
 /* The call goes to the version that this open file has used; and when it has its answer, the file
  * notes which that is. NULL: the kernel names none, as for open(2) with O_TRUNC, and fstat(2). */

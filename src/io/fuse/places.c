@@ -75,6 +75,7 @@ static bool number_anew(struct mount *mount, uint64_t ino, struct ref_note *note
         return false;
     note->attributes = 0;
     note->number = note->number < NUMBERS_MAX ? note->number + 1 : 1;
+    resume_touch(mount, ino);
     return true;
 }
 
@@ -133,8 +134,10 @@ void place_found(struct call *call)
 static void moved(struct mount *mount, const struct fs_attr *attr, uint64_t parent)
 {
     struct ref_note *note = S_ISDIR(attr->mode) ? agent_note(mount->agent, attr->ino) : NULL;
-    if (note)
-        note->place = parent;
+    if (!note)
+        return;
+    note->place = parent;
+    resume_touch(mount, attr->ino);
 }
 
 /* `attr`: what did; ino 0: nothing. */
@@ -142,8 +145,10 @@ static void died(struct call *call, const struct fs_attr *attr)
 {
     bool another = call->victim && call->victim != attr->ino;
     struct ref_note *note = another ? agent_note(call->mount->agent, call->victim) : NULL;
-    if (note)
-        note->place = NOWHERE;
+    if (!note)
+        return;
+    note->place = NOWHERE;
+    resume_touch(call->mount, call->victim);
 }
 
 void place_renamed(struct call *call)

@@ -29,6 +29,7 @@
 #include "io/fuse/places.h"
 #include "io/fuse/point.h"
 #include "io/fuse/renew.h"
+#include "io/fuse/resume_records.h"
 #include "io/fuse/session.h"
 #include "io/fuse/settled.h"
 #include "io/fuse/siblings.h"
@@ -107,6 +108,7 @@ struct mount {
     struct fuse_session *mounter; /* only mounts; owns a second descriptor */
     struct fuse_session *session; /* works */
     struct pool *pool;
+    struct resumable resumable;
     struct buffer *current; /* the request being dispatched, or ready for the next */
     struct call *free_calls;
     uint32_t calls; /* under way */
@@ -246,6 +248,9 @@ void wire_attributes_changed_later(struct call *call);
 /* Makes the kernel write back, and drop, the pages of the call's file; flushed(call) runs once,
  * later, on the loop. What it had begun to write before may still be on its way: see settled.c. */
 void wire_write_back(struct call *call, void (*flushed)(struct call *call));
+/* Off the loop: runs calls on the device that may wait for a reply of the mount. `run` may use no
+ * other descriptor. */
+void wire_blocking(struct mount *mount, void (*run)(struct env_wait *wait), struct env_wait *wait);
 /* The arguments of the request being dispatched. */
 const void *wire_arguments(const struct mount *mount);
 

@@ -38,6 +38,7 @@ enum guard_state {
     GUARD_FREE,
     GUARD_BUSY, /* being taken or released */
     GUARD_HELD,
+    GUARD_LEFT, /* an earlier process died while it was taking or releasing it */
 };
 
 /* A program's request that waits for the guard. */
@@ -341,6 +342,31 @@ static struct shm_guard *guard_new(struct mount *mount, uint64_t ino)
     return guard;
 }
 
+void mount_inherit_lock(void *mount, const struct lock *lock)
+{
+    const struct ref_note *note = agent_note(((struct mount *)mount)->agent, lock->ino);
+    struct shm_guard *guard = guard_find(mount, lock->ino);
+    if (!note || !note->shm)
+        return;
+    if (!guard)
+        guard = guard_new(mount, lock->ino);
+    if (lock->owner != LOCK_GUARD_OWNER)
+        lock_note(guard->held, 0, lock);
+    guard->state = lock_count_all(guard->held) ? GUARD_HELD : GUARD_LEFT;
+    guard->files = guard->mount->locks.files;
+}
+
+void shm_inherit_loss(struct mount *mount, const struct lock *owner,
+                      const struct mount_resumption *how)
+{
+    struct lock believed = *owner;
+    believed.type = LOCK_SHARED;
+    believed.last = LOCK_END;
+    mount_inherit_lock(mount, &believed);
+    if (guard_find(mount, owner->ino))
+        how->lose(how->ctx, &(struct lock){.ino = owner->ino, .owner = LOCK_GUARD_OWNER});
+}
+
 /* M4 */
 static void tested(struct request *request)
 {
@@ -374,8 +400,10 @@ void shm_run(struct call *call, void (*reply)(struct call *call))
     struct fs_op *op = &call->request.op;
     struct shm_guard *guard = guard_find(mount, op->ino);
     const struct ref_note *note = agent_note(mount->agent, op->ino);
-    bool held = guard && guard->state == GUARD_HELD, tests = op->flags & FS_LOCK_TEST;
-    bool releases = op->lock.type == LOCK_NONE;
+    bool releases = op->lock.type == LOCK_NONE, tests = op->flags & FS_LOCK_TEST;
+    if (guard && guard->state == GUARD_LEFT && !tests) /* the request that was under way */
+        guard->state = releases ? GUARD_HELD : GUARD_FREE;
+    bool held = guard && guard->state == GUARD_HELD;
     if ((!guard && !(note && note->shm)) || (releases && !held)) {
         call_run(call, reply);
         return;

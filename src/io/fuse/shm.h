@@ -12,7 +12,9 @@
 
 struct call;
 struct fs_attr;
+struct lock;
 struct mount;
+struct mount_resumption;
 struct shm_guard;
 LIST_HEAD(shm_guards, shm_guard);
 
@@ -22,6 +24,9 @@ void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, st
 void shm_run(struct call *call, void (*reply)(struct call *call));
 /* True: the open file is a write-ahead log that another machine may have taken over (M5). */
 bool shm_refuses_write(struct mount *mount, uint64_t ino, uint64_t file);
+/* After a restart: this owner has lost its locks on the file, and does not know yet (M5). */
+void shm_inherit_loss(struct mount *mount, const struct lock *owner,
+                      const struct mount_resumption *how);
 /* When no call is under way any more. */
 void shm_guards_free(struct mount *mount);
 

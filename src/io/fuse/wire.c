@@ -11,6 +11,8 @@
  *   - reading: the bytes are read straight into the buffer from which the log will write them.
  */
 #include <errno.h>
+#include <pthread.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
@@ -21,6 +23,11 @@
 #include "io/fuse/closing.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
+#include "io/os/process.h"
+
+/* Linux passes sync(2) and syncfs(2) to a mount of root that sets bit 44 of the flags. */
+#define SYNCFS_MINOR 47u
+#define INIT2_SYNCFS (1u << 12)
 
 #define STATX_BITS_BASIC 0x7ffu
 #define STATX_BITS_BTIME 0x800u
@@ -68,7 +75,7 @@ static bool answer(struct call *call, void *body, size_t size)
     struct fuse_out_header out = {.unique = call->unique, .error = -err_errno(err)};
     struct iovec iov[2] = {{&out, sizeof out}, {body, err == OK ? size : 0}};
     out.len = (uint32_t)(sizeof out + iov[1].iov_len);
-    bool taken = writev(call->mount->fd, iov, iov[1].iov_len ? 2 : 1) >= 0;
+    bool taken = resume_reply(call->mount, iov, iov[1].iov_len ? 2 : 1) >= 0;
     call_end(call);
     return taken;
 }
@@ -80,7 +87,7 @@ void wire_answer_error(struct call *call, int number)
         fuse_reply_err(call->req, number);
         call->req = NULL;
     } else {
-        ssize_t taken = write(call->mount->fd, &out, sizeof out);
+        ssize_t taken = resume_reply(call->mount, &(struct iovec){&out, sizeof out}, 1);
         (void)taken; /* nobody waits any more */
     }
 }
@@ -189,7 +196,7 @@ void wire_answer_attr(struct call *call, const struct fs_attr *attr)
         fuse_reply_attr(call->req, &st, 0);
         call->req = NULL;
     } else {
-        ssize_t taken = writev(call->mount->fd, iov, 2);
+        ssize_t taken = resume_reply(call->mount, iov, 2);
         (void)taken; /* nobody waits any more */
     }
 }
@@ -236,6 +243,33 @@ void wire_attributes_changed(struct mount *mount, uint64_t ino)
     wire_invalidate(mount, ino, -1); /* which may not know it any more */
 }
 
+struct blocking {
+    int device;
+    void (*run)(struct env_wait *wait);
+    struct env_wait *wait;
+};
+
+static void *block(void *argument)
+{
+    const struct blocking *blocking = argument;
+    if (unshare(CLONE_FILES) == 0)
+        process_keep_only(&blocking->device, 1);
+    blocking->run(blocking->wait);
+    return NULL;
+}
+
+/* Such a thread outlives even SIGKILL, until the next process replies. With a descriptor table of
+ * its own, it does not keep the files open that the next process waits for. */
+void wire_blocking(struct mount *mount, void (*run)(struct env_wait *wait), struct env_wait *wait)
+{
+    struct blocking blocking = {mount->fd, run, wait};
+    pthread_t thread;
+    if (mount->options.keeping && pthread_create(&thread, NULL, block, &blocking) == 0)
+        pthread_join(thread, NULL);
+    else
+        run(wait);
+}
+
 /* A question that the kernel may ask us something for, before it has an answer. */
 struct asking {
     struct env_wait wait; /* first */
@@ -244,10 +278,15 @@ struct asking {
     void (*done)(struct call *call);
 };
 
-static void ask_kernel(struct env_wait *wait)
+static void invalidate(struct env_wait *wait)
 {
     const struct asking *asking = (struct asking *)(void *)wait;
     wire_invalidate(asking->call->mount, asking->call->request.op.ino, asking->offset);
+}
+
+static void ask_kernel(struct env_wait *wait)
+{
+    wire_blocking(((struct asking *)(void *)wait)->call->mount, invalidate, wait);
 }
 
 static void asking_done(struct env_wait *wait)
@@ -296,6 +335,7 @@ void wire_dispatch(struct mount *mount, size_t size)
     struct fuse_buf buf = {.mem = mount->current->data, .size = size};
     INVARIANT(size >= sizeof *in);
     mount->status.messages++;
+    resume_request(mount);
     change_heard(mount, in);
     switch (in->opcode) {
     case FUSE_TMPFILE:
@@ -320,6 +360,7 @@ void wire_dispatch(struct mount *mount, size_t size)
     default:
         fuse_session_process_buf(mount->session, &buf);
     }
+    resume_dispatched(mount);
 }
 
 ssize_t wire_read(int fd, void *buf, size_t len, void *userdata)
@@ -344,6 +385,11 @@ static void complete_init(struct mount *mount, struct fuse_init_out *out)
     callers_init(mount, in, out);
     if (mount->options.shared)
         shared_init(mount, in, out);
+    if (in->minor >= SYNCFS_MINOR && (in->flags2 & INIT2_SYNCFS) && !mount->options.read_only) {
+        out->flags |= FUSE_INIT_EXT;
+        out->flags2 |= INIT2_SYNCFS;
+    }
+    resume_note_init(mount, out);
     mount->started = true;
 }
 
@@ -353,5 +399,6 @@ ssize_t wire_writev(int fd, struct iovec *iov, int count, void *userdata)
     if (!mount->started && count >= 2 && iov[1].iov_len >= sizeof(struct fuse_init_out) &&
         ((const struct fuse_in_header *)(const void *)mount->current->data)->opcode == FUSE_INIT)
         complete_init(mount, iov[1].iov_base);
-    return writev(fd, iov, count);
+    INVARIANT(fd == mount->fd);
+    return resume_reply(mount, iov, count);
 }

@@ -93,3 +93,20 @@ void process_isolate(struct streams streams)
             dup2(sources[fd] == PROCESS_NULL ? open("/dev/null", O_RDWR) : sources[fd], fd);
     close_range(3, ~0u, 0);
 }
+
+void process_keep_only(const int *fds, size_t count)
+{
+    for (int from = 0;;) {
+        int next = -1;
+        for (size_t i = 0; i < count; i++)
+            if (fds[i] >= from && (next < 0 || fds[i] < next))
+                next = fds[i];
+        if (next < 0) {
+            closefrom(from);
+            return;
+        }
+        for (; from < next; from++)
+            close(from);
+        from = next + 1;
+    }
+}

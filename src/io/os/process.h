@@ -29,5 +29,7 @@ pid_t process_fork_tied(int signal);
 /* In such a child, before exec; async-signal-safe. The child gets a process group of its own, which
  * Ctrl-C does not reach, default signal handling, and no descriptors but these streams. */
 void process_isolate(struct streams streams);
+/* Closes all descriptors but these, among which -1 stands for none; async-signal-safe. */
+void process_keep_only(const int *fds, size_t count);
 
 #endif

@@ -25,6 +25,8 @@ static json_t *view_json(const struct view *view)
 /* Why programs get errors; "": they do not, as far as is known. */
 static const char *trouble(const struct mounting *mounting)
 {
+    if (restarts_pending(mounting))
+        return mounting->waits_for;
     if (copy_host_alone(mounting) && mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs work on with the copy, and what they change stays there. Let this machine "
@@ -87,6 +89,7 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
     json_object_set_new(json, "direct_bytes_read", json_number(remote.direct_read));
     json_object_set_new(json, "direct_bytes_written", json_number(remote.direct_written));
     json_object_set_new(json, "direct_fallbacks", json_number(remote.direct_fallbacks));
+    restarts_report(mounting, json);
     json_t *copy = copy_host_json(mounting);
     if (copy)
         json_object_set_new(json, "copy", copy);
@@ -177,6 +180,13 @@ void mounting_answer(struct mounting *mounting, json_t *answer)
 
 static void unmount(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {
+    if (restarts_pending(mounting) && !json_get_true(request, "force")) {
+        control_finish_json(
+            peer,
+            json_refusal(ERR_BUSY, "the mount's process was restarted, and waits for the cell. "
+                                   "With --force, programs that use the mount get errors."));
+        return;
+    }
     if (mounting->waiter_count == MOUNTING_WAITERS) {
         control_finish_json(peer, json_refusal(ERR_BUSY, "It is being unmounted."));
         return;
@@ -240,6 +250,8 @@ static const struct row rows[] = {
     {{"metrics", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}, metrics},
     {{"top", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}, top},
     {{"log", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}}, set_log},
+    {{"handover", SINCE_0_4, REQUEST_DRY_RUN,
+      {NEEDS(TEXT, "program"), NEEDS(NUMBER, "layout"), MAY(FLAG, "force")}}, restarts_request},
 };
 /* clang-format on */
 

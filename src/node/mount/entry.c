@@ -73,6 +73,11 @@ enum err entry_open(struct mounting *mounting)
     entry->folder = open_named(path, O_RDONLY | O_DIRECTORY, 0);
     if (entry->folder < 0)
         return refuse(mounting, "open");
+    if (mounting->options->inherited) {
+        memcpy(entry->id, keeper_notes(mounting->options->inherited)->id, sizeof entry->id);
+        entry->background = mounting->options->background;
+        return OK; /* the log is open */
+    }
     choose_id(entry, mounting->options->dir);
     entry->background = mounting->options->background;
     if (entry->background && redirect(entry, O_EXCL) != 0)
@@ -83,7 +88,8 @@ enum err entry_open(struct mounting *mounting)
 enum err entry_write(const struct mounting *mounting)
 {
     const struct entry *entry = &mounting->entry;
-    char at[TIME_TEXT_MAX];
+    char at[TIME_TEXT_MAX], fresh[80];
+    snprintf(fresh, sizeof fresh, "%s.new", entry->id);
     json_t *json = json_pack("{s:s, s:s, s:I}", "volume", mounting->connection.volume, "dir",
                              mounting->options->dir, "pid", (json_int_t)getpid());
     const char *name = mounting->options->at_name;
@@ -93,10 +99,13 @@ enum err entry_write(const struct mounting *mounting)
     if (mounting->options->committed)
         json_object_set_new(json, "committed", json_true());
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    int fd = openat(entry->folder, entry->id, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-                    0600);
-    bool written = text && fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text);
+    int fd =
+        openat(entry->folder, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    bool written = text && fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text) &&
+                   renameat(entry->folder, fresh, entry->folder, entry->id) == 0;
     enum err err = written ? OK : err_from_errno(errno);
+    if (!written)
+        unlinkat(entry->folder, fresh, 0);
     if (fd >= 0)
         close(fd);
     free(text);

@@ -10,6 +10,7 @@
  */
 #include "node/mount/mounting_private.h"
 
+#include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -31,6 +32,7 @@
 #define COPY_CACHE ((size_t)32 << 20) /* of the index of what this machine took along */
 #define TICK_MS    100u
 #define GRACE_MS   500u
+#define RESTART_NS UINT64_C(1500000000) /* so long commands wait for a restart to finish */
 /* Of malloc: each thread would have its own, and keep what its largest job once took. */
 #define HEAPS 2
 
@@ -38,6 +40,10 @@ void mounting_fail(struct mounting *mounting)
 {
     if (mounting->stopping)
         return;
+    if (restarts_pending(mounting)) {
+        journal_error("cannot take over the mount: %s", mounting->connection.error.text);
+        keeper_fail(mounting->options->inherited);
+    }
     mounting->exit_code = 1;
     mounting_stop(mounting);
 }
@@ -225,6 +231,7 @@ void mounting_stop(struct mounting *mounting)
     if (mounting->stopping)
         return;
     mounting->stopping = true;
+    restarts_stop(mounting);
     if (!mounting->mount) {
         end(mounting);
         return;
@@ -437,12 +444,30 @@ static void failed(void *ctx, enum err err)
 
 /* --- from time to time --- */
 
+static enum err listen_to_commands(struct mounting *mounting)
+{
+    char name[80];
+    snprintf(name, sizeof name, "%s.control", mounting->entry.id);
+    struct control_events events = {.request = mounting_request, .ctx = mounting, .name = name};
+    if (!mounting->options->inherited)
+        return control_open(&mounting->loop, mounting->entry.folder, &events, &mounting->control);
+    const int kept = keeper_file(mounting->options->inherited, KEPT_CONTROL);
+    if (!mounting->control)
+        mounting->control = control_adopt(&mounting->loop, mounting->entry.folder, &events,
+                                          fcntl(kept, F_DUPFD_CLOEXEC, 0));
+    return OK;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct mounting *mounting = timer->data;
     uint64_t now = mounting->connection.env->ops->mono_ns(mounting->connection.env);
+    if (!mounting->stopping)
+        restarts_tick(mounting, now);
     if (mounting->stopping)
         return;
+    if (restarts_pending(mounting) && now - mounting->started_ns > RESTART_NS)
+        (void)listen_to_commands(mounting);
     if (!mounting->ready && !service_awaited(mounting->options->ready_fd)) {
         snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
                  "who wanted the mount has ended before it was usable.");
@@ -539,6 +564,7 @@ static enum err open_mount(struct mounting *mounting)
     options.flags = mounting->options->flags;
     if (mounting->options->source)
         options.fsname = mounting->options->source;
+    options.keeping = mounting->restarts.keeper ? &mounting->restarts.keeping : NULL;
     options.on_unmounted = on_unmounted;
     options.space = space_here;
     options.stalled = stalled_here;
@@ -550,7 +576,7 @@ static enum err open_mount(struct mounting *mounting)
                          &mounting->connection.error);
     if (err == OK)
         sharing_follow(mounting);
-    if (err == OK && mounting->options->background)
+    if (err == OK && mounting->options->background && !mounting->options->inherited)
         setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     return err;
 }
@@ -569,11 +595,15 @@ bool mounting_mount(struct mounting *mounting)
     }
     remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
+    restarts_mounted(mounting);
+    if (mounting->options->inherited)
+        (void)listen_to_commands(mounting);
     journal("'%s' is mounted at %s: %s", mounting->connection.volume, mounting->options->dir,
             view_print(&status.view, view, sizeof view));
-    service_answer(mounting->options->ready_fd,
-                   json_pack("{s:b, s:I, s:s}", "ok", 1, "pid", (json_int_t)getpid(), "id",
-                             mounting->entry.id));
+    json_t *answer = json_pack("{s:b, s:I, s:s}", "ok", 1, "pid", (json_int_t)getpid(), "id",
+                               mounting->entry.id);
+    restarts_report(mounting, answer);
+    service_answer(mounting->options->ready_fd, answer);
     return true;
 }
 
@@ -631,12 +661,12 @@ static void waits(void *ctx, const char *why)
 
 static enum err open_control(struct mounting *mounting)
 {
-    char name[80];
-    snprintf(name, sizeof name, "%s.control", mounting->entry.id);
-    struct control_events events = {.request = mounting_request, .ctx = mounting, .name = name};
     enum err err = entry_write(mounting);
+    restarts_begin(mounting);
+    if (mounting->options->inherited) /* it goes on with a full disk, too */
+        return OK;
     if (err == OK)
-        err = control_open(&mounting->loop, mounting->entry.folder, &events, &mounting->control);
+        err = listen_to_commands(mounting);
     if (err != OK)
         return err_say(&mounting->connection.error, err, "cannot write to %.200s/%s: %s.",
                        mounting->options->home, "mounts", err_text(err));
@@ -648,7 +678,9 @@ static void open_journal(struct mounting *mounting)
     struct connection *connection = &mounting->connection;
     if (connection->isolated || connection->guest)
         return;
-    unsent_file_open(&mounting->journal, connection->home, connection->volume, false, -1);
+    const struct keeper *inherited = mounting->options->inherited;
+    unsent_file_open(&mounting->journal, connection->home, connection->volume, inherited != NULL,
+                     inherited ? dup(keeper_file(inherited, KEPT_JOURNAL)) : -1);
     connection->events.journal = &mounting->journal.region;
 }
 
@@ -739,6 +771,7 @@ int mounting_run(const struct mounting_options *options)
     uv_run(&mounting->loop, UV_RUN_DEFAULT);
     INVARIANT(uv_loop_close(&mounting->loop) == 0);
     int code = mounting->exit_code;
+    restarts_free(mounting);
     transacting_free(mounting);
     as_of_free(mounting->as_of);
     other_volumes_free(mounting->others);

@@ -8,7 +8,7 @@
  *     HOME/mounts/ID.control   where this process is asked (io/control): status, umount
  *     HOME/mounts/ID.log       what it had to say, when in the background; 4 MiB at most
  *
- * They go when the process ends; one that was killed leaves them.
+ * They go when the process ends; one that was killed leaves them to its successor (keeper.h).
  */
 #ifndef PACTFS_NODE_MOUNT_MOUNTING_H
 #define PACTFS_NODE_MOUNT_MOUNTING_H
@@ -65,6 +65,8 @@ struct mounting_transaction {
     struct mounting_end *end;
 };
 
+struct keeper;
+
 struct mounting_options {
     const char *home;   /* absolute; of a cell, with a client's or administrator's certificate */
     const char *volume; /* name */
@@ -82,6 +84,7 @@ struct mounting_options {
     const char *flags;    /* of mount(8), as in mount_options; NULL: none */
     const char *source;   /* what mount(8) shows; NULL: the volume's name */
     bool hides;           /* `dir` may hold something */
+    struct keeper *inherited; /* not NULL: the mount is there, and its process has died; consumed */
     int ready_fd; /* where one line of JSON goes, once: {"ok":true,"pid":n,"id":ID} when it is
                      mounted, {"ok":false,"error":sentence}; -1: people read stderr. Lines before
                      it, {"waits":sentence}, say what is waited for. When nobody is there to read

@@ -6,6 +6,7 @@
  *   connection.h      the way to the volume
  *   entry.c           the files in HOME/mounts
  *   control.c         what the process is asked
+ *   restarts.c        taking over from a dead process; keeper.c starts the next
  *   sharing.c         files that are seen as they were closed
  *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
@@ -40,6 +41,7 @@
 #include "node/mount/copy_host.h"
 #include "node/mount/mounting.h"
 #include "node/mount/other_volumes.h"
+#include "node/mount/restarts.h"
 #include "node/mount/sharing.h"
 #include "node/mount/transaction.h"
 #include "node/mount/unsent_file.h"
@@ -63,6 +65,7 @@ struct mounting {
     uv_timer_t deadline, tick, later;
     struct request last; /* before the end: all that was answered has been made */
     struct entry entry;
+    struct restarts restarts;
     struct unsent_file journal;
     struct transacting *transacting; /* or NULL */
     struct other_volumes *others;    /* likewise */

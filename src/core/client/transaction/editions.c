@@ -587,24 +587,57 @@ static bool may_join(const struct edition *e, const struct fs_attr *now)
     return e && e->state != EDITION_LOST && (e->writes || edition_same(&e->attr, now));
 }
 
-struct edition *edition_open(struct editions *all, const struct fs_attr *now, bool promised)
+static struct edition *join(struct edition *e)
 {
-    struct edition *e = newest_of(all, now->ino);
-    if (!may_join(e, now)) {
-        e = calloc(1, sizeof *e);
-        INVARIANT(e != NULL);
-        e->all = all;
-        e->ino = now->ino;
-        e->number = ++all->numbers;
-        e->attr = *now;
-        e->state = promised ? EDITION_LIVE : EDITION_NEW;
-        RB_INSERT(edition_tree, &all->tree, e);
-        wake(all);
-    }
     e->opens++;
     if (e->state == EDITION_NEW)
         edition_settle(e);
     return e;
+}
+
+static struct edition *add(struct editions *all, const struct fs_attr *attr,
+                           enum edition_state state)
+{
+    struct edition *e = zalloc(sizeof *e);
+    e->all = all;
+    e->ino = attr->ino;
+    e->number = ++all->numbers;
+    e->attr = *attr;
+    e->state = state;
+    RB_INSERT(edition_tree, &all->tree, e);
+    wake(all);
+    return e;
+}
+
+struct edition *edition_open(struct editions *all, const struct fs_attr *now, bool promised)
+{
+    struct edition *e = newest_of(all, now->ino);
+    return join(may_join(e, now) ? e : add(all, now, promised ? EDITION_LIVE : EDITION_NEW));
+}
+
+struct edition *edition_reopen(struct editions *all, const struct fs_attr *shown, bool changed)
+{
+    struct edition *e = edition_first_of(all, shown->ino);
+    while (e && (changed || !may_join(e, shown)))
+        e = edition_next_of(e);
+    if (!e)
+        e = add(all, shown, EDITION_NEW);
+    e->shown = true; /* E1 */
+    e->read = true;
+    e->dropped = changed;
+    if (changed)
+        edition_lose(e, ERR_IO);
+    return join(e);
+}
+
+const struct fs_attr *edition_version(const struct edition *e)
+{
+    return &e->attr;
+}
+
+bool edition_survives(const struct edition *e)
+{
+    return e->state == EDITION_LOST || (!e->writes && !in_transaction(e));
 }
 
 void edition_close(struct edition *e)

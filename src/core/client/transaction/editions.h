@@ -61,6 +61,14 @@ void editions_drain(struct editions *editions, void (*done)(void *ctx), void *ct
  * first request (GETATTR); when that is SNAPSHOT_GONE, the edition was about to end, and the file
  * is to be opened again. */
 struct edition *edition_open(struct editions *editions, const struct fs_attr *now, bool promised);
+/* As edition_open, for a file that a dead process had open. `shown` was its edition_version. Its
+ * requests fail if the volume has another by now (SNAPSHOT_GONE), or if it was `changed` (IO). */
+struct edition *edition_reopen(struct editions *editions, const struct fs_attr *shown,
+                               bool changed);
+/* Of these attributes, the inode, the modification time and the size name the version. */
+const struct fs_attr *edition_version(const struct edition *edition);
+/* False: edition_reopen in another process may not get it back. */
+bool edition_survives(const struct edition *edition);
 /* What was changed and not published is dropped. */
 void edition_close(struct edition *edition);
 /* Where the file is, should its edition have to be kept beside another. `name` is copied. */

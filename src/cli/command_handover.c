@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_handover.c: replaces the process of a mount with this program, while programs use it.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin/cell_client.h"
+#include "admin/dry_run.h"
+#include "admin/group.h"
+#include "admin/mounts.h"
+#include "cli/cli.h"
+#include "io/fuse/ledger.h"
+#include "io/json.h"
+#include "io/os/clock.h"
+
+#define RESTART_MS 60000
+#define AGAIN_US   50000
+
+struct handing {
+    const struct arguments *arguments;
+    char program[HOME_PATH_MAX];
+    json_t *seen; /* the directories, as keys */
+    int code;
+};
+
+/* Consumes the request. NULL: no answer. */
+static json_t *ask(const char *home, const struct mount_entry *entry, json_t *request)
+{
+    struct client client;
+    if (!mounts_open(home, entry, &client)) {
+        json_decref(request);
+        return NULL;
+    }
+    json_t *answer = client_send(&client, request) ? client_read(&client, ANSWER_MS) : NULL;
+    client_close(&client);
+    return answer;
+}
+
+static json_t *ask_status(const char *home, const struct mount_entry *entry)
+{
+    return ask(home, entry, json_pack("{s:s}", "request", "status"));
+}
+
+static int await_successor(const char *home, const struct mount_entry *entry, const json_t *before)
+{
+    const uint64_t until = clock_ns(CLOCK_MONOTONIC) + RESTART_MS * UINT64_C(1000000);
+    for (; clock_ns(CLOCK_MONOTONIC) < until; usleep(AGAIN_US)) {
+        json_t *status = ask_status(home, entry);
+        if (!status && !mounts_process(home, entry->id))
+            break;
+        const bool serves = answer_number(status, "restarts") > answer_number(before, "restarts") &&
+                            strcmp(answer_text(status, "state"), "starting") != 0;
+        const bool failed = answer_number(status, "crashes") > answer_number(before, "crashes");
+        json_decref(status);
+        if (serves && failed)
+            return complain("%s: the new process failed, and the earlier program serves the mount "
+                            "again. The cause is in %s/mounts/%s.log",
+                            entry->dir, home, entry->id);
+        if (serves) {
+            printf("%s is served by pactfs %s\n", entry->dir, PACTFS_VERSION);
+            return EXIT_DONE;
+        }
+    }
+    return complain("%s: no new process serves the mount. The cause is in %s/mounts/%s.log",
+                    entry->dir, home, entry->id);
+}
+
+static int replace(const struct handing *handing, const char *home, const struct mount_entry *entry,
+                   const json_t *before)
+{
+    const struct arguments *arguments = handing->arguments;
+    if (!before)
+        return complain("%s: the mount's process does not answer; pactfs status says more",
+                        entry->dir);
+    if (!json_object_get(before, "restarts"))
+        return complain("%s was mounted by release 0.3 or earlier, which cannot hand it over. "
+                        "Unmount it, and mount it again",
+                        entry->dir);
+    json_t *request =
+        json_pack("{s:s, s:s, s:i, s:b}", "request", "handover", "program", handing->program,
+                  "layout", (int)LEDGER_LAYOUT, "force", option_given(arguments, "--force"));
+    if (!request)
+        return complain("the path of this program is not UTF-8; install it elsewhere");
+    json_t *answer = ask(home, entry, dry_run_request(arguments, request));
+    if (!answer && !dry_run(arguments))
+        return await_successor(home, entry, before);
+    const int code = answer_ok(answer)
+                         ? dry_run_report(arguments, NULL, "replace the process of %s with %s",
+                                          entry->dir, handing->program)
+                         : complain("%s keeps its process: %s", entry->dir,
+                                    answer ? answer_text(answer, "error") : "it does not answer.");
+    json_decref(answer);
+    return code;
+}
+
+static void handover(void *ctx, const char *home, const struct mount_entry *entry)
+{
+    struct handing *handing = ctx;
+    if (json_object_get(handing->seen, entry->dir))
+        return;
+    json_object_set_new(handing->seen, entry->dir, json_true());
+    json_t *before = ask_status(home, entry);
+    if (replace(handing, home, entry, before) != EXIT_DONE)
+        handing->code = EXIT_FAILED;
+    json_decref(before);
+}
+
+static void handover_named(struct handing *handing, const char *word)
+{
+    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX];
+    struct store_error error = {""};
+    struct mount_entry entry;
+    if (resolve_path(word, dir, &error) != OK) {
+        handing->code = complain("%s", error.text);
+    } else if (mounts_above(handing->arguments, dir, home, &entry)) {
+        handover(handing, home, &entry);
+    } else {
+        complain("no running mount of a cell's volume is at %s; pactfs status lists the mounts",
+                 word);
+        handing->code = EXIT_STOPPED;
+    }
+}
+
+int command_handover(const struct arguments *arguments)
+{
+    struct handing handing = {.arguments = arguments, .code = EXIT_DONE};
+    const bool all = option_given(arguments, "--all");
+    if (all == (arguments->word_count > 0) || (all && option_given(arguments, "--home"))) {
+        complain("name one mount point, or use --all for the mounts of all homes");
+        return EXIT_USAGE;
+    }
+    if (!group_self(handing.program, sizeof handing.program))
+        return complain("cannot find this program's file: /proc is not mounted");
+    handing.seen = json_object();
+    if (all)
+        mounts_everywhere(handover, &handing);
+    else
+        handover_named(&handing, arguments->words[0]);
+    json_decref(handing.seen);
+    return handing.code;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * ledger.h: what a mount has told the kernel, in shared memory that outlives the mount's process.
+ *
+ * It has tables of fixed-size records, and room for the buffers of requests (buffers.h). Changes
+ * of records form a transaction with the next reply to the kernel: after a crash they are kept if
+ * the kernel got that reply, and undone otherwise.
+ */
+#ifndef PACTFS_IO_FUSE_LEDGER_H
+#define PACTFS_IO_FUSE_LEDGER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Another release can take over a mount only if it has the same number. Raise it with any change
+ * of this memory, of the records (resume_records.h), of file handles, or of node/mount/keeper.c's
+ * state. */
+#define LEDGER_LAYOUT 1u
+
+#define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* offset in ledger_descriptor */
+#define LEDGER_BYTES      (UINT64_C(1) << 40) /* sparse */
+#define LEDGER_INODE_SIZE 32u
+#define LEDGER_OTHER_SIZE 128u
+
+struct ledger;
+
+enum ledger_table { LEDGER_INODES, LEDGER_HANDLES, LEDGER_LOCKERS, LEDGER_TABLES };
+
+/* Facts outside of transactions: each is set once, or only grows. */
+struct ledger_facts {
+    uint64_t init[32];     /* the kernel's INIT request, with only the flags that were accepted */
+    uint32_t major, minor; /* of the mounted device */
+    uint64_t files;        /* opened so far */
+    uint32_t buffers;      /* slots ever used */
+    bool locks_used, opens_refused;
+    /* The requests from `first` to `last` were under way at crashes of this total weight. */
+    struct {
+        uint64_t first, last;
+        uint32_t weight;
+    } suspects;
+};
+
+/* An empty one; NULL with errno. */
+struct ledger *ledger_new(void);
+/* That of a dead process; takes `fd` over. ledger_recover has to follow. NULL with errno; EPROTO:
+ * it has another layout. */
+struct ledger *ledger_open(int fd);
+/* NULL: nothing. */
+void ledger_free(struct ledger *ledger);
+int ledger_descriptor(const struct ledger *ledger);
+struct ledger_facts *ledger_facts(struct ledger *ledger);
+
+/* Stores `size` bytes, whose first eight are not all zero, as record `number`, or as a new one if
+ * that is 0. Returns the number. */
+uint32_t ledger_put(struct ledger *ledger, enum ledger_table table, uint32_t number,
+                    const void *bytes, size_t size);
+void ledger_drop(struct ledger *ledger, enum ledger_table table, uint32_t number);
+/* Valid until the next ledger_put. */
+const void *ledger_get(const struct ledger *ledger, enum ledger_table table, uint32_t number);
+/* The first record after `number`, which may be 0; 0: there is none. */
+uint32_t ledger_next(const struct ledger *ledger, enum ledger_table table, uint32_t number);
+
+/* Directly before and after the act that ends the request `unique`. */
+void ledger_prepare(struct ledger *ledger, uint64_t unique);
+void ledger_commit(struct ledger *ledger);
+/* The request of the transaction that was prepared and not committed, or 0. */
+uint64_t ledger_in_doubt(const struct ledger *ledger);
+/* Keeps the last transaction if that request has `ended`, and else undoes it. */
+void ledger_recover(struct ledger *ledger, bool ended);
+
+#endif

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * resume_records.h: the records of a mount's ledger, and the calls that keep them current. Without
+ * a ledger these calls record nothing. A change of a record changes LEDGER_LAYOUT.
+ */
+#ifndef PACTFS_IO_FUSE_RESUME_RECORDS_H
+#define PACTFS_IO_FUSE_RESUME_RECORDS_H
+
+#include <sys/uio.h>
+
+#include "core/base/hash_table.h"
+#include "core/fs/fs.h"
+#include "io/fuse/resume.h"
+
+struct buffer;
+struct call;
+struct fuse_init_out;
+
+/* An inode that the kernel references: core/client/refs.h. */
+struct inode_record {
+    uint64_t ino, place;
+    uint32_t count;
+    uint8_t number;
+    bool shm, wal;
+};
+
+/* An open file or directory, and its `struct opened` if it is `described`. */
+struct handle_record {
+    uint64_t nodeid, file;
+    uint64_t version_ino, version_time;
+    int64_t mtime; /* with `size`: the version that its edition shows */
+    uint64_t size;
+    uint32_t version_node, pid, user, rights;
+    uint32_t count; /* open directories share their numbers */
+    uint8_t seal[ENV_SEAL];
+    bool directory, described, writes, written, followed, has_edition, unpublished;
+};
+
+/* A `struct lock_user` of op_lock.c. */
+struct locker_record {
+    uint64_t ino, owner, file, version;
+    bool whole, holds;
+};
+
+/* A request whose reply changes a record. */
+struct awaited_reply {
+    uint64_t unique, nodeid, file;
+    uint32_t opcode;
+    uint32_t locker; /* not 0: the record that ends with the reply */
+};
+
+struct resumable {
+    struct ledger *ledger;     /* NULL: the mount ends with its process */
+    struct hash_table handles; /* the numbers of their records */
+    uint64_t *touched;         /* inodes whose records are out of date */
+    uint32_t touched_count, touched_room;
+    struct awaited_reply *awaited;
+    uint32_t awaited_count, awaited_room;
+    struct buffer *inherited; /* unanswered requests, oldest first, until mount_resume */
+    bool held;                /* mount_hold_requests */
+};
+
+/* --- resume.c --- */
+
+/* read(2) of the next request, which is in mount->current afterwards. */
+ssize_t resume_read(struct mount *mount);
+/* After the request in mount->current was dispatched. */
+void resume_dispatched(struct mount *mount);
+/* writev(2) of a reply. */
+ssize_t resume_reply(struct mount *mount, const struct iovec *iov, int count);
+void resume_note_init(struct mount *mount, const struct fuse_init_out *out);
+/* Takes over the state of the dead process, instead of reading INIT. */
+void resume_inherit(struct mount *mount);
+
+/* --- resume_records.c --- */
+
+void resume_begin(struct mount *mount);
+void resume_free(struct mount *mount);
+/* The inode's note has changed, without a new reference. */
+void resume_touch(struct mount *mount, uint64_t ino);
+/* The locker's record ends with the reply to this call, which gives back its locks. */
+void resume_end_locker(const struct call *call, uint32_t locker);
+/* The request in mount->current is about to be dispatched. */
+void resume_request(struct mount *mount);
+/* Brings all records up to date, as if the kernel had this reply; count 0: without one. */
+void resume_update(struct mount *mount, const struct iovec *iov, int count);
+void resume_restore_inodes(struct mount *mount);
+void resume_restore_handles(struct mount *mount, uint64_t leases_end_ns);
+
+#endif

@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A mount survives its process: what programs hold goes on, and what cannot go on gives an error."""
+import contextlib
+import errno
+import fcntl
+import mmap
+import os
+import pathlib
+import shutil
+import signal
+import sqlite3
+import subprocess
+import sys
+
+import harness
+from harness import site, supervisor
+from harness.processes import PATIENCE_S, detach, is_mounted, keepers_of, kill_all, run, signal_all, text_of, until, wait_gone
+
+SOAK = bool(os.environ.get('PACTFS_SOAK'))
+PRESETS = os.environ.get('PACTFS_PRESETS', 'edge offline mirror quorum calendar vm' if SOAK else 'edge').split()
+LOCK = 'import fcntl, sys; fcntl.lockf(open(sys.argv[1], "r+"), fcntl.LOCK_EX | fcntl.LOCK_NB)'
+INSERT = 'import sqlite3, sys; sqlite3.connect(sys.argv[1], 0, isolation_level=None).execute("insert into t values (0)")'
+
+
+def succeeds(*words):
+    return site.finish(words, b'', PATIENCE_S).returncode == 0
+
+
+class Restart(site.Case):
+    def begin(self, nodes=2):
+        self.nodes = self.cell(nodes)
+        self.node = self.nodes[0]
+
+    def volume(self, name, *contract):
+        self.node.create(name, *contract)
+        self.here, self.there = self.node.mount(name), self.node.mount(name)
+
+    def waiting(self, *words):
+        child = subprocess.Popen(words)
+        self.addCleanup(child.kill)
+        return child
+
+    def hold_everything(self, restart, name):
+        here, there = f'{self.here}/{name}', f'{self.there}/{name}'
+        os.makedirs(f'{here}/many')
+        names = sorted(f'{number:0200}' for number in range(200))
+        for one in names:
+            os.mknod(f'{here}/many/{one}')
+        with contextlib.ExitStack() as stack:
+            log, gone, mapped, locked, whole = (stack.enter_context(open(f'{here}/{one}', 'a+b', buffering=0))
+                                                for one in ('log', 'gone', 'mapped', 'locked', 'whole'))
+            gone.write(b'nameless')
+            os.unlink(gone.name)
+            mapped.truncate(4096)
+            memory = stack.enter_context(mmap.mmap(mapped.fileno(), 4096))
+            fcntl.lockf(locked, fcntl.LOCK_EX)
+            fcntl.flock(whole, fcntl.LOCK_EX)
+            waiter, impatient = (self.waiting('flock', whole.name, 'true') for _ in range(2))
+            until('both wait', lambda: all('request_wait' in text_of(f'/proc/{one.pid}/wchan') for one in (waiter, impatient)))
+            listing = stack.enter_context(os.scandir(f'{here}/many'))
+            listed = [next(listing).name]
+            os.mkdir(bound := self.path(name))
+            run('mount', '--bind', here, bound)
+            stack.callback(detach, bound)
+            memory[:3] = b'one'
+            log.write(b'one')
+            with contextlib.chdir(here):
+                restart(self.here)
+                self.assertEqual((os.getcwd(), site.read('log')), (here, b'one'))
+            log.write(b'two')
+            os.fsync(log.fileno())
+            memory[3:6] = b'two'
+            memory.flush()
+            self.assertEqual(site.read(f'{bound}/log'), b'onetwo')
+            for one in ('log', 'mapped'):
+                until(f'{one} is seen', lambda one=one: site.read(f'{there}/{one}').rstrip(b'\0') == b'onetwo')
+            self.assertEqual(os.pread(gone.fileno(), 99, 0), b'nameless')
+            self.assertEqual(sorted(listed + [one.name for one in listing]), names)
+            self.assertFalse(succeeds(sys.executable, '-c', LOCK, f'{there}/locked'))
+            self.assertFalse(succeeds('flock', '-n', f'{there}/whole', 'true'))
+            locked.write(b'still mine')
+            impatient.terminate()
+            self.assertEqual((impatient.wait(PATIENCE_S), waiter.poll()), (-signal.SIGTERM, None))
+        self.assertEqual(waiter.wait(PATIENCE_S), 0)
+        until('closing has unlocked', lambda: succeeds(sys.executable, '-c', LOCK, f'{there}/locked'))
+        shutil.rmtree(here)
+        until('the kernel has forgotten all', lambda: self.node.mount_status(self.here)['inodes'] == 0)
+
+    def hold_database(self):
+        with contextlib.closing(sqlite3.connect(f'{self.here}/db', isolation_level=None)) as database:
+            database.executescript('pragma journal_mode = wal; create table t (n); begin; insert into t values (1)')
+            self.node.crash_mount(self.here)
+            database.execute('commit')
+            self.assertFalse(succeeds(sys.executable, '-c', INSERT, f'{self.there}/db'))
+        until('the other mount may write', lambda: succeeds(sys.executable, '-c', INSERT, f'{self.there}/db'))
+
+    def test_programs_go_on(self):
+        self.begin()
+        self.volume('v', 'replicas=2')
+        self.hold_everything(self.node.crash_mount, 'killed')
+        self.node.program = shutil.copy(self.node.program, self.path('pactfs-new'))
+        self.assertIn('would replace', self.node.run('handover', self.here, '--dry-run').stdout)
+        self.hold_everything(self.node.hand_over, 'replaced')
+        self.hold_database()
+        pid, = self.node.mount_pids(self.here)
+        self.assertEqual(os.readlink(f'/proc/{pid}/exe'), self.node.program)
+        self.assertIn('restarts of its process: 3, of which 2 after a crash', self.node.run('status', code=None).stdout)
+        keeper, = keepers_of(pid)
+        self.node.umount(self.here)
+        self.assertTrue(wait_gone(keeper, 0))
+
+    def test_other_presets(self):
+        self.begin(3)
+        for preset in PRESETS:
+            with self.subTest(preset):
+                self.volume(preset, '--contract', preset)
+                self.hold_everything(self.node.crash_mount, preset)
+
+    def test_unpublished_changes_give_errors(self):
+        self.begin()
+        self.volume('v', 'replicas=2', 'share=session')
+        for name in ('read', 'draft'):
+            site.write(f'{self.here}/{name}', b'old')
+        with open(f'{self.here}/read', 'r+b', buffering=0) as unchanged:
+            draft = os.open(f'{self.here}/draft', os.O_WRONLY)
+            os.write(draft, b'new')
+            self.assertIn('unpublished', self.node.run('handover', self.here, code=1).stderr)
+            self.node.crash_mount(self.here)
+            self.assertRaises(OSError, os.write, draft, b'more')
+            self.assertRaises(OSError, os.close, draft)
+            self.assertEqual(unchanged.read(), b'old')
+            unchanged.write(b'er')
+        self.assertEqual([site.read(f'{self.there}/{name}') for name in ('read', 'draft')], [b'older', b'old'])
+
+    def lose_keeper(self):
+        first = self.node.mount_status(self.here)['keeper']
+        kill_all([first])
+        until('another keeper', lambda: self.node.mount_status(self.here)['keeper'] not in (0, first))
+        self.node.crash_mount(self.here)
+
+    def fail_upgrade(self):
+        self.node.release_mount(self.here)
+        self.assertFalse(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=0)['ok'])
+        self.assertIsNone(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=1))
+
+    def restart_in_outage(self):
+        self.kill(*self.nodes)
+        signal_all(self.node.release_mount(self.here), signal.SIGKILL)
+        until('the next process waits', lambda: self.node.mount_status(self.here).get('state') == 'starting')
+        maker = self.waiting('mkdir', f'{self.here}/later')
+        self.up(*self.nodes)
+        self.assertEqual(maker.wait(PATIENCE_S), 0)
+
+    def test_trouble(self):
+        self.begin()
+        self.volume('v', 'replicas=2')
+        self.node.umount(self.there)
+        for trouble in (self.lose_keeper, self.fail_upgrade, self.restart_in_outage):
+            trouble()
+            site.write(f'{self.here}/file', b'it works')
+        pid, = self.node.release_mount(self.here)
+        os.rename(f'{self.node.home}/mounts', f'{self.node.home}/aside')
+        pathlib.Path(f'{self.node.home}/mounts').touch()  # so that no process can start
+        with supervisor.orphans_may_fail(), self.assertRaises(OSError) as raised:
+            signal_all([pid], signal.SIGKILL)
+            wait_gone(pid)
+            os.mkdir(f'{self.here}/never')
+        self.assertIn(raised.exception.errno, (errno.ENOTCONN, errno.ECONNABORTED))
+        os.unlink(f'{self.node.home}/mounts')
+        os.rename(f'{self.node.home}/aside', f'{self.node.home}/mounts')
+        until('status says so', lambda: 'DIED' in self.node.run('status', code=None).stdout)
+        self.node.umount(self.here)
+        self.assertFalse(is_mounted(self.here))
+
+
+if __name__ == '__main__':
+    harness.main()
