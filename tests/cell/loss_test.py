@@ -89,6 +89,16 @@ class Loss(Mounting):
         self.assertTrue(Path(third.where, 'next').read_bytes() == data)
         self.assertEqual(self.kept(), {})
 
+    def test_a_disconnected_mount_loses_nothing_with_its_process(self):
+        node = self.first()
+        self.volume('v', 'apart = yes\n', replicas=2)
+        first = self.mount(node)
+        self.command('take', 'v')
+        node.end(signal.SIGKILL)
+        Path(first.where, 'file').write_bytes(b'not synced')
+        first.end(signal.SIGKILL)
+        self.assertEqual(Path(self.mount(node).where, 'file').read_bytes(), b'not synced')
+
     def test_a_redirected_program_hears_of_the_quota_with_whole_file_access(self):
         node = self.first()
         self.volume('v', 'access = whole-file\n', replicas=2)

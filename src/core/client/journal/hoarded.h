@@ -21,6 +21,10 @@ void hoarded_commits(struct remote *remote, const struct request *request, struc
 void hoarded_failed(struct remote *remote, const struct request *request);
 /* True: the last process has executed the request, which has its result now. */
 bool hoarded_repeats(struct remote *remote, struct request *request);
+/* A change that was handed over could not be made there either: it is kept, and syncs report it.
+ * These two also work without a journal. */
+void hoarded_lost(struct remote *remote, const struct request *change);
+enum err hoarded_error(struct remote *remote, const struct request *sync);
 /* After each change of the hoard's own table; NULL: it has none any more. */
 void hoarded_locks(struct remote *remote, const struct lock_table *table);
 

@@ -99,13 +99,10 @@ static bool make_durable(struct executor *executor, struct request *request)
         apart_wait(a, request);
         return false;
     }
-    if (a->owed_err) {
-        request->err = a->owed_err;
-        a->owed_err = OK;
-        return true;
-    }
-    return a->state == APART_TOGETHER ? ask_inner(a, request, a->inner->ops->sync)
-                                      : replica_sync(a->replica, request);
+    if (a->state == APART_TOGETHER)
+        return ask_inner(a, request, a->inner->ops->sync);
+    request->err = hoarded_error(a->options.remote, request);
+    return request->err != OK || replica_sync(a->replica, request);
 }
 
 static bool has_room(const struct executor *executor)

@@ -226,8 +226,8 @@ static bool end_first(struct apart_agent *a)
         request_again(&a->owed->request);
         return false;
     }
-    if (err != OK && !a->owed_err)
-        a->owed_err = err; /* the next sync says so */
+    if (err != OK)
+        hoarded_lost(a->options.remote, &a->owed->request);
     request_end(&a->owed->request);
     drop_first(a);
     return true;

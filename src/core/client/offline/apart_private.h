@@ -119,7 +119,6 @@ struct apart_agent {
     struct remote_identity unanswered[REMOTE_SLOTS_MAX];
     uint32_t unanswered_count;
     struct owed_change *owed, **owed_end; /* P7: in order; the copy makes the first */
-    enum err owed_err;                    /* one of them could not be made */
     bool owed_waits;                      /* the disk is full */
     bool roomy;                           /* it has room for all that may be owed */
     bool unfit;                           /* P8: the copy is to be compared */
