@@ -83,9 +83,10 @@ void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info
 {
     struct mount *mount = fuse_req_userdata(req);
     fi->keep_cache = 1;
+    fi->fh = opened_number(mount, 0); /* for its fsync */
     if (kernel_open_listing(&mount->cache, nodeid)) {
         fi->cache_readdir = 1;
-        fi->fh = OPENED_CACHED;
+        fi->fh |= OPENED_CACHED;
     }
     if (fuse_reply_open(req, fi) != 0)
         caches_releasedir(mount, nodeid, fi->fh);
