@@ -17,8 +17,8 @@ static struct write_error *place_of(struct write_errors *errors, uint64_t ino)
 
 void write_errors_note(struct write_errors *errors, uint64_t ino, enum err err)
 {
+    INVARIANT(errors && err != OK);
     struct write_error *error = ino == EVERY_INODE ? &errors->every : place_of(errors, ino);
-    INVARIANT(err != OK);
     if (!error) { /* WE4 */
         memset(errors->inodes, 0, sizeof errors->inodes);
         error = &errors->every;

@@ -191,7 +191,7 @@ struct bytes unsent_note(const struct unsent *journal, enum unsent_note note)
 {
     const struct bytes none = {NULL, 0}, all = unsent_data(journal, note_at(journal, note));
     struct note_head head;
-    if (all.len < NOTE_BYTES)
+    if (!all.data || all.len < NOTE_BYTES)
         return none;
     memcpy(&head, all.data, sizeof head);
     const struct bytes body = {all.data + sizeof head, head.len};
