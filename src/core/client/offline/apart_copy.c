@@ -3,8 +3,10 @@
  * apart_copy.c: what the copy is asked while the primary is out of reach.
  */
 #include "core/base/mark.h"
+#include "core/base/same_bytes.h"
 #include "core/client/offline/apart_open.h"
 #include "core/client/offline/apart_private.h"
+#include "core/fs/dir.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/offline/rejoin.h"
@@ -12,29 +14,92 @@
 
 #define MAYBE 1u /* op.life: the primary may have carried it out */
 
-/* The kept answer goes with its session, but an append also leaves a trace. The kernel appends to a
- * file one request at a time, so a trace that is later than all earlier answers, of the primary or
- * found here, is this one's. */
-static bool find_append(struct apart_agent *a, struct request *request, struct stamp seen)
+/* --- a change that was under way, and whose kept answer has gone with its session --- */
+
+/* Has the primary left this trace for this mount, later than all earlier answers, of the primary or
+ * found here? */
+static bool is_unanswered(const struct apart_agent *a, const struct trace *trace, struct stamp seen)
 {
-    const struct fs_op *op = &request->op;
+    return trace->when.node == a->life && trace->order > seen.time && trace->order > a->seen_before;
+}
+
+static bool get_trace(const struct apart_agent *a, struct object_key key, struct trace *out)
+{
     struct object_version version;
-    struct trace trace;
+    return store_get(a->options.store, key, STAMP_MAX, &version) == OK && version.present &&
+           trace_decode(version.value, out) == OK;
+}
+
+static bool answer_with(const struct apart_agent *a, struct request *request, uint64_t ino)
+{
+    struct object_version version;
     struct inode inode;
-    if (op->code != FS_WRITE || !(op->flags & FS_WRITE_APPEND) || !seen.time)
-        return false;
-    const struct object_key key = trace_key(op->ino, TRACE_APPENDER | a->life);
-    if (store_get(a->options.store, key, STAMP_MAX, &version) != OK || !version.present ||
-        trace_decode(version.value, &trace) != OK || trace.order <= seen.time ||
-        trace.order <= a->seen_before)
-        return false;
-    if (store_get(a->options.store, key_inode(op->ino), STAMP_MAX, &version) != OK ||
-        !version.present || inode_decode(&request->ws.arena, op->ino, version.value, &inode) != OK)
+    if (store_get(a->options.store, key_inode(ino), STAMP_MAX, &version) != OK ||
+        !version.present || inode_decode(&request->ws.arena, ino, version.value, &inode) != OK)
         return false;
     request->err = OK;
-    request->result = (struct fs_result){.attr = inode_attr(&inode), .length = op->value.len};
+    request->result = (struct fs_result){.attr = inode_attr(&inode)};
     return true;
 }
+
+/* The kernel appends to a file one request at a time, so such a trace is this one's. */
+static bool find_append(const struct apart_agent *a, struct request *request, struct stamp seen)
+{
+    const struct fs_op *op = &request->op;
+    struct trace trace;
+    if (!get_trace(a, trace_key(op->ino, TRACE_APPENDER | a->life), &trace) ||
+        !is_unanswered(a, &trace, seen) || !answer_with(a, request, op->ino))
+        return false;
+    request->result.length = op->value.len;
+    return true;
+}
+
+/* 0: there is no such name. */
+static uint64_t find_name(const struct apart_agent *a, struct arena *arena, uint64_t dir,
+                          struct bytes name)
+{
+    const struct fs_volume volume = {.salt = store_identity(a->options.store)->salt};
+    struct dir_bucket bucket = {.key = {OBJECT_DIRENT, dir, name_hash(&volume, name)}};
+    struct object_version version;
+    if (store_get(a->options.store, bucket.key, STAMP_MAX, &version) != OK || !version.present ||
+        bucket_decode(arena, version.value, &bucket) != OK)
+        return 0;
+    for (uint32_t i = 0; i < bucket.count; i++)
+        if (same_bytes(bucket.entries[i].name, name))
+            return bucket.entries[i].ino;
+    return 0;
+}
+
+/* Likewise, it changes the names of a directory one request at a time. */
+static bool find_new_name(const struct apart_agent *a, struct request *request, struct stamp seen)
+{
+    const struct fs_op *op = &request->op;
+    bool links = op->code == FS_LINK;
+    struct trace trace;
+    uint64_t ino =
+        find_name(a, &request->ws.arena, links ? op->ino2 : op->ino, links ? op->name2 : op->name);
+    uint64_t expected = links ? op->ino : op->new_ino >= APART_INO ? op->new_ino : ino;
+    uint64_t part = links ? trace_linked(&op->name2, op->ino2) : TRACE_BORN;
+    return ino && ino == expected && get_trace(a, trace_key(ino, part), &trace) &&
+           is_unanswered(a, &trace, seen) && answer_with(a, request, ino);
+}
+
+static bool find_effect(const struct apart_agent *a, struct request *request, struct stamp seen)
+{
+    switch (request->op.code) {
+    case FS_WRITE:
+        return (request->op.flags & FS_WRITE_APPEND) && find_append(a, request, seen);
+    case FS_MKNOD:
+    case FS_MKDIR:
+    case FS_SYMLINK:
+    case FS_LINK:
+        return find_new_name(a, request, seen);
+    default:
+        return false;
+    }
+}
+
+/* --- requests --- */
 
 /* P4: the primary keeps its answer with the change, and the copy may have both. */
 static bool find_answer(struct apart_agent *a, struct request *request,
@@ -50,7 +115,7 @@ static bool find_answer(struct apart_agent *a, struct request *request,
         MARK(apart_answer_found);
         return true;
     }
-    if (!MUTANT(answer_in_copy_ignored) && find_append(a, request, id->seen))
+    if (!MUTANT(answer_in_copy_ignored) && id->seen.time && find_effect(a, request, id->seen))
         return true;
     MARK(apart_answer_unknown);
     request->err = OK;
