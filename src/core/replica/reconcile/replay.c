@@ -222,8 +222,10 @@ static enum err note_machine(struct replay *r)
 
 static enum err replay_one(struct replay *r, struct apart_change *change)
 {
-    bool asked = false, in_set = change->set && !MUTANT(apart_mixes_sets);
     enum err err = note_machine(r);
+    if (err == OK)
+        err = set_recall(r, change);
+    bool asked = false, in_set = change->set && !MUTANT(apart_mixes_sets);
     if (err == OK && in_set && !change->versions)
         err = replay_in_set(r, &asked);
     in_set &= change->versions && keeps_versions(r);

@@ -286,6 +286,24 @@ static bool is_unnamed(const struct replay *r)
            !MUTANT(apart_mixes_sets);
 }
 
+/* An earlier round may have ended within a transaction, whose journal has gone since. */
+enum err set_recall(struct replay *r, struct apart_change *change)
+{
+    const struct fs_op *op = &change->op;
+    uint64_t set = op->ino;
+    struct trace trace;
+    if (!is_unnamed(r) || op->code != FS_WRITE || change->nameless || !op->name2.len)
+        return OK;
+    enum err err = get_set(r, &set, &trace);
+    if (err != OK || !trace_is(&trace) || saw_cause(r, &trace))
+        return err;
+    change->set = op->ino;
+    change->set_dir = op->ino2;
+    change->set_name = op->name2;
+    change->set_file = true;
+    return OK;
+}
+
 /* Is it a file whose journal others have changed? *at: where it is now. */
 static enum err has_changed_journal(struct replay *r, const struct link *link,
                                     struct whereabouts *at, bool *yes)

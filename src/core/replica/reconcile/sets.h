@@ -9,6 +9,8 @@
 
 #include "core/replica/reconcile/private.h"
 
+/* If the change writes a database of which the author's version lies beside, it names that set. */
+enum err set_recall(struct replay *r, struct apart_change *change);
 /* *asked: the change writes a database whose journal others have changed; the fate is APART_SET. */
 enum err set_ask_for_database(struct replay *r, bool *asked);
 /* As replay_rename. Journals that others have changed follow their database. */
