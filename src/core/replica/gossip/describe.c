@@ -25,6 +25,11 @@ const char *journal_machine(const struct journal *j)
     return j->machine;
 }
 
+void journal_limit_restores(struct journal *j, bool small)
+{
+    j->options.small_restores = small;
+}
+
 bool describes_versions(const struct journal *j)
 {
     return !j->options.subset_only; /* LG5: the same release has brought both */
@@ -253,6 +258,7 @@ struct apart_versions *describe_machine(const struct journal *j, struct arena *a
 {
     struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
     versions->machine = bytes_from(j->machine);
+    versions->restores_large = !j->options.small_restores;
     return versions;
 }
 

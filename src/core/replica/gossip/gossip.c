@@ -345,26 +345,38 @@ static void ask_for_copy(struct lazy *l, uint64_t now)
     repair_copy_tick(l->repair);
 }
 
-/* LG5. The second byte of the store's note says that the others have the sandbox; release 0.2 reads
+/* What all the others have: the sandbox; that and large restores. */
+enum { NOTED_LUA = 'L', NOTED_RESTORES = 'R' };
+
+/* `before`: the answer for those that have not been heard. */
+static bool anybody_lacks(const struct lazy *l, enum wire_feature feature, bool before)
+{
+    bool lacks = before && !l->neighbour_count;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        lacks |= l->neighbours[i].known ? !wire_has(l->neighbours[i].version, feature) : before;
+    return lacks;
+}
+
+/* LG5. The second byte of the store's note says what the others have; release 0.2 reads
  * only the first. A note that cannot be written now is tried again at the next tick. */
 static void check_releases(struct lazy *l)
 {
     struct bytes note = store_note(l->store);
     if (!l->loaded || l->broken)
         return;
-    bool noted = note.len > 1 && note.data[1] == 'L';
+    uint8_t noted = note.len > 1 ? note.data[1] : 0;
     bool before = l->releases_checked ? l->subset_only : !noted && journal_time(l->journal);
     l->releases_checked = true;
-    l->subset_only = before && !l->neighbour_count;
-    for (uint32_t i = 0; i < l->neighbour_count; i++)
-        l->subset_only |=
-            l->neighbours[i].known ? !wire_has(l->neighbours[i].version, WIRE_FEATURE_LUA) : before;
+    l->subset_only = anybody_lacks(l, WIRE_FEATURE_LUA, before);
+    bool small = anybody_lacks(l, WIRE_FEATURE_LARGE_RESTORES, noted != NOTED_RESTORES);
+    uint8_t now = l->subset_only ? 0 : small ? NOTED_LUA : NOTED_RESTORES;
+    journal_limit_restores(l->journal, small);
     journal_limit_rules(l->journal, l->subset_only);
-    if (!l->serves || l->stopped || !note.len || noted != l->subset_only)
+    if (!l->serves || l->stopped || !note.len || noted == now)
         return;
     uint8_t changed[STORE_NOTE_MAX];
     memcpy(changed, note.data, note.len);
-    changed[1] = l->subset_only ? 0 : 'L';
+    changed[1] = now;
     (void)store_set_note(l->store, (struct bytes){changed, note.len > 1 ? note.len : 2});
 }
 

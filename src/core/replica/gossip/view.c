@@ -309,7 +309,7 @@ enum err view_step(struct journal *j, struct workspace *ws, uint32_t at, const s
 {
     struct looking l = {.j = j, .ws = ws, .past = change->past, .at = at};
     const struct apart_view view = {view_inode, view_block, view_append, view_bucket, &l};
-    if (apart->task->kind == TASK_WITHDRAW)
+    if (apart->task->kind == TASK_WITHDRAW || apart->task->kind == TASK_RESTORE)
         l.from = place_to_withdraw(&l, apart->task);
     if (l.from && l.from < at && !apart->task->begun) {
         enum err err = refuse_partial(&l, apart->task->source);

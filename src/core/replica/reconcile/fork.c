@@ -2,6 +2,7 @@
  *
  * fork.c: the copy that a branch begins with: a file or a directory tree as the author of a change
  * had it. It is made in steps of bounded size, and has no name until the change is replayed.
+ * The same steps restore a large file in place, for withdraw.c.
  */
 #include "core/base/assert.h"
 #include "core/base/bytes.h"
@@ -106,6 +107,85 @@ static enum err copy_file(struct fork *f)
         return copy_append(f);
     inode_put(&f->r.call, &inode);
     return missing;
+}
+
+/* --- a file in place --- */
+
+/* Only pages that differ are written. *looked counts the blocks with data. */
+static enum err restore_block(struct fork *f, struct inode *inode, uint32_t *looked)
+{
+    struct apart_copying *file = &f->task->file;
+    const struct object_key key = key_block(file->ino, file->block);
+    const uint8_t *had[BLOCK_PAGES], *has[BLOCK_PAGES] = {0};
+    struct object_version now = {0};
+    uint32_t wanted = 0;
+    enum err err = f->view->block(f->view->ctx, key, had);
+    if (err == OK)
+        err = ws_get(f->r.ws, key, &now);
+    for (uint32_t i = 0; i < BLOCK_PAGES && now.present; i++) {
+        enum err one = now.pages >> i & 1 ? ws_get_page(f->r.ws, key, i, &has[i]) : OK;
+        err = one ? one : err;
+    }
+    for (uint32_t i = 0; err == OK && i < BLOCK_PAGES; i++)
+        wanted += had[i] != NULL;
+    *looked += err != OK || wanted || now.present;
+    if (err != OK)
+        return err;
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+        if (had[i] && (!has[i] || memcmp(had[i], has[i], PAGE_BYTES) != 0))
+            ws_write_pages(f->r.ws, key, i, (struct bytes){had[i], PAGE_BYTES}, NULL);
+    for (uint32_t i = 0; wanted && i < BLOCK_PAGES; i++)
+        if (has[i] && !had[i])
+            ws_punch(f->r.ws, key, i, 1);
+    if (!wanted && now.present)
+        ws_delete(f->r.ws, key);
+    inode->pages = inode->pages + wanted - (now.present ? ws_count_pages(now.pages) : 0);
+    file->restored += wanted;
+    return OK;
+}
+
+static bool is_restored(const struct apart_copying *file, const struct inode *inode)
+{
+    return file->block * PAGE_BYTES * BLOCK_PAGES >= inode->size ||
+           (file->restored == file->pages && inode->pages == file->pages);
+}
+
+static enum err restore_file(struct fork *f)
+{
+    struct apart_copying *file = &f->task->file;
+    struct inode inode = {0};
+    INVARIANT(file->ino == file->source);
+    enum err err = get_inode(&f->r, file->ino, &inode), missing = OK;
+    if (err != OK)
+        return err;
+    if (is_restored(file, &inode)) {
+        err = begin_file(f, file->ino, file->ino); /* for its size and time */
+        file->ino = 0;
+        return err;
+    }
+    /* Half as many blocks as for a copy, because their undo data is in the same record. */
+    for (uint32_t i = 0, looked = 0;
+         i < STEP_HOLES && looked < STEP_BLOCKS / 2 && !is_restored(file, &inode);
+         i++, file->block++) {
+        err = restore_block(f, &inode, &looked);
+        if (err != OK && err != ERR_NEED)
+            return err;
+        missing = err ? err : missing;
+    }
+    inode_put(&f->r.call, &inode);
+    return missing;
+}
+
+/* Meanwhile the file has the larger size, so that no page lies behind its end. */
+static void begin_restoring(struct fork *f, struct inode *inode, const struct inode *had)
+{
+    struct apart_task *t = f->task;
+    INVARIANT(t->kind == TASK_WITHDRAW && inode_is_file(inode));
+    t->kind = TASK_RESTORE;
+    t->top = t->source;
+    t->file = (struct apart_copying){.source = t->source, .ino = t->source, .pages = had->pages};
+    inode->size = inode->size > had->size ? inode->size : had->size;
+    inode_put(&f->r.call, inode);
 }
 
 /* --- a tree --- */
@@ -240,6 +320,11 @@ static enum err begin(struct fork *f)
     if (rival.time && t->kind != TASK_WITHDRAW)
         t->rival = rival;
     bool unchanged = t->kind == TASK_WITHDRAW && !rival.time;
+    if (t->kind == TASK_WITHDRAW && !unchanged && f->r.change->versions->restores_large &&
+        (had.size > REBUILT_MOST || like.size > REBUILT_MOST)) {
+        begin_restoring(f, &like, &had);
+        return OK;
+    }
     if (t->kind != TASK_BRANCH && (!inode_is_file(&like) || had.size > REBUILT_MOST || unchanged)) {
         t->top = 0;
         return OK;
@@ -279,7 +364,10 @@ static enum err step(struct fork *f)
         t->begun = true;
         return begin(f);
     }
-    enum err err = t->file.ino ? copy_file(f) : t->dir ? copy_next(f, &done) : OK;
+    enum err err = t->kind == TASK_RESTORE ? restore_file(f)
+                   : t->file.ino           ? copy_file(f)
+                   : t->dir                ? copy_next(f, &done)
+                                           : OK;
     return err == OK && done && !t->file.ino ? finish(f) : err;
 }
 

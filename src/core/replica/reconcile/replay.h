@@ -78,6 +78,7 @@ struct apart_known {
 struct apart_versions {
     struct bytes machine; /* the name of the author's node */
     bool copy;            /* the file is a conflict copy for the author */
+    bool restores_large;  /* AV6 holds at any size; release 0.3 refuses such a change */
     uint32_t count;
     struct apart_known known[APART_KNOWN];
     uint64_t companions[APART_COMPANIONS]; /* of the set: see set_companion; 0: none, or empty */
@@ -151,8 +152,9 @@ struct apart_outcome {
 
 /* Work that a replay needs first, and that is too much for one commit. All zero: there is none. */
 struct apart_task {
-    /* NONE: only a comparison goes on. WITHDRAW: a copy of the file as the others have left it. */
-    enum { TASK_NONE, TASK_BRANCH, TASK_ANCESTOR, TASK_WITHDRAW } kind;
+    /* NONE: only a comparison goes on. WITHDRAW: a copy of the file as the others have left it.
+     * RESTORE: the file itself becomes that, because it is too large to be copied back at once. */
+    enum { TASK_NONE, TASK_BRANCH, TASK_ANCESTOR, TASK_WITHDRAW, TASK_RESTORE } kind;
     uint64_t source;
     struct stamp rival;
     bool barred, begun;
@@ -160,6 +162,7 @@ struct apart_task {
     uint64_t dir, dir_source, cookie; /* where it goes on in a tree */
     struct apart_copying {
         uint64_t source, ino, block, pages;
+        uint64_t restored; /* RESTORE: of `pages` */
         uint32_t append;
     } file;
     struct apart_compared {

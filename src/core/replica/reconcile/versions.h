@@ -35,7 +35,7 @@
  *        A removal takes only its author's version, and so does a rename to a backup's name.
  *   AV5  No merge grants a permission that neither side had granted for those contents.
  *   AV6  What an author has written and then removed or replaced is not in a file that stays for
- *        others, up to REBUILT_MOST. A directory does not stay for an entry that has left it.
+ *        others. A directory does not stay for an entry that has left it.
  */
 #ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
 #define PACTFS_REPLICA_RECONCILE_VERSIONS_H
@@ -141,7 +141,8 @@ enum err backups_settle(struct replay *r);
 
 /* --- withdraw.c --- */
 
-#define REBUILT_MOST (UINT64_C(1) << 20) /* bytes of an ancestor, or of a file that is restored */
+#define REBUILT_MOST \
+    (UINT64_C(1) << 20) /* bytes of an ancestor, or of a file that is copied back */
 
 /* After any change: AV6. */
 enum err withdraw_settle(struct replay *r);

@@ -14,10 +14,11 @@ static enum err copy_back(struct replay *r, const struct inode *from, uint64_t t
 {
     struct fs_op size = {.code = FS_SETATTR, .ino = to, .set = FS_SET_SIZE};
     enum err err = compare_expect(r, to, 0);
-    INVARIANT(from->size <= REBUILT_MOST && from->nlink == 0);
-    if (err == OK)
+    bool restored = from->ino == to; /* by TASK_RESTORE */
+    INVARIANT(restored || (from->size <= REBUILT_MOST && from->nlink == 0));
+    if (err == OK && !restored)
         err = act_quietly(r, &size);
-    for (uint64_t at = 0; err == OK && at < from->size; at += r->result.length) {
+    for (uint64_t at = 0; err == OK && !restored && at < from->size; at += r->result.length) {
         struct fs_op op = {.code = FS_COPY,
                            .ino = from->ino,
                            .offset = at,
@@ -68,8 +69,8 @@ static enum err restore(struct replay *r, uint64_t ino, struct stamp keeper, boo
     enum err err = get_inode(r, ino, &inode);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_REBUILT, &rebuilt);
-    if (err != OK || !inode_is_file(&inode) || inode.size > REBUILT_MOST ||
-        (inode.flags & INODE_SEALED))
+    bool too_large = inode.size > REBUILT_MOST && !r->change->versions->restores_large;
+    if (err != OK || !inode_is_file(&inode) || too_large || (inode.flags & INODE_SEALED))
         return err;
     if (!same_stamp(rebuilt.other, r->apart->cause))
         return version_ask(
