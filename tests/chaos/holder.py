@@ -6,6 +6,7 @@ import errno
 import fcntl
 import mmap
 import os
+import sqlite3
 import subprocess
 import sys
 
@@ -13,7 +14,7 @@ import shell
 
 
 class Holder:
-    """holder('os.fstat(fd).st_size') is the value of the expression in that program, or the name of its errno."""
+    """holder('os.fstat(fd).st_size') is the value of the expression in that program, or the name of its errno, or SQLite's message."""
 
     def __init__(self, test, path):
         self.child = shell.start([sys.executable, __file__, path], stdin=subprocess.PIPE)
@@ -32,12 +33,14 @@ class Holder:
 
 
 def serve(path):
-    names = {'os': os, 'fcntl': fcntl, 'mmap': mmap, 'path': path, 'fd': os.open(path, os.O_RDWR)}
+    names = {'os': os, 'fcntl': fcntl, 'mmap': mmap, 'sqlite3': sqlite3, 'path': path, 'fd': os.open(path, os.O_RDWR)}
     for line in sys.stdin:
         try:
             print(repr(eval(line, names)), flush=True)
         except OSError as error:
             print(repr(errno.errorcode[error.errno]), flush=True)
+        except sqlite3.Error as error:
+            print(repr(str(error)), flush=True)
 
 
 if __name__ == '__main__':

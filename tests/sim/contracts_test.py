@@ -83,6 +83,10 @@ class Contracts(unittest.TestCase):
         said = sim(*contract('offline'), 'contract-lists', '--seed', '76', '--no-shrink')
         self.assertEqual(said.returncode, 0, said.stdout[:2000])
 
+    def test_a_create_whose_session_has_ended_succeeds(self):
+        said = sim(*contract('offline'), 'contract-sets', '--seed', '179', '--no-shrink')
+        self.assertEqual(said.returncode, 0, said.stdout[:2000])
+
     def test_the_output_names_the_checks(self):
         said = sim(*contract('edge'), 'contract-registers', '--seed', '1', '--set', 'length=1s', '--set', 'check=convergence, scrub')
         self.assertEqual(said.returncode, 0, said.stdout)

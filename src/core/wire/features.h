@@ -45,7 +45,7 @@ enum wire_scope {
     X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
     X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
     X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
-    X(LARGE_RESTORES, 4, REPLICAS, "cannot take back writes to a large file")          \
+    X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -7,6 +7,7 @@
  *   version   of a file's contents: its time of change, which no program can set and every change
  *             renews
  *   known     of a file under a promise: its version and size
+ *   term      a time in which a file is known without a gap
  *   piece     of a file's contents, with its version: FS_IO_MAX bytes at a multiple of that, or
  *             less at the end
  *
@@ -21,6 +22,9 @@
  *   A4  Small files that were read whole are kept, KEPT_BYTES of them; older ones make room.
  *   A5  An open file that shows a token (own_version.h) gets only what came with that token: the
  *       inode may hold another side's version by now.
+ *   A6  A merge can change contents and leave the version, because it replays this side's last
+ *       change behind the other side's. So a token, and a piece that came with one, count only in
+ *       the term in which they came.
  */
 #include "io/fuse/ahead.h"
 
@@ -28,6 +32,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/refs.h"
 #include "io/fuse/private.h"
 
 #define PIECE        FS_IO_MAX
@@ -42,14 +47,14 @@
 
 struct known {
     uint64_t ino; /* 0: nothing */
-    uint64_t size, until_ns;
+    uint64_t size, until_ns, term;
     int64_t version;
     uint64_t next; /* where the last READ ended */
     struct stamp token;
 };
 
 struct piece {
-    uint64_t ino, index;
+    uint64_t ino, index, term;
     int64_t version;
     uint8_t *data; /* NULL: nothing */
     uint32_t length;
@@ -74,6 +79,7 @@ struct ahead {
     uint8_t *spare[SPARE_MOST]; /* PIECE bytes each */
     uint32_t spare_count, hand;
     uint64_t kept; /* bytes in pieces */
+    uint64_t terms;
 };
 
 struct ahead *ahead_new(struct mount *mount)
@@ -127,9 +133,13 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
     if (request->err != OK || !S_ISREG(attr->mode) || request->keep_ns <= SLACK_NS ||
         !kernel_unchanged(&ahead->mount->cache, attr->ino, began))
         return;
-    struct stamp token =
-        known->ino == attr->ino && known->version == attr->ctime ? known->token : STAMP_ZERO;
+    const struct ref_note *note = agent_note(ahead->mount->agent, attr->ino);
+    if (!note || note->number) /* no recall would come here: places.c, D2 */
+        return;
+    bool goes_on = known_of(ahead, attr->ino) && known->version == attr->ctime;
+    struct stamp token = goes_on ? known->token : STAMP_ZERO;
     *known = (struct known){
+        .term = goes_on ? known->term : ++ahead->terms,
         .ino = attr->ino,
         .size = attr->size,
         .version = attr->ctime,
@@ -140,7 +150,21 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
     };
 }
 
+/* Of an answer to what was asked for at `began`; 0: none. */
+static uint64_t term_of(struct ahead *ahead, uint64_t ino, uint32_t began)
+{
+    const struct known *known = known_of(ahead, ino);
+    return known && kernel_unchanged(&ahead->mount->cache, ino, began) ? known->term : 0;
+}
+
 /* --- pieces --- */
+
+/* A1, A6 */
+static bool is_current(const struct piece *piece, const struct known *known)
+{
+    return piece && piece->version == known->version &&
+           (!piece->token.time || piece->term == known->term);
+}
 
 static struct piece *place_of(struct ahead *ahead, uint64_t ino, uint64_t index)
 {
@@ -187,6 +211,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     uint8_t *data = allocated(malloc(result->length));
     memcpy(data, call->request.into, result->length);
     keep(ahead, &(struct piece){.ino = op->ino,
+                                .term = term_of(ahead, op->ino, call->kernel.began),
                                 .version = result->attr.ctime,
                                 .token = result->version.token,
                                 .data = data,
@@ -242,7 +267,7 @@ static bool answer(struct ahead *ahead, struct call *call)
     uint64_t end = op->offset + op->length < known->size ? op->offset + op->length : known->size;
     uint64_t ino = op->ino, index = op->offset / PIECE, at = op->offset % PIECE;
     struct piece *piece = piece_of(ahead, ino, index);
-    if (!piece || piece->version != known->version || end > index * PIECE + piece->length ||
+    if (!is_current(piece, known) || end > index * PIECE + piece->length ||
         !suits(call, piece->token))
         return false;
     finish(call, piece->data + at, end - index * PIECE - at, piece->token);
@@ -262,6 +287,7 @@ static void fetched(struct fetch *fetch)
     if (fetch->request.err == OK && result->length > 0)
         keep(ahead, &(struct piece){.ino = ino,
                                     .index = fetch->index,
+                                    .term = term_of(ahead, ino, fetch->began),
                                     .version = result->attr.ctime,
                                     .token = result->version.token,
                                     .data = fetch->request.into,
@@ -345,7 +371,7 @@ bool ahead_small(struct ahead *ahead, uint64_t ino)
 {
     const struct known *known = known_of(ahead, ino);
     const struct piece *piece = piece_of(ahead, ino, 0);
-    if (fetch_of(ahead, ino, 0) || (piece && (!known || piece->version == known->version)))
+    if (fetch_of(ahead, ino, 0) || (known ? is_current(piece, known) : piece && !piece->token.time))
         return true;
     struct fetch *fetch = free_fetch(ahead);
     if (!fetch || !agent_ready(ahead->mount->agent) || ahead->mount->severed ||
@@ -365,7 +391,7 @@ static void read_on(struct ahead *ahead, uint64_t ino)
     for (uint64_t index = first; index < first + FETCHES_MOST && index * PIECE < size; index++) {
         const struct piece *piece = piece_of(ahead, ino, index);
         struct fetch *fetch = free_fetch(ahead);
-        if ((piece && piece->version == known->version) || fetch_of(ahead, ino, index))
+        if (is_current(piece, known) || fetch_of(ahead, ino, index))
             continue;
         if (!fetch || !agent_ready(ahead->mount->agent))
             return;

@@ -14,6 +14,7 @@
 
 #include "core/base/assert.h"
 #include "core/metrics/activity.h"
+#include "io/fuse/databases.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 #include "io/os/clock.h"
@@ -43,7 +44,7 @@ void call_reply(struct call *call)
 {
     if (!call->answered) {
         mount_answers(call->mount);
-        call->reply(call);
+        databases_reply(call);
         return;
     }
     call_end(call);
@@ -184,7 +185,7 @@ void call_submit(struct call *call)
     if (call->answered)
         call_reply(call);
     else if (!is_held(call))
-        call->reply(call);
+        databases_reply(call);
 }
 
 void call_sync(struct call *call, void (*reply)(struct call *call))

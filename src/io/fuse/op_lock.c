@@ -23,6 +23,7 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/closing.h"
+#include "io/fuse/databases.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 
@@ -220,11 +221,10 @@ static void acquire(struct call *call)
     run_on(call, user_note(call->mount, &op->lock, call->file)->version, reply_lock);
 }
 
-static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool waits)
+static void run_lock(struct call *call)
 {
-    struct call *call = locking(req, lock, waits ? FS_LOCK_WAIT : 0);
+    const struct lock *lock = &call->request.op.lock;
     struct lock_user *user = user_find(call->mount, lock);
-    call->file = file;
     if (lock->type == LOCK_NONE) {
         if (user && lock->first == 0 && lock->last == LOCK_END) {
             user->holds = false;
@@ -234,8 +234,15 @@ static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool wai
     } else if (user && user->holds) {
         acquire(call);
     } else {
-        own_version_find(call, file, acquire);
+        own_version_find(call, call->file, acquire);
     }
+}
+
+static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool waits)
+{
+    struct call *call = locking(req, lock, waits ? FS_LOCK_WAIT : 0);
+    call->file = file;
+    databases_lock(call, run_lock);
 }
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *flock,

@@ -40,8 +40,9 @@ struct opened {
     /* own_version.c */
     RB_ENTRY(opened) followed_link;
     LIST_ENTRY(opened) moved_link;
-    uint64_t used; /* last, in the mount's count; 0: it is not followed */
-    uint32_t user; /* the thread that did */
+    uint64_t used;  /* last, in the mount's count; 0: it is not followed */
+    uint32_t user;  /* the thread that did */
+    uint8_t number; /* ref_note.number of the kernel's inode that it was opened by */
 };
 RB_HEAD(opened_files, opened);
 

@@ -19,6 +19,8 @@
  *        version, even if the file has not been used since the merge. SQLite relies on this before
  *        it writes a journal beside the name, and before it removes a write-ahead log there.
  *   OV4  The kernel keeps neither names nor attributes of a followed file or its version.
+ *   OV5  Linux has one size and one page cache for each of its inodes. So a file that is found to
+ *        have moved keeps the kernel's inode, and later opens get another (places.c).
  */
 #include "io/fuse/own_version.h"
 
@@ -28,6 +30,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/refs.h"
+#include "io/fuse/databases.h"
 #include "io/fuse/private.h"
 
 static int followed_order(const struct opened *a, const struct opened *b)
@@ -57,6 +60,53 @@ static struct opened *first_followed(struct mount *mount, uint64_t ino)
     return first && first->ino == ino ? first : NULL;
 }
 
+/* --- the kernel's inodes: OV5 --- */
+
+static uint8_t current_number(struct mount *mount, uint64_t ino)
+{
+    const struct ref_note *note = agent_note(mount->agent, ino);
+    return note ? note->number : 0;
+}
+
+/* shm.c drops the pages of a "-shm" file by the inode's own number. */
+static void split(struct mount *mount, const struct opened *opened)
+{
+    const struct ref_note *note = agent_note(mount->agent, opened->ino);
+    INVARIANT(is_moved(opened));
+    if (note && note->number == opened->number && !note->shm)
+        place_split(mount, opened->ino);
+}
+
+bool own_version_admit(struct mount *mount)
+{
+    struct fuse_in_header *in = (void *)mount->current->data;
+    uint64_t ino = place_inode(in->nodeid);
+    switch (in->opcode) {
+    case FUSE_OPEN:
+        if (mount->versions.uses && in->nodeid >> PLACE_SHIFT != current_number(mount, ino))
+            return false;
+        break;
+    case FUSE_COPY_FILE_RANGE: {
+        struct fuse_copy_file_range_in *copy = (void *)(in + 1);
+        copy->nodeid_out = place_inode(copy->nodeid_out);
+        return true; /* the source's dirty pages are written back by the kernel's number */
+    }
+    case FUSE_READ:
+    case FUSE_WRITE:
+    case FUSE_FALLOCATE:
+    case FUSE_GETLK:
+    case FUSE_SETLK:
+    case FUSE_SETLKW:
+    case FUSE_FLUSH:
+    case FUSE_RELEASE:
+        break;
+    default:
+        return true;
+    }
+    in->nodeid = ino;
+    return true;
+}
+
 /* --- open files --- */
 
 static struct opened *note_use(struct mount *mount, uint64_t file, uint64_t ino, uint32_t who)
@@ -65,8 +115,10 @@ static struct opened *note_use(struct mount *mount, uint64_t file, uint64_t ino,
     INVARIANT(follows_versions(mount));
     if (!opened)
         opened = opened_add(mount, file, ino);
-    if (!opened->used)
+    if (!opened->used) {
+        opened->number = current_number(mount, ino);
         RB_INSERT(followed_files, &mount->versions.followed, opened);
+    }
     opened->used = ++mount->versions.uses;
     opened->user = who ? who : opened->user;
     return opened;
@@ -82,6 +134,7 @@ static void note_version(struct mount *mount, struct opened *opened, struct open
         return;
     LIST_INSERT_HEAD(&mount->versions.moved, opened, moved_link);
     kernel_drop(&mount->cache, told.ino); /* OV4 */
+    split(mount, opened);
 }
 
 void own_version_opened(struct mount *mount, uint64_t file, uint64_t ino, uint32_t who)
@@ -94,6 +147,7 @@ void own_version_opened(struct mount *mount, uint64_t file, uint64_t ino, uint32
 void own_version_closed(struct mount *mount, struct opened *opened)
 {
     INVARIANT(opened->used || !is_moved(opened));
+    databases_closed(mount, opened->file);
     if (opened->used)
         RB_REMOVE(followed_files, &mount->versions.followed, opened);
     if (is_moved(opened))
@@ -104,6 +158,7 @@ void own_version_restore(struct mount *mount, struct opened *opened, uint64_t no
                          const struct open_version *version)
 {
     note_use(mount, opened->file, place_inode(nodeid), opened->user);
+    opened->number = (uint8_t)(nodeid >> PLACE_SHIFT);
     if (version->ino)
         note_version(mount, opened, *version);
 }
@@ -116,6 +171,8 @@ static const struct opened *described(const struct call *call)
     const struct opened *best = NULL;
     for (struct opened *one = first_followed(call->mount, call->node);
          one && one->ino == call->node; one = RB_NEXT(followed_files, NULL, one)) {
+        if (one->number != parent_of(call) >> PLACE_SHIFT)
+            continue;
         bool own = one->user == call->who, best_own = best && best->user == call->who;
         if (!best || own > best_own || (own == best_own && one->used > best->used))
             best = one;

@@ -20,8 +20,15 @@ struct opened;
 struct own_versions {
     RB_HEAD(followed_files, opened) followed; /* by the kernel's inode */
     LIST_HEAD(moved_files, opened) moved;
+    LIST_HEAD(connections, connection) connections; /* databases.c */
+    uint64_t connected;                             /* connections, so far */
     uint64_t uses; /* of followed files, so far; 0: the volume has named no version yet */
 };
+
+/* Before the request in mount->current is dispatched. If it is about an open file, it names the
+ * inode by its own number afterwards. False: it is to fail with ESTALE, so that Linux looks up the
+ * name again. */
+bool own_version_admit(struct mount *mount);
 
 /* The thread has opened this file; it is about to be forgotten. */
 void own_version_opened(struct mount *mount, uint64_t file, uint64_t ino, uint32_t who);

@@ -19,7 +19,8 @@
  *   place    the number of the parent in which the kernel has the directory, or NOWHERE
  *
  * Law
- *   D1  Only directories of shared mounts have another number than their inode's.
+ *   D1  Only directories of shared mounts have another number than their inode's, and files that
+ *       a merge has split (own_version.c, OV5).
  *   D2  Attributes are kept under the inode's own number alone (caches.h goes by inodes), and those
  *       that were kept are dropped before it gets another. While an answer that lets the kernel
  *       keep some is on its way, the number stays.
@@ -42,7 +43,7 @@
 uint64_t place_number(const struct mount *mount, const struct fs_attr *attr)
 {
     const struct ref_note *note = NULL;
-    if (mount->options.shared && S_ISDIR(attr->mode))
+    if (mount->options.shared)
         note = agent_note(mount->agent, attr->ino);
     return attr->ino | (note ? (uint64_t)note->number << PLACE_SHIFT : 0);
 }
@@ -79,9 +80,18 @@ static bool number_anew(struct mount *mount, uint64_t ino, struct ref_note *note
     return true;
 }
 
+void place_split(struct mount *mount, uint64_t ino)
+{
+    struct ref_note *note = agent_note(mount->agent, ino);
+    if (note && number_anew(mount, ino, note))
+        ahead_doubt(mount->ahead, ino);
+}
+
 bool place_may_be(const struct mount *mount, uint64_t number, const struct fs_attr *attr)
 {
-    return number == attr->ino || (mount->options.shared && S_ISDIR(attr->mode));
+    return number == attr->ino ||
+           (mount->options.shared &&
+            (S_ISDIR(attr->mode) || (S_ISREG(attr->mode) && mount->versions.uses)));
 }
 
 bool place_is_free(struct mount *mount, uint64_t number)

@@ -23,6 +23,9 @@ uint64_t place_number(const struct mount *mount, const struct fs_attr *attr);
 /* Is the request about an inode that the kernel knows by another number than the inode's own? */
 bool place_is_other(const struct call *call);
 
+/* The file, which is open, is another one to the kernel for whoever finds it from now on. */
+void place_split(struct mount *mount, uint64_t ino);
+
 /* --- found by number: handles.c --- */
 
 /* May the kernel know this inode by that number? */

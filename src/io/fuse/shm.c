@@ -69,13 +69,18 @@ static bool ends_in(struct bytes name, const char *suffix)
     return name.len >= len && memcmp(name.data + name.len - len, suffix, len) == 0;
 }
 
+uint64_t shm_database(uint64_t dir, struct bytes name)
+{
+    return checksum64(name.data, name.len, dir) | 1;
+}
+
 void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, struct bytes name)
 {
     bool shm = ends_in(name, "-shm"), wal = ends_in(name, "-wal");
     struct ref_note *note = shm || wal ? agent_note(mount->agent, attr->ino) : NULL;
     if (!note || S_ISDIR(attr->mode))
         return;
-    uint64_t database = checksum64(name.data, name.len - strlen("-shm"), dir) | 1;
+    uint64_t database = shm_database(dir, (struct bytes){name.data, name.len - strlen("-shm")});
     bool first = !note->shm && !note->wal;
     note->database = first || note->database == database ? database : 0;
     note->shm = note->shm || shm;

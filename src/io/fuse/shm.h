@@ -29,5 +29,7 @@ void shm_inherit_loss(struct mount *mount, const struct lock *owner,
                       const struct mount_resumption *how);
 /* When no call is under way any more. */
 void shm_guards_free(struct mount *mount);
+/* ref_note.database of the files beside the database of this name. */
+uint64_t shm_database(uint64_t dir, struct bytes name);
 
 #endif

@@ -337,6 +337,12 @@ void wire_dispatch(struct mount *mount, size_t size)
     mount->status.messages++;
     resume_request(mount);
     change_heard(mount, in);
+    if (!own_version_admit(mount)) {
+        struct call *call = call_new_raw(mount, FS_OPEN);
+        call->request.err = ERR_STALE;
+        reply_raw_status(call);
+        return;
+    }
     switch (in->opcode) {
     case FUSE_TMPFILE:
         do_tmpfile(mount);

@@ -164,6 +164,8 @@ static void visit(struct kernel_cache *cache, uint32_t index)
     const struct ref_note *note = agent_note(cache->agent, watch->ino);
     if (!note || watch->refreshing || pages_is_open(cache, watch->ino)) /* WA1 */
         return;
+    if (cache->ops->varies(cache, watch->ino)) /* the inode may hold another side's version */
+        return;
     if (cache->paging != KERNEL_PAGING_ON && !cache->promised) /* each poll would be a message */
         return;
     struct refresh *refresh = zalloc(sizeof *refresh);

@@ -315,7 +315,8 @@ static void add_database(struct whole *w, const struct apart_change *set)
     /* After a save by a rename the hoard has the database under another number. */
     bool saved = set->op.code == FS_WRITE && set->op.ino == set->set && w->like.source;
     add_one(w, set->set_dir, set->set_name, saved ? w->like.source : set->set);
-    for (uint32_t i = 0; i < 2; i++) {
+    /* Also "-shm": a program that has it mapped would get SIGBUS without it. */
+    for (uint32_t i = 0; i < sizeof ends / sizeof *ends; i++) {
         struct bytes name = with_end(w->l, set->set_name, ends[i]);
         uint64_t ino = find(w->l, set->set_dir, name);
         if (ino)

@@ -25,9 +25,9 @@ const char *journal_machine(const struct journal *j)
     return j->machine;
 }
 
-void journal_limit_restores(struct journal *j, bool small)
+void journal_limit_merges(struct journal *j, bool unrevised)
 {
-    j->options.small_restores = small;
+    j->options.unrevised = unrevised;
 }
 
 bool describes_versions(const struct journal *j)
@@ -258,7 +258,7 @@ struct apart_versions *describe_machine(const struct journal *j, struct arena *a
 {
     struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
     versions->machine = bytes_from(j->machine);
-    versions->restores_large = !j->options.small_restores;
+    versions->revised = !j->options.unrevised;
     return versions;
 }
 

@@ -345,8 +345,8 @@ static void ask_for_copy(struct lazy *l, uint64_t now)
     repair_copy_tick(l->repair);
 }
 
-/* What all the others have: the sandbox; that and large restores. */
-enum { NOTED_LUA = 'L', NOTED_RESTORES = 'R' };
+/* What all the others have: the sandbox; that and the revised merges. */
+enum { NOTED_LUA = 'L', NOTED_REVISED = 'R' };
 
 /* `before`: the answer for those that have not been heard. */
 static bool anybody_lacks(const struct lazy *l, enum wire_feature feature, bool before)
@@ -368,9 +368,9 @@ static void check_releases(struct lazy *l)
     bool before = l->releases_checked ? l->subset_only : !noted && journal_time(l->journal);
     l->releases_checked = true;
     l->subset_only = anybody_lacks(l, WIRE_FEATURE_LUA, before);
-    bool small = anybody_lacks(l, WIRE_FEATURE_LARGE_RESTORES, noted != NOTED_RESTORES);
-    uint8_t now = l->subset_only ? 0 : small ? NOTED_LUA : NOTED_RESTORES;
-    journal_limit_restores(l->journal, small);
+    bool unrevised = anybody_lacks(l, WIRE_FEATURE_REVISED_MERGES, noted != NOTED_REVISED);
+    uint8_t now = l->subset_only ? 0 : unrevised ? NOTED_LUA : NOTED_REVISED;
+    journal_limit_merges(l->journal, unrevised);
     journal_limit_rules(l->journal, l->subset_only);
     if (!l->serves || l->stopped || !note.len || noted == now)
         return;

@@ -60,7 +60,7 @@ struct journal_options {
     bool commits;        /* the order is committed: LZ7 */
     bool judges;         /* there are transactions: replica/gossip/optimistic/verdict.h */
     bool subset_only;    /* see journal_limit_rules */
-    bool small_restores; /* see journal_limit_restores */
+    bool unrevised;      /* see journal_limit_merges */
     uint64_t (*random)(void *ctx);
     uint64_t (*wall_ns)(void *ctx);
     /* Supplies what the workspace needs, if it is at hand. False: NEED is answered. May be NULL. */

@@ -11,8 +11,8 @@
 void journal_set_machine(struct journal *j, const char *name);
 const char *journal_machine(const struct journal *j);
 
-/* While it is set, updates that are made here do without WIRE_FEATURE_LARGE_RESTORES. */
-void journal_limit_restores(struct journal *j, bool small);
+/* While it is set, updates that are made here do without WIRE_FEATURE_REVISED_MERGES. */
+void journal_limit_merges(struct journal *j, bool unrevised);
 
 /* A flag of FS_RENAME and FS_MKDIR: the new name is a conflict copy, and is listed as one. Release
  * 0.2 refuses it. */

@@ -9,7 +9,7 @@
 
 #define CHANGE_FORM     1u
 #define CHANGE_VERSIONS 2u /* the form with apart_versions, which release 0.2 refuses */
-#define CHANGE_RESTORES 3u /* the same with restores_large, which release 0.3 refuses */
+#define CHANGE_REVISED  3u /* the same with revised, which release 0.3 refuses */
 #define CHANGE_FIXED    256u
 #define GROUPS_MOST     1024u
 #define PIECES_MOST     65536u
@@ -276,7 +276,7 @@ static const struct apart_versions *get_versions(struct cursor *c, struct arena 
     struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
     struct bytes name = get_text(c, APART_MACHINE_MAX);
     versions->machine = name;
-    versions->restores_large = form == CHANGE_RESTORES;
+    versions->revised = form == CHANGE_REVISED;
     versions->copy = get_u8(c) != 0;
     versions->count = get_u8(c);
     c->bad |= versions->count > APART_KNOWN ||
@@ -310,9 +310,9 @@ struct bytes change_encode(const struct apart_change *change, struct arena *aren
     size_t room = size_of(change);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     const uint8_t *start = c.at;
-    put_u8(&c, !change->versions                  ? CHANGE_FORM
-               : change->versions->restores_large ? CHANGE_RESTORES
-                                                  : CHANGE_VERSIONS);
+    put_u8(&c, !change->versions           ? CHANGE_FORM
+               : change->versions->revised ? CHANGE_REVISED
+                                           : CHANGE_VERSIONS);
     put_u64(&c, change->when.time);
     put_u32(&c, change->when.node);
     put_u64(&c, change->seen);
@@ -399,7 +399,7 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
         change.set_dir = get_u64(&c);
         change.set_name = get_text(&c, FS_NAME_MAX);
     }
-    if (form == CHANGE_VERSIONS || form == CHANGE_RESTORES)
+    if (form == CHANGE_VERSIONS || form == CHANGE_REVISED)
         change.versions = get_versions(&c, arena, form);
     if (c.bad || cursor_left(&c) || (form != CHANGE_FORM && !change.versions) || !is_sound(&change))
         return ERR_DECODE;

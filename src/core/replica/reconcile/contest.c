@@ -428,6 +428,9 @@ static enum err beats(struct replay *r, const struct member *m, const struct mem
     }
     if (inode_is_dir(&m->inode) != inode_is_dir(&holder->inode))
         *yes = inode_is_dir(&m->inode);
+    else if (r->change->versions && r->change->versions->revised && !barred &&
+             set_journal_end(holder->link.name) && !m->inode.size != !holder->inode.size)
+        *yes = m->inode.size != 0; /* AV7 */
     else
         *yes =
             !linked && !barred && later(m->last, holder->last) != MUTANT(apart_earlier_keeps_name);

@@ -168,7 +168,8 @@ static enum err restore_file(struct fork *f)
          i < STEP_HOLES && looked < STEP_BLOCKS / 2 && !is_restored(file, &inode);
          i++, file->block++) {
         err = restore_block(f, &inode, &looked);
-        if (err != OK && err != ERR_NEED)
+        /* The view would supply what the workspace needs, and nobody would try again. */
+        if (err != OK && (err != ERR_NEED || f->r.ws->need_count))
             return err;
         missing = err ? err : missing;
     }
@@ -320,7 +321,7 @@ static enum err begin(struct fork *f)
     if (rival.time && t->kind != TASK_WITHDRAW)
         t->rival = rival;
     bool unchanged = t->kind == TASK_WITHDRAW && !rival.time;
-    if (t->kind == TASK_WITHDRAW && !unchanged && f->r.change->versions->restores_large &&
+    if (t->kind == TASK_WITHDRAW && !unchanged && f->r.change->versions->revised &&
         (had.size > REBUILT_MOST || like.size > REBUILT_MOST)) {
         begin_restoring(f, &like, &had);
         return OK;

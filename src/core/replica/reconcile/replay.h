@@ -78,7 +78,7 @@ struct apart_known {
 struct apart_versions {
     struct bytes machine; /* the name of the author's node */
     bool copy;            /* the file is a conflict copy for the author */
-    bool restores_large;  /* AV6 holds at any size; release 0.3 refuses such a change */
+    bool revised;         /* AV6 holds at any size, and AV7; release 0.3 refuses such a change */
     uint32_t count;
     struct apart_known known[APART_KNOWN];
     uint64_t companions[APART_COMPANIONS]; /* of the set: see set_companion; 0: none, or empty */

@@ -36,6 +36,7 @@
  *   AV5  No merge grants a permission that neither side had granted for those contents.
  *   AV6  What an author has written and then removed or replaced is not in a file that stays for
  *        others. A directory does not stay for an entry that has left it.
+ *   AV7  An empty journal, which any reader of a database makes, yields its name to one with data.
  */
 #ifndef PACTFS_REPLICA_RECONCILE_VERSIONS_H
 #define PACTFS_REPLICA_RECONCILE_VERSIONS_H

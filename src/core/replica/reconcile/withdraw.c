@@ -69,7 +69,7 @@ static enum err restore(struct replay *r, uint64_t ino, struct stamp keeper, boo
     enum err err = get_inode(r, ino, &inode);
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_REBUILT, &rebuilt);
-    bool too_large = inode.size > REBUILT_MOST && !r->change->versions->restores_large;
+    bool too_large = inode.size > REBUILT_MOST && !r->change->versions->revised;
     if (err != OK || !inode_is_file(&inode) || too_large || (inode.flags & INODE_SEALED))
         return err;
     if (!same_stamp(rebuilt.other, r->apart->cause))
