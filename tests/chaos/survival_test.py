@@ -49,7 +49,7 @@ class Survival(site.Case):
     def start(self, *keys):
         node = self.cell(OPTIONS.nodes)[0]
         keys = dict(key.split('=', 1) for key in (f'replicas={min(OPTIONS.nodes + 1, 3)}', *keys, *OPTIONS.contract))
-        node.run('volume', 'create', 'v', *map('='.join, keys.items()))
+        node.run('volume', 'create', 'v', *map('='.join, sorted(keys.items(), key=lambda key: key[0] != 'preset')))
         self.client = self.machine('client').join(node, role='client')
         self.other = pathlib.Path(node.mount('v'))
         self.writers, self.observers = [], []

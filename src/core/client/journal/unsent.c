@@ -191,7 +191,7 @@ struct bytes unsent_note(const struct unsent *journal, enum unsent_note note)
 {
     const struct bytes none = {NULL, 0}, all = unsent_data(journal, note_at(journal, note));
     struct note_head head;
-    if (!all.data || all.len < NOTE_BYTES)
+    if (all.len < NOTE_BYTES)
         return none;
     memcpy(&head, all.data, sizeof head);
     const struct bytes body = {all.data + sizeof head, head.len};
@@ -218,6 +218,8 @@ bool unsent_is_readable(struct bytes region)
 /* False: it is damaged. A free one is not copied. */
 static bool read_entry(struct bytes region, uint32_t index, struct unsent_entry *entry)
 {
+    if (!region.data) /* it has just failed */
+        return false;
     const uint8_t *stored = region.data + TABLE_AT + sizeof *entry * index;
     struct fs_op op;
     uint32_t state;
