@@ -27,6 +27,7 @@ if get_option('b_sanitize') != 'none'
   test('sanitized_cell', python, suite: 'sanitized', args: files('mount_test.py'), depends: [cell_tool, pactfs],
     env: cell_env, timeout: 300, is_parallel: false, priority: -1)
 endif
+test('cell_revalidation', python, suite: 'cell', args: files('revalidation_test.py'), depends: [cell_tool, pactfs], timeout: 300, env: cell_env)
 test('cell_page_cache', python, suite: ['cell', 'heavy'], args: files('page_cache_test.py'), depends: [cell_tool, pactfs, race_exe, race_names_exe], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'RACE': race_exe.full_path(), 'RACE_NAMES': race_names_exe.full_path()})
 # The same program with the bugs of src/core/client/kernel/mutants.h; its own objects take the place of the library's.

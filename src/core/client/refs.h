@@ -15,15 +15,15 @@
 /* More than one thread, or one that is not known. */
 #define REF_SEVERAL UINT32_MAX
 
-/* What a mount notes of an inode for as long as the kernel knows it: see kept.c, names.c and
- * places.c in io/fuse. */
+/* What a mount notes of an inode for as long as the kernel knows it: see core/client/kernel
+ * and io/fuse/places.c. */
 struct ref_note {
     uint32_t changed;          /* when the last change of this mount ended, in its own count */
     uint16_t changes;          /* of this mount, under way */
     bool attributes : 1;       /* the kernel keeps them */
     bool finished : 1;         /* its contents never change again, as it was told */
     bool shm : 1, wal : 1;     /* it had a name with that suffix: see io/fuse/shm.c */
-    bool mixed : 1, paged : 1; /* it was told several versions; it was cached: io/fuse/pages.c */
+    bool mixed : 1, paged : 1; /* it was told several versions; it was cached: kernel/pages.c */
     uint8_t number;            /* of a directory: how often it got another */
     uint32_t named;   /* until when its name, or one in it, is kept: milliseconds; 0: it is not */
     uint32_t growing; /* when it was told last of a file that was not finished, likewise */

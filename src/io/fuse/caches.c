@@ -345,7 +345,8 @@ void caches_init(struct mount *mount)
     struct timespec tick = {0};
     clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
     mount->cache = (struct kernel_cache){.ops = &ops, .env = mount->env, .agent = mount->agent};
-    mount->cache.options = (struct kernel_options){.forks = options->forks,
+    mount->cache.options = (struct kernel_options){.leases = options->leases,
+                                                   .forks = options->forks,
                                                    .editions = options->editions != NULL,
                                                    .read_only = options->read_only,
                                                    .expire_ns = options->expire_ms * MS,

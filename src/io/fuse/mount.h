@@ -52,6 +52,7 @@ struct mount_options {
     uint32_t expire_ms;    /* shared: so long the kernel may keep what it was told, whatever others
                               change; 0: as long as the agent promises */
     uint32_t lease_ms;     /* shared: the contract's `lease`; 0: it has none */
+    bool leases;           /* shared: the contract lets the agent cache */
     bool renews;           /* shared: what others have changed is asked for again at once */
     bool caches_links;     /* shared: the kernel keeps the target of a symbolic link's inode */
     bool forks;            /* shared: a merge can part an open file from its name (own_version.h),

@@ -557,6 +557,7 @@ static enum err open_mount(struct mounting *mounting)
     options.lease_ms = (uint32_t)(mounting->connection.contract.lease_ns / 1000000);
     options.forks = contract_traits(&mounting->connection.contract)->independent;
     options.caches_links = mounting->connection.contract.page_cache && !options.forks;
+    options.leases = mounting->connection.contract.access != ACCESS_REMOTE && !options.expire_ms;
     options.renews = mounting->connection.contract.cache == CACHE_UPDATE;
     options.spin_us = asks_always(mounting) ? UINT32_MAX : 0;
     options.allow_other |= mounting->options->allow_other;

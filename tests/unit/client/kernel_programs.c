@@ -43,11 +43,23 @@ static const struct fs_attr *revalidated(const struct model_thread *thread)
 
 /* --- stat of a path --- */
 
+static void stat_file(struct model_thread *thread);
+
+/* Later, through the descriptor. */
+static void stat_again(struct model_thread *thread)
+{
+    thread->least[thread->ino] = world.attrs[thread->ino];
+    revalidate(thread, thread->ino, stat_file);
+}
+
 static void stat_file(struct model_thread *thread)
 {
     model_require(revalidated(thread)->ctime >= thread->least[thread->ino].ctime,
                   "stale attributes");
-    end(thread);
+    if (model_below(2))
+        model_yield(thread, stat_again);
+    else
+        end(thread);
 }
 
 /* An open file keeps its name before Linux 6.6, and so does any file after a restart. */

@@ -121,7 +121,8 @@ static void change_something(struct env_timer *timer);
 static void commit(struct env_timer *timer)
 {
     if (other.ino <= DIRS) {
-        bind_name(other.ino, model_below(NAMES), some_file());
+        const uint32_t name = model_below(NAMES);
+        bind_name(other.ino, name, some_file());
     } else if (model_below(3)) {
         write_to(other.ino, model_below(3) != 0);
     } else {
@@ -129,7 +130,8 @@ static void commit(struct env_timer *timer)
         world.attrs[other.ino].uid++;
     }
     other.ino = 0;
-    model_after(timer, model_delay() + model_below(10 * MS), change_something);
+    const uint64_t delay = model_delay();
+    model_after(timer, delay + model_below(10 * MS), change_something);
 }
 
 static void recalled(void *ctx, const uint64_t *used, uint32_t count)
@@ -149,11 +151,17 @@ static void change(uint64_t ino)
     kernel_recall(&world.cache, &ino, 1, recalled, NULL);
 }
 
+/* The first reply about it is on its way to the kernel. */
+static bool is_arriving(uint64_t ino)
+{
+    return !world.inodes[ino].lookups && agent_knows(world.cache.agent, ino);
+}
+
 static void change_something(struct env_timer *timer)
 {
     (void)timer;
     if (world.active)
-        change(1 + model_below(INODES - 1));
+        change(is_arriving(CLOSED_FILE) ? CLOSED_FILE : 1 + model_below(INODES - 1));
 }
 
 /* --- one run --- */
@@ -210,11 +218,12 @@ static void evict(uint64_t ino)
 
 static void start_cache(struct agent *agent, bool direct)
 {
-    world.cache = (struct kernel_cache){.ops = &model_kernel_ops,
-                                        .env = &world.env,
-                                        .agent = agent,
-                                        .options = {.direct = direct, .tick_ns = MS},
-                                        .paging = KERNEL_PAGING_ON};
+    world.cache =
+        (struct kernel_cache){.ops = &model_kernel_ops,
+                              .env = &world.env,
+                              .agent = agent,
+                              .options = {.direct = direct, .leases = true, .tick_ns = MS},
+                              .paging = KERNEL_PAGING_ON};
     kernel_inherit(&world.cache, world.now + LEASE_NS);
     kernel_inherit_cached(&world.cache, CACHED_FILE);
     kernel_watch(&world.cache, DIRECT_FILE, 1, true);

@@ -67,8 +67,12 @@ void kernel_told(struct kernel_call *call, const struct fs_attr *attr)
     tell(call->cache, attr,
          code == FS_SETATTR || code == FS_LINK ||
              kernel_unchanged(call->cache, attr->ino, call->began));
-    if (code == FS_SETATTR) /* owners.c, OW4 */
-        known_inode_add(call->cache, attr->ino)->disputed = false;
+    if (code != FS_SETATTR)
+        return;
+    struct known_inode *inode = known_inode_add(call->cache, attr->ino);
+    inode->disputed = false; /* owners.c, OW4 */
+    if (pages_are_on(call->cache))
+        inode->setter = receipt_expect(call); /* watches.c, WA5 */
 }
 
 uint64_t kernel_attributes(struct kernel_call *call, const struct fs_attr *attr)

@@ -27,6 +27,7 @@
 
 struct kernel_options {
     bool direct;        /* Linux 6.6: files with direct I/O can be mapped, and names expired */
+    bool leases;        /* the agent answers most reads without a message */
     bool forks;         /* a merge can part an open file from its name */
     bool editions;      /* each open file has its own version, and needs a LOOKUP */
     bool read_only;     /* and without cluster locks */

@@ -116,7 +116,7 @@ bool owners_delay(struct kernel_call *call)
     if (inode->is_told && !inode->disputed && call->uid != inode->told.uid &&
         call->uid != KERNEL_NO_UID)
         return false;
-    if (!cache->promised && cache->ops->user_of(call).uid == 0) /* cheaper than a message */
+    if (!cache->options.leases && cache->ops->user_of(call).uid == 0) /* cheaper than a message */
         return false;
     struct verification *verification = zalloc(sizeof *verification);
     verification->call = call;

@@ -8,12 +8,15 @@
  *
  * Invariants
  *   WA1  A refresh holds no call, and is tried once in each poll. Files with cached descriptors
- *        are left to their rounds.
+ *        are left to their rounds. Without leases it costs a message, so only mapped
+ *        files get one.
  *   WA2  Pages are dropped only if a READ has filled some, and the version has changed other than
  *        under an unbroken promise. So own changes cost nothing.
  *   WA3  The kernel is told only a size or an owner that own changes do not explain.
  *   WA4  It is never told attributes that an own change or another reply has overtaken: a smaller
  *        size would discard dirty pages.
+ *   WA5  The kernel may ignore what it is told, or overwrite it with the late reply to a SETATTR.
+ *        So that needs its receipt, and an owner, which the notifier cannot check, is told twice.
  */
 #include <stdlib.h>
 
@@ -29,6 +32,7 @@ struct watch {
     int64_t version;         /* no page is older */
     uint64_t promised_until; /* until then all later versions are this mount's own */
     struct unchecked kernel; /* WA3 */
+    struct unchecked sent;   /* by the last refresh: WA5 */
 };
 
 struct refresh {
@@ -92,7 +96,9 @@ static const struct fs_attr *target(struct kernel_job *job)
     const struct ref_note *note = agent_note(watch->cache->agent, watch->ino);
     const bool newest = note && (note->version == refresh->told || note->version == attr->ctime) &&
                         kernel_unchanged(watch->cache, watch->ino, refresh->began);
-    return newest && !pages_is_open(watch->cache, watch->ino) ? attr : NULL;
+    const struct known_inode *inode = known_inode(watch->cache, watch->ino);
+    const bool applied = !inode || receipt_given(watch->cache, inode->setter); /* WA5 */
+    return newest && applied && !pages_is_open(watch->cache, watch->ino) ? attr : NULL;
 }
 
 static bool start(struct refresh *refresh, enum kernel_task task,
@@ -108,8 +114,13 @@ static void looked(struct kernel_job *job)
 {
     struct refresh *refresh = OWNER(job, struct refresh, job);
     const struct fs_attr *attr = target(job);
-    if (attr && job->outcome == KERNEL_DONE && job->looked && job->size == attr->size)
-        refresh->watch->kernel = (struct unchecked){attr->size, attr->uid, attr->gid};
+    struct watch *watch = refresh->watch;
+    if (attr && job->outcome == KERNEL_DONE && job->looked && job->size == attr->size) {
+        if (watch->sent.uid == attr->uid && watch->sent.gid == attr->gid) /* WA5 */
+            watch->kernel = watch->sent;
+        watch->kernel.size = attr->size;
+        watch->sent = (struct unchecked){attr->size, attr->uid, attr->gid};
+    }
     finish(refresh);
 }
 
@@ -166,7 +177,7 @@ static void visit(struct kernel_cache *cache, uint32_t index)
         return;
     if (cache->ops->varies(cache, watch->ino)) /* the inode may hold another side's version */
         return;
-    if (cache->paging != KERNEL_PAGING_ON && !cache->promised) /* each poll would be a message */
+    if (!cache->options.leases && !(watch->paged && cache->options.direct))
         return;
     struct refresh *refresh = zalloc(sizeof *refresh);
     refresh->watch = watch;
@@ -198,6 +209,7 @@ static struct watch *find_or_add(struct kernel_cache *cache, uint64_t ino)
     *entry->watch = (struct watch){
         .cache = cache,
         .ino = ino,
+        .sent.uid = KERNEL_NO_UID,
         .paged = !cache->options.direct,
         .version = note ? note->version : NO_VERSION,
         .kernel = inode && inode->is_told ? inode->told : (struct unchecked){.uid = KERNEL_NO_UID}};
