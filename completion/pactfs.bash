@@ -25,7 +25,7 @@ _pactfs() {
     log) options='--log --slow --home --help' ;;
     scrub) options='--files --snapshots --home --json --help' ;;
     status | doctor | explain | clean) options='--home --json --help' ;;
-    mount) options='--all --at --committed --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
+    mount) options='--all --at --committed --syncfs --cache --home --allow-other --nosuid --nodev --noexec --help' ;;
     txn) options='--retry --timeout --home --help' ;;
     backup) options='--restore --list --check --keep --full --key --encrypt --seal --state --at --only --volume --replace --create --files-only --dry-run --home --json --help' ;;
     group) options='--order --members --follow --no-history --keep --buffer --force --home --json --help' ;;

@@ -122,6 +122,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from s3" -l force -d "do not look 
 complete -c pactfs -n "__fish_seen_subcommand_from s3 disk" -l dry-run -d "change nothing"
 complete -c pactfs -n "__fish_seen_subcommand_from where" -l trace -d "how it was found"
 complete -c pactfs -n "__fish_seen_subcommand_from mount" -l all -d "all volumes of all cells"
+complete -c pactfs -n "__fish_seen_subcommand_from mount" -l syncfs -d "sync waits for the volume"
 complete -c pactfs -n "__fish_seen_subcommand_from handover" -l all -d "all mounts"
 complete -c pactfs -n "__fish_seen_subcommand_from mount restore" -x -l at -d "a snapshot, or a time"
 complete -c pactfs -n "__fish_seen_subcommand_from restore" -l over -d "in the place of what is there"

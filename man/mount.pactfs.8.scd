@@ -54,6 +54,10 @@ leaves the control group of its caller.
 *ro*, *rw*, *nosuid*, *nodev*, *noexec*, *noatime*, *sync*, *dirsync*
 	As for other file systems. *mount -o remount* changes only these. A guest's mounts are always nosuid and nodev.
 
+*syncfs*
+	*sync*(2) and *syncfs*(2) wait for the volume, also while it is unreachable. Needs root and Linux 6.18. The mount's type is then
+	fuseblk.pactfs, and its source an empty loop device.
+
 *nolock*
 	With *ro*: locks hold on this machine only. With _page-cache = on_, the kernel then opens, reads and closes cached
 	files without a request to the mount; before Linux 6.6 it still looks up their names.

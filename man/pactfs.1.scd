@@ -138,7 +138,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 	below _/pactfs_; see _docs/guides/discovery.md_.
 
 	*--cache* sets the size of the disk cache of a volume with _access = whole-file_, such as 50G. The size is remembered, and is
-	10G at first; 0 mounts without the cache.
+	10G at first; 0 mounts without the cache. For *--syncfs*, see *mount.pactfs*(8).
 
 *umount*
 	Unmount, and leave the volume running. *--force* works as for *down*.

@@ -35,7 +35,7 @@ pactfs - concepts, durability and locks
 On a *local* volume, data is on disk when *fsync*(2), *fdatasync*(2), *msync*(2) with MS_SYNC, or an O_SYNC or O_DSYNC write returns.
 Changes of names are on disk within a second, or after any fsync in the volume. Unsynced data can stay in the kernel's page cache for
 _/proc/sys/vm/dirty_expire_centisecs_, and is on disk a second after PactFS receives it. Linux does not pass *sync*(2) and *syncfs*(2) to
-FUSE. A crash leaves a prefix of the operations that reached PactFS.
+FUSE before protocol 7.47, except with the mount option *syncfs*. A crash leaves a prefix of the operations that reached PactFS.
 
 On a *strong* volume, *fsync*(2) returns when all earlier changes of that mount are on the disks of all members of the view. With
 _cache = write-through+invalidate_ every change waits for those disks.

@@ -296,7 +296,7 @@ void mounts_everywhere(void (*each)(void *ctx, const char *home, const struct mo
     struct mount_entry entry;
     FILE *table = setmntent("/proc/self/mounts", "re");
     for (const struct mntent *one; table && (one = getmntent(table));)
-        if (strcmp(one->mnt_type, "fuse.pactfs") == 0 && mounts_home_of(one->mnt_dir, home) &&
+        if (strstr(one->mnt_type, ".pactfs") && mounts_home_of(one->mnt_dir, home) &&
             mounts_find(home, one->mnt_dir, &entry))
             each(ctx, home, &entry);
     if (table)

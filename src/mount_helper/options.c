@@ -18,10 +18,15 @@
 static const struct flag {
     const char *name;
     unsigned long kernel;
-} flags[] = {{"ro", MS_RDONLY},        {"nosuid", MS_NOSUID},
-             {"nodev", MS_NODEV},      {"noexec", MS_NOEXEC},
-             {"sync", MS_SYNCHRONOUS}, {"dirsync", MS_DIRSYNC},
-             {"noatime", MS_NOATIME},  {"nolock", 0}};
+} flags[] = {{"ro", MS_RDONLY},
+             {"nosuid", MS_NOSUID},
+             {"nodev", MS_NODEV},
+             {"noexec", MS_NOEXEC},
+             {"sync", MS_SYNCHRONOUS},
+             {"dirsync", MS_DIRSYNC},
+             {"noatime", MS_NOATIME},
+             {"nolock", 0},
+             {"syncfs", 0}};
 #define FLAGS (sizeof flags / sizeof *flags)
 
 /* And the words that take it back. */

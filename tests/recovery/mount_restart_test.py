@@ -15,7 +15,7 @@ import sys
 
 import harness
 from harness import site, supervisor
-from harness.processes import PATIENCE_S, detach, is_mounted, keepers_of, kill_all, run, signal_all, text_of, until, wait_gone
+from harness.processes import PATIENCE_S, detach, is_mounted, keepers_of, kill_all, libc, run, signal_all, text_of, until, wait_gone
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
 PRESETS = os.environ.get('PACTFS_PRESETS', 'edge offline mirror quorum calendar vm' if SOAK else 'edge').split()
@@ -132,6 +132,23 @@ class Restart(site.Case):
             self.assertEqual(unchanged.read(), b'old')
             unchanged.write(b'er')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('read', 'draft')], [b'older', b'old'])
+
+    def test_syncfs_waits_for_the_replicas(self):
+        self.begin()
+        self.volume('v', 'replicas=2')
+        where = self.path('synced')
+        done = self.node.run('mount', 'v', where, '--syncfs', code=None)
+        if 'the option syncfs needs' in done.stderr:
+            self.skipTest(done.stderr)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.node.crash_mount(where)
+        with open(f'{where}/file', 'wb', buffering=0) as file:
+            file.write(bytes(8 << 20))
+            before = self.node.mount_status(where)['kernel_requests']
+            self.assertEqual(libc.syncfs(file.fileno()), 0)
+            self.assertGreater(self.node.mount_status(where)['kernel_requests'], before)
+        self.node.kill_mount(where)
+        self.assertEqual(os.path.getsize(f'{self.there}/file'), 8 << 20)
 
     def lose_keeper(self):
         first = self.node.mount_status(self.here)['keeper']

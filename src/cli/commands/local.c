@@ -11,6 +11,7 @@ static const struct option for_mount[] = {{"--at", "'10m ago'"},
                                           {"--committed", NULL},
                                           {"--cache", "50G"},
                                           {"--all", NULL},
+                                          {"--syncfs", NULL},
                                           HOME_OPTION,
                                           ALLOW_OTHER,
                                           MOUNT_FLAGS,
@@ -164,6 +165,7 @@ const struct command local_commands[] = {
      "--cache: the size of the volume's cache on this machine's disk, for access = whole-file.\n"
      "It is remembered, and 10G at first; 0 mounts without the cache.\n"
      "--nosuid, --nodev, --noexec: as in mount(8). A guest's mounts are always nosuid and nodev.\n"
+     "--syncfs: sync(1) waits for the volume; needs root, Linux 6.18 and a loop device.\n"
      "--all: every volume with mount = auto or boot, of every cell that this machine has joined,\n"
      "at DIR/CELL/VOLUME; DIR defaults to /pactfs. With auto, a volume is mounted on first\n"
      "access. pactfs umount DIR unmounts all of them.\n" DEFAULTS "\n"

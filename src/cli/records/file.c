@@ -43,8 +43,7 @@ static bool is_in_volume(const char *dir)
         return false;
     mount_table_open(&table, 0);
     while (!found && mount_table_next(&table, &entry))
-        found = makedev(entry.major, entry.minor) == st.st_dev &&
-                strcmp(entry.type, "fuse.pactfs") == 0;
+        found = makedev(entry.major, entry.minor) == st.st_dev && mount_type_is_pactfs(entry.type);
     mount_table_close(&table);
     return found;
 }

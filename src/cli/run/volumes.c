@@ -29,7 +29,7 @@ void volume_mount_points(struct fields *dirs, struct fields *identities)
     mount_table_open(&table, 0);
     while (mount_table_next(&table, &entry)) {
         const char *user = mount_option(entry.fs_options, "user_id");
-        if (strcmp(entry.type, "fuse.pactfs") != 0 || !user)
+        if (!mount_type_is_pactfs(entry.type) || !user)
             continue;
         unsigned long uid = strtoul(user, NULL, 10);
         if (uid != 0 && uid != geteuid())

@@ -57,7 +57,7 @@ static void say_durable(struct speaker *s, const struct explain_state *state)
     say_page_cache(s, state);
     say(s, "What has reached PactFS is on the disk at most %s later.", bound);
     say(s, "close, sync and syncfs promise nothing more: Linux does not pass sync and syncfs on to "
-           "a FUSE file system. Use fsync.");
+           "a FUSE file system. Use fsync, or the mount option syncfs.");
 }
 
 static void say_crash(struct speaker *s)

@@ -37,7 +37,9 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "io/fuse/block_device.h"
 #include "io/fuse/private.h"
+#include "io/os/mountinfo.h"
 #include "io/uv/env_uv.h"
 
 #define DRAIN_MOST      64u /* requests handled before the loop looks at something else */
@@ -281,7 +283,8 @@ static void raise_readahead(struct mount *mount)
 {
     char path[96];
     uint32_t kb = mount->options.readahead_kb ? mount->options.readahead_kb : READAHEAD_KB;
-    snprintf(path, sizeof path, "/sys/class/bdi/%u:%u/read_ahead_kb", mount->major, mount->minor);
+    snprintf(path, sizeof path, "/sys/class/bdi/%u:%u%s/read_ahead_kb", mount->major, mount->minor,
+             mount->major ? "-fuseblk" : "");
     wish(path, kb);
 }
 
@@ -319,12 +322,19 @@ static void add_source(struct text *text, const char *source)
         text_add(text, *source == ',' || *source == '\\' ? "\\%c" : "%c", *source);
 }
 
-/* The kernel does not know nolock. */
+static bool wants_syncfs(const struct mount_options *options)
+{
+    return options->flags && mount_option(options->flags, MOUNT_SYNCFS);
+}
+
+/* The kernel knows neither nolock nor syncfs. */
 static void add_flags(struct text *text, const char *flags)
 {
     for (const char *word = flags; word && *word; word += *word == ',') {
         const size_t length = strcspn(word, ",");
-        if (length != strlen(MOUNT_NOLOCK) || strncmp(word, MOUNT_NOLOCK, length) != 0)
+        if (length == strlen(MOUNT_SYNCFS) && strncmp(word, MOUNT_SYNCFS, length) == 0)
+            text_add(text, ",blkdev,blksize=4096");
+        else if (length != strlen(MOUNT_NOLOCK) || strncmp(word, MOUNT_NOLOCK, length) != 0)
             text_add(text, ",%.*s", (int)length, word);
         word += length;
     }
@@ -411,6 +421,21 @@ static enum err start_sessions(struct mount *mount, struct store_error *error)
     return OK;
 }
 
+static enum err start_on_device(struct mount *mount, struct store_error *error)
+{
+    struct block_device device;
+    if (!wants_syncfs(&mount->options) || is_inherited(&mount->options))
+        return start_sessions(mount, error);
+    enum err err = block_device_open(&device, error);
+    if (err != OK)
+        return err;
+    mount->options.fsname = device.path;
+    err = start_sessions(mount, error);
+    mount->options.fsname = NULL;
+    close(device.fd);
+    return err;
+}
+
 void mount_destroy_sessions(struct mount *mount)
 {
     if (mount->session)
@@ -471,7 +496,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
         mount->options.spin_us = SPIN_DEFAULT_US;
     else if (mount->options.spin_us == UINT32_MAX)
         mount->options.spin_us = 0;
-    err = mount->dir ? start_sessions(mount, error) : ERR_NOENT;
+    err = mount->dir ? start_on_device(mount, error) : ERR_NOENT;
     if (err != OK) {
         mount_destroy_sessions(mount);
         free(mount->dir);

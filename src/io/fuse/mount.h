@@ -27,6 +27,8 @@ struct mount_keeping;
 
 /* Among `flags`, for a mount that is `read_only`: its locks are the kernel's alone. */
 #define MOUNT_NOLOCK "nolock"
+/* Likewise, for any mount: sync(2) and syncfs(2) must reach it. See block_device.h. */
+#define MOUNT_SYNCFS "syncfs"
 
 struct mount_options {
     const char *dir;    /* an existing, empty directory that is no mount point; copied */

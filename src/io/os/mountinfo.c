@@ -92,3 +92,8 @@ void mount_table_close(struct mount_table *table)
     free(table->line);
     *table = (struct mount_table){0};
 }
+
+bool mount_type_is_pactfs(const char *type)
+{
+    return strcmp(type, "fuse.pactfs") == 0 || strcmp(type, "fuseblk.pactfs") == 0;
+}

@@ -35,5 +35,7 @@ void mount_table_close(struct mount_table *table);
 bool mount_entry_parse(char *line, struct mount_entry *entry);
 /* In a list "rw,user_id=7": the text behind "NAME=" or "NAME", up to the list's end; or NULL. */
 const char *mount_option(const char *options, const char *name);
+/* Is this the type of a mounted volume? */
+bool mount_type_is_pactfs(const char *type);
 
 #endif

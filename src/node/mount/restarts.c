@@ -197,6 +197,9 @@ static json_t *objection(struct mounting *mounting, bool force)
         return refusal_new(ERR_UNREACHABLE,
                            "its volume is out of reach, and the new process would wait for it. Try "
                            "again later, or use --force.");
+    if (mounting->connection.events.journal && !mounting->journal.region.size)
+        return refusal_new(ERR_NOSPC, "it has no journal, so programs would lose their locks. Free "
+                                      "some space in the home, and use --force.");
     const uint32_t fragile = mount_fragile_files(mounting->mount);
     if (fragile)
         return refusal_new(ERR_BUSY,
