@@ -145,7 +145,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *handover*
 	Restart the process of a cell's mount, or of *--all*, with this program. Open files and locks stay. *--force* proceeds even if
-	the volume is unreachable, or open files have unpublished changes.
+	the volume is unreachable, or programs would get errors.
 
 # CELLS
 

@@ -368,7 +368,8 @@ static bool umount_all(const struct arguments *arguments, const char *dir, int *
 int command_mount_any(const struct arguments *arguments)
 {
     bool all = option_given(arguments, "--all");
-    if (all && (arguments->words[1] || option_given(arguments, "--at"))) {
+    if (all && (arguments->words[1] || option_given(arguments, "--at") ||
+                option_given(arguments, "--syncfs"))) {
         complain("with --all, name nothing but the directory: pactfs mount --all [DIR]");
         return EXIT_USAGE;
     }

@@ -18,7 +18,7 @@ from harness import site, supervisor
 from harness.processes import PATIENCE_S, detach, is_mounted, keepers_of, kill_all, libc, run, signal_all, text_of, until, wait_gone
 
 SOAK = bool(os.environ.get('PACTFS_SOAK'))
-PRESETS = os.environ.get('PACTFS_PRESETS', 'edge offline mirror quorum calendar vm' if SOAK else 'edge').split()
+PRESETS = os.environ.get('PACTFS_PRESETS', 'edge offline mirror config calendar vm' if SOAK else 'edge').split()
 LOCK = 'import fcntl, sys; fcntl.lockf(open(sys.argv[1], "r+"), fcntl.LOCK_EX | fcntl.LOCK_NB)'
 INSERT = 'import sqlite3, sys; sqlite3.connect(sys.argv[1], 0, isolation_level=None).execute("insert into t values (0)")'
 
@@ -132,6 +132,17 @@ class Restart(site.Case):
             self.assertEqual(unchanged.read(), b'old')
             unchanged.write(b'er')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('read', 'draft')], [b'older', b'old'])
+
+    def test_a_lock_that_cannot_be_kept_gives_errors(self):
+        self.begin(4)
+        self.volume('v', '--contract', 'bft')
+        with open(f'{self.here}/locked', 'wb', buffering=0) as locked, open(f'{self.here}/plain', 'wb', buffering=0) as plain:
+            fcntl.lockf(locked, fcntl.LOCK_EX)
+            self.assertIn('hold locks', self.node.run('handover', self.here, code=1).stderr)
+            self.node.crash_mount(self.here)
+            self.assertRaises(OSError, locked.write, b'unprotected')
+            plain.write(b'goes on')
+        self.assertEqual([site.read(f'{self.there}/{name}') for name in ('locked', 'plain')], [b'', b'goes on'])
 
     def test_syncfs_waits_for_the_replicas(self):
         self.begin()

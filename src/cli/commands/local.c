@@ -191,7 +191,7 @@ const struct command local_commands[] = {
      "For upgrades of the mounts of a cell's volumes. Open files and locks stay, and calls only\n"
      "wait. If the new process fails, the earlier program takes over again.\n"
      "--all: all such mounts of this user; as root, of this machine.\n"
-     "--force: even if the volume is out of reach, or open files would lose unpublished changes.\n"
+     "--force: even if the volume is out of reach, or programs would get errors.\n"
      "Exit code 3: nothing is mounted there.\n"
      "\n"
      "  pactfs handover ~/work\n"

@@ -126,6 +126,11 @@ void lock_users_restore(struct mount *mount, const struct mount_resumption *how)
     }
 }
 
+bool mount_has_lockers(const struct mount *mount)
+{
+    return !RB_EMPTY(&mount->locks.users);
+}
+
 bool lock_needs_flush(const struct mount *mount, int flags)
 {
     const struct locks *locks = &mount->locks;

@@ -38,6 +38,8 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how);
 int mount_device(const struct mount *mount);
 /* How many open files would give errors after a restart: see edition_survives. */
 uint32_t mount_fragile_files(struct mount *mount);
+/* Has a program locked a file, and not closed it since? */
+bool mount_has_lockers(const struct mount *mount);
 /* Before a planned restart, which makes that less work: no more requests are read; or again. */
 void mount_hold_requests(struct mount *mount, bool hold);
 /* About once a second: frees the buffers of a past burst. */

@@ -180,6 +180,23 @@ void restarts_report(struct mounting *mounting, json_t *status)
 
 /* --- a planned restart --- */
 
+static bool is_drained(const struct mounting *mounting)
+{
+    struct mount_status status;
+    mount_status(mounting->mount, &status);
+    return !status.oldest_ns && !remote_owes(mounting->connection.stack.remote);
+}
+
+/* Without a journal the session ends with the process. */
+static bool needs_session(const struct mounting *mounting)
+{
+    const struct connection *connection = &mounting->connection;
+    if (!connection->events.journal || (mounting->journal.region.size && !connection->stack.jury))
+        return false;
+    return mount_has_lockers(mounting->mount) ||
+           (mounting->restarts.handover && !is_drained(mounting));
+}
+
 /* NULL: nothing speaks against it now. */
 static json_t *objection(struct mounting *mounting, bool force)
 {
@@ -197,9 +214,10 @@ static json_t *objection(struct mounting *mounting, bool force)
         return refusal_new(ERR_UNREACHABLE,
                            "its volume is out of reach, and the new process would wait for it. Try "
                            "again later, or use --force.");
-    if (mounting->connection.events.journal && !mounting->journal.region.size)
-        return refusal_new(ERR_NOSPC, "it has no journal, so programs would lose their locks. Free "
-                                      "some space in the home, and use --force.");
+    if (needs_session(mounting))
+        return refusal_new(
+            ERR_BUSY, "programs hold locks or wait for calls, and it has no journal (the volume is "
+                      "bft, or the home is full). Try again later; with --force they get errors.");
     const uint32_t fragile = mount_fragile_files(mounting->mount);
     if (fragile)
         return refusal_new(ERR_BUSY,
@@ -219,13 +237,6 @@ static void call_off(struct mounting *mounting, json_t *refusal)
     mounting->restarts.handover = NULL;
     if (mounting->mount)
         mount_hold_requests(mounting->mount, false);
-}
-
-static bool is_drained(const struct mounting *mounting)
-{
-    struct mount_status status;
-    mount_status(mounting->mount, &status);
-    return !status.oldest_ns && !remote_owes(mounting->connection.stack.remote);
 }
 
 static void look(struct env_timer *timer)
