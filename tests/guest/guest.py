@@ -184,7 +184,8 @@ class Guest:
             while not (done := agent.ask('guest-exec-status', pid=pid))['exited']:
                 if time.monotonic() > end:
                     raise AssertionError(f'the guest still works after {timeout:.0f} s: {command}')
-                time.sleep(0.05)  # lint: sleep-ok the agent has no way to tell
+                waited = time.monotonic() + timeout - end  # the guest logs each question, which takes much of an emulated processor
+                time.sleep(min(0.05 + waited / 5, 3))  # lint: sleep-ok the agent has no way to tell
         out, error = (base64.b64decode(done.get(name, '')).decode(errors='replace') for name in ('out-data', 'err-data'))
         return subprocess.CompletedProcess(command, done.get('exitcode', 128 + done.get('signal', 0)), out, error)
 
