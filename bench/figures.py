@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""figures.py [OPTION...] DIR: measures the file system that DIR is on. Prints one "name value unit" per line; more is better.
+"""figures.py [OPTION...] DIR: measures the file system that DIR is on. Prints one "name value unit" per line.
 
 What a user would notice: unpacking a tree, walking it, reading it, removing it, saving files safely, streaming, random I/O.
 """
 import argparse
-import json
 import os
 import random
 import shutil
@@ -17,6 +16,7 @@ import time
 import io
 
 FOLDERS = 50
+MIB, PAGE = 1 << 20, 4096
 
 
 def make_archive(path, files):
@@ -70,21 +70,48 @@ def save_all(folder, saves):
         os.rename(path + '.new', path)
 
 
-def fio(folder, name, way, size, *more):
-    command = ['fio', '--name=big', f'--directory={folder}', '--filename=big', f'--rw={way}', '--ioengine=psync',
-               f'--bs={size}', '--output-format=json', *more]
-    job = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)['jobs'][0]
-    side = job['read' if 'read' in way else 'write']
-    if size == '1M':
-        show(name, side['bw_bytes'] / 1e6, 'MB/s')
-    else:
-        show(name, side['iops'], 'IOPS')
+def processor_seconds():
+    """Of the whole machine: servers, clients and the kernel's threads."""
+    with open('/proc/stat', encoding='ascii') as file:
+        user, nice, system, _, _, interrupts, soft = map(int, file.readline().split()[1:8])
+    return (user + nice + system + interrupts + soft) / os.sysconf('SC_CLK_TCK')
+
+
+def stream(name, path, mode, mebibytes):
+    data = bytearray(os.urandom(MIB))
+
+    def work():
+        with open(path, mode, buffering=0) as file:
+            for number in range(mebibytes):
+                data[::PAGE] = bytes([number % 256]) * (MIB // PAGE)  # nothing to deduplicate
+                data[1::PAGE] = bytes([number // 256 % 256]) * (MIB // PAGE)
+                if (file.write(data) if file.writable() else file.readinto(data)) != MIB:
+                    raise OSError(f'{path}: a short transfer')
+            if file.writable():
+                os.fsync(file.fileno())
+    before = processor_seconds()
+    timed(name, mebibytes * MIB / 1e6, 'MB/s', work)
+    show(f'{name}_cpu', (processor_seconds() - before) / (mebibytes * MIB / 1e9), 's/GB')
+
+
+def at_random(name, path, mode, seconds, step):
+    pages = os.path.getsize(path) // PAGE
+    chosen = random.Random(name).sample(range(pages), pages // 8)
+    with open(path, mode, buffering=0) as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        count, began = 0, time.monotonic()
+        while count < len(chosen) and time.monotonic() - began < seconds:
+            step(file.fileno(), chosen[count] * PAGE)
+            count += 1
+        if file.writable():
+            os.fsync(file.fileno())
+        show(name, count / (time.monotonic() - began), 'IOPS')
 
 
 def small_files(folder, archive, files):
     saves = files * 2 // 15
     tree = os.path.join(folder, 'tree')
-    entries = files + FOLDERS * 5
+    entries = files + FOLDERS * 3
     timed('untar', files, 'files/s', lambda: subprocess.run(['tar', '-C', folder, '-xf', archive], check=True))
     forget()
     timed('walk_cold', entries, 'entries/s', lambda: walk(tree))
@@ -96,22 +123,21 @@ def small_files(folder, archive, files):
 
 
 def big_file(folder, mebibytes, seconds):
-    size = f'--size={mebibytes}M'
-    random_size = (size, f'--io_size={mebibytes * 128}k', f'--runtime={seconds}')
-    fio(folder, 'write_stream', 'write', '1M', size, '--end_fsync=1')
+    path, page = os.path.join(folder, 'big'), os.urandom(PAGE)
+    stream('write_stream', path, 'wb', mebibytes)
     forget()
-    fio(folder, 'read_stream_cold', 'read', '1M', size)
+    stream('read_stream_cold', path, 'rb', mebibytes)
     forget()
-    fio(folder, 'read_random_cold', 'randread', '4k', *random_size)
-    fio(folder, 'write_random_fsync', 'randwrite', '4k', '--fsync=1', *random_size)
-    fio(folder, 'write_random', 'randwrite', '4k', '--end_fsync=1', *random_size)
+    at_random('read_random_cold', path, 'rb', seconds, lambda fd, offset: os.pread(fd, PAGE, offset))
+    at_random('write_random_fsync', path, 'r+b', seconds, lambda fd, offset: (os.pwrite(fd, page, offset), os.fsync(fd)))
+    at_random('write_random', path, 'r+b', seconds, lambda fd, offset: os.pwrite(fd, page, offset))
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--files', type=int, default=3000, help='small files; 0: none')
     parser.add_argument('--large', type=int, default=512, metavar='MIB', help='the large file, of which an eighth is used at random; 0: none')
-    parser.add_argument('--seconds', type=int, default=10, help='the longest time of each random workload')
+    parser.add_argument('--seconds', type=float, default=10, help='the longest time of each random workload')
     parser.add_argument('dir', metavar='DIR')
     options = parser.parse_args()
     if os.geteuid() != 0:

@@ -1,18 +1,29 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Runs the benchmarks, and writes docs/reference/benchmarks.md with its plots (make bench). Needs root and an idle machine."""
+"""Runs the benchmarks, and rewrites docs/reference/benchmarks.md, its plots and the README's table (make bench). Needs root and an idle machine.
+
+Each section is stored when it is finished. A section that fails or is not chosen keeps its text.
+"""
+import argparse
+import functools
 import os
 import platform
 import re
 import subprocess
 import sys
+import time
+from collections.abc import Callable
 from pathlib import Path
 
 import throughput
 
 TOP = Path(__file__).resolve().parents[1]
+PAGE = 'docs/reference/benchmarks.md'
+THROUGHPUT, DISTANCE = 'Throughput beside the peers', 'Distant clients'
+HEADLINES = {THROUGHPUT: ('unpack', 'write, fsync', 'write a large', 'read it', 'random 4 KiB reads'),
+             DISTANCE: ('10 ms: read', '10 ms: `chmod', '10 ms: create')}
 # Heading, method, and the command whose output follows.
-SECTIONS = (
+COMMANDS = (
     ('Failover latency', 'Seconds from a fault to the first acknowledged write that began after it, on `strong` with two writing mounts.',
      ['bench/failover.py', '--trials', '6', '--fault', 'kill primary', '--fault', 'cut primary']),
     ('Transactions', 'Transactions a second of sixteen clients, each of which reads and rewrites ten small files, by the share of files that '
@@ -28,7 +39,7 @@ SECTIONS = (
      'tests/guest/migration_test.py -k raw -k qcow2 -k local -k dead'.split()),
     ('Chunks behind limited links', 'Each node has 100 Mbit/s in both directions, so three replicas allow 11.9 MB/s of writes on three nodes and 23.9 on six,\n'
      'and 35.8 and 71.7 of reads. Four clients run 16 streams of 32 MiB. The data lies on tmpfs.', 'env TMPDIR=/dev/shm bench/bandwidth.py'.split()),
-    ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in three alternating rounds of their own.', ['bench/chunks.py']),
+    ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in rounds of their own.', ['bench/chunks.py']),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
@@ -52,23 +63,74 @@ def output(*command: object) -> str:
 def setting() -> str:
     processor = re.findall(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text()) or [platform.machine()]
     memory = os.sysconf('SC_PAGE_SIZE') * os.sysconf('SC_PHYS_PAGES') / 2**30
-    gluster, moose, restic = (output('dpkg-query', '-W', '-f', '${Version}', package).split('-')[0]
-                              for package in ('glusterfs-server', 'moosefs-master', 'restic'))
-    return (f'`make bench` wrote this page in one run, on one machine: {os.cpu_count()} cores ({processor[0]}), {memory:.0f} GiB of memory, '
+    ceph, gluster, moose, restic = (re.split('[-+]', output('dpkg-query', '-W', '-f', '${Version}', package))[0]
+                                    for package in ('ceph-osd', 'glusterfs-server', 'moosefs-master', 'restic'))
+    return (f'Each section is from one run of its part of `make bench`, on one machine: {os.cpu_count()} cores ({processor[0]}), {memory:.0f} GiB of memory, '
             f'Linux {platform.release().split("-")[0]}.\nAll nodes, clients and peers shared these cores and one disk; there was no real network. '
-            f'The peers were GlusterFS {gluster}, MooseFS {moose} and restic {restic}.')
+            f'The peers were CephFS {ceph} (`ceph-fuse`), GlusterFS {gluster}, MooseFS {moose} and restic {restic}. Only PactFS encrypted its traffic.')
 
 
-def page(first: list[str]) -> str:
-    parts = ['# Benchmarks', setting(), *first]
-    for heading, method, command in SECTIONS:
-        print(heading, file=sys.stderr)
-        typed = ' '.join(f"'{word}'" if ' ' in word else word for word in command)
-        parts += [f'## {heading}', method, f'```console\n$ {typed}\n{output(*command).strip()}\n```']
-    parts += ['## Further benchmarks', 'These take longer, and are not part of this run. The first lines of each give its method and options.',
-              '\n'.join(['| Program | Measures |', '|---|---|', *(f'| `bench/{name}` | {what} |' for name, what in FURTHER.items())])]
-    return '\n\n'.join(parts) + '\n'
+def transcript(method: str, command: list[str], _: argparse.Namespace) -> list[str]:
+    typed = ' '.join(f"'{word}'" if ' ' in word else word for word in command)
+    printed = output(*command).strip()
+    return [method, printed if printed.startswith('|') else f'```console\n$ {typed}\n{printed}\n```']
+
+
+def further(_: argparse.Namespace) -> list[str]:
+    return ['These take longer, and are not part of this run. The first lines of each give its method and options.',
+            '\n'.join(['| Program | Measures |', '|---|---|', *(f'| `bench/{name}` | {what} |' for name, what in FURTHER.items())])]
+
+
+SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
+    THROUGHPUT: throughput.beside_peers, DISTANCE: throughput.distant, 'Parallel clients': throughput.parallel,
+    'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
+    **{heading: functools.partial(transcript, method, command) for heading, method, command in COMMANDS}, 'Further benchmarks': further}
+
+
+def sections_of(page: Path) -> dict[str, str]:
+    parts = re.split(r'^## (.*)\n', page.read_text(), flags=re.MULTILINE)
+    return dict(zip(parts[1::2], map(str.strip, parts[2::2])))
+
+
+def store(page: Path, heading: str, paragraphs: list[str]) -> None:
+    sections = sections_of(page)
+    order, known = list(sections), list(SECTIONS)
+    if heading not in order:
+        order.insert(min((order.index(later) for later in known[known.index(heading):] if later in order), default=len(order)), heading)
+    sections[heading] = '\n\n'.join(paragraphs)
+    page.write_text('\n\n'.join(['# Benchmarks', setting(), *(f'## {name}\n\n{sections[name]}' for name in order)]) + '\n')
+
+
+def rewrite_readme(top: Path) -> None:
+    """The headlines, and every row of their sections in which a peer is best."""
+    sections, columns = sections_of(top / PAGE), 1 + len(throughput.RIVALS)
+    lines: list[list[str]] = []
+    for heading, headlines in HEADLINES.items():
+        rows = [line.split('|')[1:1 + columns] for line in sections.get(heading, '').splitlines() if line.startswith('|')]
+        lines = (lines or rows[:2]) + [row for row in rows[2:] if row[0].strip().startswith(headlines) or '**' in ''.join(row[2:])]
+    table = ''.join(f'|{"|".join(row)}|\n' for row in lines)
+    readme = top / 'README.md'
+    readme.write_text(re.sub(r'(## Performance\n[^|]*)(\|.*\n)+', lambda found: found[1] + table, readme.read_text()))
+
+
+def main() -> int:
+    parser = throughput.arguments(__doc__)
+    parser.add_argument('--only', nargs='+', default=[''], metavar='WORD', help='the sections with one of these in their heading: ' + '; '.join(SECTIONS))
+    options = throughput.parse(parser)
+    chosen = [[heading for heading in SECTIONS if word.lower() in heading.lower()] for word in options.only]
+    if not all(chosen):
+        parser.error('--only takes parts of these headings: ' + '; '.join(SECTIONS))
+    for heading in dict.fromkeys(heading for some in chosen for heading in some):
+        began = time.monotonic()
+        try:
+            store(options.into / PAGE, heading, SECTIONS[heading](options))
+            if heading in HEADLINES:
+                rewrite_readme(options.into)
+        except (OSError, subprocess.SubprocessError) as error:
+            options.failures.append(f'{heading}: {error}')
+        print(f'{heading}: {time.monotonic() - began:.0f} s', file=sys.stderr)
+    return throughput.conclude(options)
 
 
 if __name__ == '__main__':
-    (TOP / 'docs/reference/benchmarks.md').write_text(page(throughput.report(throughput.parse(__doc__))))
+    sys.exit(main())

@@ -1,39 +1,38 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Throughput of PactFS's presets and of its peers, in one run; prints the first sections of the benchmark page. Needs root and an idle machine."""
+"""The sections of the benchmark page that compare PactFS's presets and its peers. bench/report.py runs them."""
 import argparse
 import collections
+import math
 import os
 import statistics
 import subprocess
 import sys
 import tempfile
+import threading
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+import distance
+
 Results = dict[tuple[str, str], list[float]]  # (system, workload) -> one value for each round
 
+
+class Sizes(NamedTuple):
+    files: int
+    large_mib: int
+    seconds: float
+
+
 TOP = Path(__file__).resolve().parents[1]
-FILES, LARGE_MIB = 1000, 128
-FIGURES = f'bench/figures.py --files {FILES} --large {LARGE_MIB} --seconds 2'
-EVERYDAY = f'bench/everyday.py --large {LARGE_MIB // 2} --seconds 1.5'
-RELEASE, CHUNKS = 'release', 'strong,data=chunks'
-
-
-class System(NamedTuple):
-    label: str
-    commands: tuple[str, ...]
-
-
-SYSTEMS = {'strong': System('PactFS strong', (FIGURES, EVERYDAY)), RELEASE: System('strong, last release', (FIGURES,)),
-           'local': System('PactFS local', (FIGURES, EVERYDAY)), 'passthrough': System('FUSE passthrough', (FIGURES,)),
-           'glusterfs': System('GlusterFS', (FIGURES, f'{EVERYDAY} --only large')), 'moosefs': System('MooseFS', (FIGURES,)),
-           'mirror': System('mirror', (FIGURES,)), 'mirror,cache=write-back': System('mirror, write-back', (FIGURES,)),
-           'glusterfs-arbiter': System('GlusterFS, arbiter', (f'{FIGURES} --large 0',)),
-           'edge,cache=write-back': System('edge, write-back', (FIGURES,)),
-           CHUNKS: System('strong, chunks', (FIGURES,)),
-           'fast-read': System('fast-read', (f'{EVERYDAY} --only tree',)), 'config': System('config', (f'{EVERYDAY} --only tree',))}
-PLOTTED = ('strong', 'glusterfs', 'moosefs')
+FULL, TINY = Sizes(600, 128, 1), Sizes(12, 16, 0.1)
+STUCK_S = 180  # without a result
+RELEASE = 'release'
+RIVALS = ('strong', 'cephfs', 'glusterfs', 'moosefs')
+COMPARED = (*RIVALS, RELEASE)
+LABELS = {'strong': 'PactFS strong', RELEASE: 'last release', 'cephfs': 'CephFS', 'glusterfs': 'GlusterFS', 'moosefs': 'MooseFS',
+          'passthrough': 'FUSE passthrough', 'glusterfs-arbiter': 'GlusterFS, arbiter', 'strong,data=chunks': 'strong, chunks',
+          'mirror,cache=write-back': 'mirror, write-back', 'edge,cache=write-back': 'edge, write-back'}
 WORKLOADS = {'untar': 'unpack, files/s', 'walk_cold': 'stat, entries/s', 'read_small_cold': 'read small files, files/s',
              'read_small_warm': 'read them again, files/s', 'delete': 'remove, files/s', 'durable_replace': 'write, fsync, rename, files/s',
              'write_stream': 'write a large file, MB/s', 'read_stream_cold': 'read it, MB/s', 'read_random_cold': 'random 4 KiB reads/s',
@@ -41,23 +40,64 @@ WORKLOADS = {'untar': 'unpack, files/s', 'walk_cold': 'stat, entries/s', 'read_s
 REPEATED = {'reread_stream': 'reread a large file, MB/s', 'reread_random': 'at random, reads/s', 'reread_mapped': 'mapped, MB/s',
             'reread_small': 'reread small files, files/s', 'git_status': '`git status`, runs/s', 'imports': 'Python imports, runs/s',
             'sqlite_commits': 'SQLite commits/s'}
+COSTS = {'write_stream_cpu': 'processor seconds/GB written', 'read_stream_cold_cpu': 'processor seconds/GB read'}
+PARALLEL = {'create': 'create and sync, files/s', 'write': 'write, MB/s', 'read': "read another client's files, MB/s"}
 
 
-def run_system(system: str, program: Path) -> list[str]:
-    script = ' && '.join(f'{command} "$0"' for command in SYSTEMS[system].commands)
-    with tempfile.TemporaryDirectory(prefix='bench-', dir=TOP / 'build') as folder:
-        words = ['bench/systems.py', 'strong' if system == RELEASE else system, folder, str(program), 'sh', '-c', script]
-        return subprocess.run(words, cwd=TOP, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+class Run:
+    """One benchmark on a fresh set-up of one system. Its output is stored when it has succeeded, for --resume."""
+
+    def __init__(self, options: argparse.Namespace, name: str, system: str, command: list[str]) -> None:
+        self.options, self.system, self.stored = options, system, options.work / f'{name}.{system}.txt'
+        self.lines = self.stored.read_text().splitlines() if options.resume and self.stored.exists() else []
+        self.process: subprocess.Popen[str] | None = None
+        if self.lines:
+            return
+        self.stored.unlink(missing_ok=True)
+        self.folder = tempfile.TemporaryDirectory(dir=options.work, ignore_cleanup_errors=True)
+        contract, program = ('strong', options.release) if system == RELEASE else (system, options.pactfs)
+        self.process = subprocess.Popen([sys.executable, command[0], contract, self.folder.name, program, *command[1:]],
+                                        cwd=TOP, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def read(self) -> None:
+        """Until the benchmark pauses or ends."""
+        while self.process and self.process.stdout:
+            watchdog = threading.Timer(STUCK_S, self.process.kill)
+            watchdog.daemon = True
+            watchdog.start()
+            line = self.process.stdout.readline().strip()
+            watchdog.cancel()
+            if line in ('', distance.PAUSED):
+                return
+            print(f'{self.stored.stem}: {line}', file=sys.stderr)
+            self.lines.append(line)
+
+    def go_on(self) -> None:
+        if self.process and self.process.stdin:
+            self.process.stdin.close()
+
+    def finish(self, results: Results) -> None:
+        self.read()
+        if self.process:
+            if self.process.wait():
+                self.options.failures.append(f'{self.stored.stem} ended with {self.process.returncode}')
+            else:
+                self.stored.write_text('\n'.join(self.lines) + '\n')
+            self.folder.cleanup()
+        for line in self.lines:
+            results[self.system, line.split()[0]].append(float(line.split()[1]))
 
 
-def measure(options: argparse.Namespace, systems: list[str]) -> Results:
+def available(options: argparse.Namespace, systems: Iterable[str]) -> list[str]:
+    return [system for system in systems if (system != RELEASE or options.release) and system not in options.without]
+
+
+def measure(options: argparse.Namespace, name: str, commands: dict[str, list[str]]) -> Results:
     results: Results = collections.defaultdict(list)
     for number in range(options.rounds):
-        for system in systems[::-1 if number % 2 else 1]:
-            for line in run_system(system, options.release if system == RELEASE else options.pactfs):
-                print(f'round {number + 1} of {options.rounds}: {system} {line}', file=sys.stderr)
-                results[system, line.split()[0]].append(float(line.split()[1]))
+        for system in available(options, commands)[::-1 if number % 2 else 1]:
             os.sync()
+            Run(options, f'{name}.{number + 1}', system, commands[system]).finish(results)
     return results
 
 
@@ -65,57 +105,124 @@ def plot(results: Results, path: Path) -> None:
     """Bars relative to the fastest system of each workload: the units differ."""
     rows = []
     for workload, label in WORKLOADS.items():
-        medians = [statistics.median(results[system, workload]) for system in PLOTTED]
-        rows.append(f'"{label}" ' + ' '.join(f'{100 * median / max(medians):.0f}' for median in medians))
-    curves = ', '.join(f'$rates using {column}:xtic(1) title "{SYSTEMS[system].label}"' for column, system in enumerate(PLOTTED, 2))
+        medians = [statistics.median(results.get((system, workload), [0])) for system in RIVALS]
+        rows.append(f'"{label}" ' + ' '.join(f'{100 * median / (max(medians) or 1):.0f}' for median in medians))
+    curves = ', '.join(f'$rates using {column}:xtic(1) title "{LABELS[system]}"' for column, system in enumerate(RIVALS, 2))
     script = [f'set terminal svg size 900,460 background "white" font "sans,13"; set output "{path}"', '$rates << END', *rows, 'END',
               'set style data histogram; set style fill solid; set key above; set grid ytics; set border 3; set tics nomirror',
-              'set xtics rotate by 35 right; set yrange [0:100]; set ylabel "% of the fastest of the three"', f'plot {curves}']
+              'set xtics rotate by 35 right; set yrange [0:100]; set ylabel "% of the fastest"', f'plot {curves}']
     subprocess.run(['gnuplot'], input='\n'.join(script) + '\n', text=True, check=True)
 
 
-def table(results: Results, workloads: dict[str, str], *systems: str) -> str:
-    def median(values: list[float] | None) -> str:
-        return f'{statistics.median(values):,.{0 if max(values) >= 100 else 1}f}' if values else ''
-    shown = [system for system in systems if any(name == system for name, _ in results)]
-    lines = ['| Workload | ' + ' | '.join(SYSTEMS[system].label for system in shown) + ' |', '|---|' + '--:|' * len(shown)]
-    lines += [f'| {label} | ' + ' | '.join(median(results.get((system, workload))) for system in shown) + ' |' for workload, label in workloads.items()]
-    return '\n'.join(lines)
+def cells(results: Results, workload: str, systems: list[str]) -> Iterator[str]:
+    medians = {system: statistics.median(results[system, workload]) for system in systems if (system, workload) in results}
+    rivals = sorted(medians[system] for system in RIVALS if system in medians)
+    best = rivals[0 if workload.endswith(('_cpu', '_ms')) else -1] if rivals and set(RIVALS) <= set(systems) else None
+    for system in systems:
+        value = medians.get(system)
+        text = '' if value is None else f'>{distance.LIMIT_S * 1000:,}' if math.isinf(value) else f'{value:,.{0 if value >= 100 else 1}f}'
+        yield f'**{text}**' if text and value == best and system in RIVALS else text
 
 
-def sections(results: Results, rounds: int) -> list[str]:
-    return ['## Throughput beside GlusterFS and MooseFS',
-            f'`bench/figures.py` on each system; medians of {rounds} rounds in alternating order, each on a fresh set-up. More is better.\n'
-            '`strong`, GlusterFS and MooseFS keep three replicas, and MooseFS syncs at close. `local` keeps one. Passthrough is libfuse\'s example over\n'
-            f'a local directory: the cost of FUSE alone. The small files are {FILES:,} files with a median of 3 KiB, and the large one has {LARGE_MIB} MiB.\n'
-            'Caches are dropped before each first read.',
-            '![Throughput of PactFS, GlusterFS and MooseFS](../pictures/throughput.svg)',
-            table(results, WORKLOADS, 'strong', RELEASE, 'glusterfs', 'moosefs', 'local', 'passthrough'),
-            '## Throughput of other presets', 'In the same rounds. `mirror` and GlusterFS with an arbiter keep two replicas of the data.',
-            table(results, WORKLOADS, 'mirror', 'mirror,cache=write-back', 'glusterfs-arbiter', 'edge,cache=write-back'),
-            '## Repeated work', f'`{EVERYDAY}` in the same rounds: files that were read before, and SQLite with a rollback journal.',
-            table(results, REPEATED, 'local', 'strong', 'fast-read', 'config', 'glusterfs')]
+def table(results: Results, workloads: dict[str, str], systems: Iterable[str]) -> str:
+    if not results:
+        raise OSError('nothing was measured')
+    shown = [system for system in systems if system in RIVALS or any(name == system for name, _ in results)]
+    lines = ['| Workload | ' + ' | '.join(LABELS.get(system, system) for system in shown) + ' |', '|---|' + '--:|' * len(shown)]
+    return '\n'.join(lines + [f'| {label} | ' + ' | '.join(cells(results, workload, shown)) + ' |' for workload, label in workloads.items()])
 
 
-def parse(description: str | None) -> argparse.Namespace:
+def rounds(options: argparse.Namespace) -> str:
+    return f'medians of {options.rounds} alternating rounds, each on a fresh set-up' if options.rounds > 1 else 'one round'
+
+
+def figures(options: argparse.Namespace) -> list[str]:
+    files, large, seconds = options.sizes
+    return ['bench/systems.py', sys.executable, 'bench/figures.py', f'--files={files}', f'--large={large}', f'--seconds={seconds}']
+
+
+def beside_peers(options: argparse.Namespace) -> list[str]:
+    results = measure(options, 'peers', dict.fromkeys((RELEASE, *RIVALS), figures(options)))
+    rows = table(results, WORKLOADS | COSTS, COMPARED)
+    plot(results, options.into / 'docs/pictures/throughput.svg')
+    return [f'`bench/figures.py`; {rounds(options)}. The best of the first four columns is bold. All keep three replicas, and MooseFS syncs at close.\n'
+            f'The {options.sizes.files:,} small files have a median of 3 KiB, and the large one has {options.sizes.large_mib} MiB. '
+            "The kernel's caches are dropped before each first read.\n"
+            "CephFS's client caches 32 MiB, like PactFS's. Processor seconds are those of the whole machine.",
+            '![Throughput of PactFS and its peers](../pictures/throughput.svg)', rows]
+
+
+def distant(options: argparse.Namespace) -> list[str]:
+    files, large, _ = options.sizes
+    results: Results = collections.defaultdict(list)
+    runs: list[Run] = []
+    for system in available(options, (RELEASE, 'strong', 'glusterfs', 'moosefs', 'cephfs')):  # the last is the busiest when idle
+        runs.append(Run(options, 'distance', system, ['bench/distance.py', f'--files={files}', f'--large={large}', '--pause']))
+        runs[-1].read()
+    for run in runs:
+        run.go_on()
+    for run in runs:
+        run.finish(results)
+    rows = {f'{step}_{trip}_ms': f'{trip} ms: {label}, ms' for trip in (distance.FAR_MS, distance.NEAR_MS)
+            for step, label in distance.labels(files, large).items()}
+    return ['`bench/distance.py`; one round. Two clients are a round trip of 10 or 1 ms away from the replicas. One writes; the other reads, walks and\n'
+            'changes; the first removes. Both create files in one directory. At 10 ms the systems ran the small-file rows at the same time.',
+            table(results, rows, COMPARED)]
+
+
+def parallel(options: argparse.Namespace) -> list[str]:
+    command = ['bench/parallel.py', f'--large={2 * options.sizes.large_mib}', f'--seconds={2 * options.sizes.seconds}']
+    return [f'`bench/parallel.py`: the sum of 16 processes on four mounts, each in its own directory; {rounds(options)}.',
+            table(measure(options, 'parallel', dict.fromkeys(COMPARED, command)), PARALLEL, COMPARED)]
+
+
+def presets(options: argparse.Namespace) -> list[str]:
+    commands = dict.fromkeys(('local', 'passthrough', 'edge,cache=write-back', 'mirror', 'mirror,cache=write-back'), figures(options))
+    commands['glusterfs-arbiter'] = [*figures(options), '--large=0']
+    return [f"The first section's workloads; {rounds(options)}. `mirror` and GlusterFS with an arbiter keep two replicas of the data, and `local` one.\n"
+            "Passthrough is libfuse's example over a local directory: the cost of FUSE alone.",
+            table(measure(options, 'presets', commands), WORKLOADS, commands)]
+
+
+def repeated(options: argparse.Namespace) -> list[str]:
+    everyday = ['bench/systems.py', sys.executable, 'bench/everyday.py', f'--large={options.sizes.large_mib // 2}', f'--seconds={options.sizes.seconds}']
+    commands = {'local': everyday, 'strong': everyday, 'fast-read': [*everyday, '--only=tree'], 'config': [*everyday, '--only=tree'],
+                'glusterfs': [*everyday, '--only=large']}
+    return [f'`bench/everyday.py`: files that were read before, and SQLite with a rollback journal; {rounds(options)}.',
+            table(measure(options, 'repeated', commands), REPEATED, commands)]
+
+
+def arguments(description: str | None) -> argparse.ArgumentParser:
+    def path(text: str) -> Path:
+        return Path(text).absolute()
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--pactfs', type=lambda text: Path(text).absolute(), default=TOP / 'build/pactfs', metavar='PROGRAM')
-    parser.add_argument('--release', type=lambda text: Path(text).absolute(), metavar='PROGRAM', help='also measure `strong` with this program of the last release')
-    options = parser.parse_args()
+    parser.add_argument('--pactfs', type=path, default=TOP / 'build/pactfs', metavar='PROGRAM')
+    parser.add_argument('--release', type=path, metavar='PROGRAM', help='also measure `strong` with this program of the last release')
+    parser.add_argument('--without', nargs='+', default=[], metavar='SYSTEM', help='leave these out')
+    parser.add_argument('--resume', action='store_true', help='use the stored results of earlier runs, and measure only the missing ones')
+    parser.add_argument('--work', type=path, default=TOP / 'build/bench', metavar='DIR', help="for the systems' data and the stored results")
+    parser.add_argument('--into', type=path, default=TOP, metavar='DIR', help='rewrite the README.md and docs/ there')
+    parser.add_argument('--tiny', dest='sizes', action='store_const', const=TINY, default=FULL, help='only try the set-up, with tiny workloads')
+    return parser
+
+
+def parse(parser: argparse.ArgumentParser) -> argparse.Namespace:
+    options = parser.parse_args(namespace=argparse.Namespace(failures=[]))
     if options.rounds < 1:
         parser.error('--rounds is at least 1')
     if os.geteuid() != 0:
         parser.error('the benchmarks drop caches and make namespaces, so they need root')
+    for program in (options.pactfs, options.release):
+        if program and not os.access(program, os.X_OK):
+            parser.error(f'{program} is no program')
+    if options.sizes == TINY:
+        options.work /= 'tiny'
+    options.work.mkdir(parents=True, exist_ok=True)
     return options
 
 
-def report(options: argparse.Namespace) -> list[str]:
-    """Measures, draws the plot, and returns the paragraphs."""
-    results = measure(options, [system for system in SYSTEMS if system != CHUNKS and (system != RELEASE or options.release)])
-    plot(results, TOP / 'docs/pictures/throughput.svg')
-    return sections(results, options.rounds)
-
-
-if __name__ == '__main__':
-    print('\n\n'.join(report(parse(__doc__))))
+def conclude(options: argparse.Namespace) -> int:
+    for failure in options.failures:
+        print(f'failed: {failure}; --resume measures only what is missing', file=sys.stderr)
+    return 1 if options.failures else 0
