@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 
 #include "core/base/assert.h"
 #include "io/os/in_place.h"
+#include "io/uv/direct.h"
 
 #define PIECES 64 /* handed to the kernel at once; below IOV_MAX everywhere */
 /* Bytes likewise: many kernels let nobody else have the processor in the middle of a system call,
@@ -32,6 +34,8 @@ struct env_file {
     bool writable;
     bool random;       /* the kernel has been told not to read ahead */
     uint64_t read_end; /* of the last posix_file_read_now */
+    pthread_mutex_t writing;
+    bool direct; /* under that mutex: it is preallocated, and suits direct.h */
 };
 
 static enum err failed(void)
@@ -80,6 +84,7 @@ enum err posix_file_open(struct env *env, const char *path, enum env_open how,
         return err ? err : ERR_NOMEM;
     }
     *file = (struct env_file){.fd = fd, .writable = how != ENV_READ};
+    pthread_mutex_init(&file->writing, NULL);
     *out = file;
     return OK;
 }
@@ -92,6 +97,7 @@ int posix_file_fd(const struct env_file *file)
 void posix_file_close(struct env_file *file)
 {
     close(file->fd);
+    pthread_mutex_destroy(&file->writing);
     free(file);
 }
 
@@ -187,12 +193,11 @@ static int take_pieces(struct iovec *out, const struct env_iov *iov, int count, 
     return n;
 }
 
-enum err posix_file_write(struct env_file *file, uint64_t offset, const struct env_iov *iov,
-                          int count)
+static enum err write_buffered(struct env_file *file, uint64_t offset, const struct env_iov *iov,
+                               int count)
 {
     struct iovec pieces[PIECES];
     size_t skip = 0; /* bytes of the first piece that have been written */
-    INVARIANT(file->writable && count >= 0);
     while (count) {
         int part = take_pieces(pieces, iov, count, skip);
         size_t last = pieces[part - 1].iov_len + (part == 1 ? skip : 0);
@@ -205,6 +210,18 @@ enum err posix_file_write(struct env_file *file, uint64_t offset, const struct e
         skip = whole ? 0 : last;
     }
     return OK;
+}
+
+enum err posix_file_write(struct env_file *file, uint64_t offset, const struct env_iov *iov,
+                          int count)
+{
+    INVARIANT(file->writable && count >= 0);
+    pthread_mutex_lock(&file->writing);
+    enum err err = file->direct ? direct_io_write(file->fd, offset, iov, count) : ERR_AGAIN;
+    if (err == ERR_AGAIN)
+        err = write_buffered(file, offset, iov, count);
+    pthread_mutex_unlock(&file->writing);
+    return err;
 }
 
 enum err posix_file_sync(struct env_file *file)
@@ -240,7 +257,12 @@ enum err posix_file_reserve(struct env_file *file, uint64_t size)
     while (result < 0 && errno == EINTR);
     if (result < 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
         return fill_with_zeros(file, size);
-    return result < 0 ? failed() : OK;
+    if (result < 0)
+        return failed();
+    pthread_mutex_lock(&file->writing);
+    file->direct = direct_io_suits(file->fd);
+    pthread_mutex_unlock(&file->writing);
+    return OK;
 }
 
 enum err posix_file_truncate(struct env_file *file, uint64_t size)
