@@ -371,7 +371,8 @@ static size_t read_some(struct conn *conn)
         at = t->scratch;
     if (conn->anybody && room > ANYBODY_STEP)
         room = ANYBODY_STEP;
-    ERR_clear_error();
+    if (ERR_peek_error())
+        ERR_clear_error();
     if (SSL_read_ex(conn->ssl, at, room, &got) != 1) {
         if (SSL_get_error(conn->ssl, 0) != SSL_ERROR_WANT_READ)
             read_ended(conn);
@@ -408,6 +409,8 @@ void conn_read(struct conn *conn)
         left -= got < left ? got : left;
         if (got > 0 && conn->anybody && uv_hrtime() >= conn->transport->anybody_until)
             left = 0;
+        if (got > 0 && conn->drained && !SSL_has_pending(conn->ssl))
+            break; /* the poll reports what comes later */
     }
     if (conn->state == CONN_ENDED)
         return;

@@ -56,6 +56,7 @@ static int bio_read(BIO *bio, char *data, int len)
     do
         n = recv(conn->fd, data, (size_t)len, MSG_DONTWAIT);
     while (n < 0 && errno == EINTR);
+    conn->drained = n < len;
     BIO_clear_retry_flags(bio);
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         BIO_set_retry_read(bio);
@@ -168,7 +169,8 @@ static bool renew_keys(struct conn *conn)
 static bool encrypt(struct conn *conn, const void *data, size_t len)
 {
     size_t done;
-    ERR_clear_error();
+    if (ERR_peek_error()) /* clearing an empty queue is not cheap */
+        ERR_clear_error();
     if (!renew_keys(conn))
         return false;
     conn->records++; /* OUTBOX_CHUNK at most */

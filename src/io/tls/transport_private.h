@@ -76,6 +76,7 @@ struct conn {
     bool anybody;   /* a stranger, or a public guest */
     bool told;      /* a guest that was announced by joined */
     bool shut, eof; /* nothing more is sent, comes */
+    bool drained;   /* the last read emptied the socket */
     bool unread;    /* not read at present: it leaves too much unread, or memory is short */
     uint32_t peer;  /* its number; 0: not known yet */
     uint32_t dialled;
