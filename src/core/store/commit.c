@@ -47,6 +47,11 @@ static void tell_of_writes(struct store *store, const struct append *append)
         struct bytes value = append->writes[i].value;
         if (append->writes[i].action != WRITE_PAGES)
             continue;
+        if (record.payload_count == 0)
+            record.owner = append->writes[i].owner;
+        else if (append->writes[i].owner != record.owner ||
+                 (uintptr_t)value.data != (uintptr_t)pieces[0].data + record.payload_len)
+            record.owner = NULL;
         pieces[record.payload_count++] = (struct env_iov){(void *)(uintptr_t)value.data, value.len};
         record.payload_len += value.len;
     }

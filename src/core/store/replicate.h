@@ -29,6 +29,7 @@ struct store_record {
     const struct env_iov *payload; /* its raw bytes, in pieces */
     int payload_count;
     uint64_t payload_len;
+    struct shared *owner; /* of all pieces, which then lie one behind the other; or NULL */
 };
 
 /* each(ctx, record) runs inside store_commit and store_commit_record, when they have succeeded.

@@ -163,7 +163,8 @@ enum err store_commit_record(struct store *store, const struct store_shipped *sh
                                   .head = append.head,
                                   .payload = &piece,
                                   .payload_count = piece.len > 0,
-                                  .payload_len = piece.len};
+                                  .payload_len = piece.len,
+                                  .owner = shipped->owner};
     if (store->on_record)
         store->on_record(store->on_record_ctx, &record);
     store_committed(store, s.stamp);

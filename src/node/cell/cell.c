@@ -16,6 +16,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "io/os/heap.h"
 #include "io/tls/signer.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
@@ -175,10 +176,7 @@ static void open_loop(struct cell *cell)
     awake_open(&cell->awake, &cell->loop);
     awake_watch(&cell->awake);
     cell->term.data = cell->interrupt.data = cell->housekeeping.data = cell;
-    /* A large write takes a few buffers of 1 MiB. By default glibc returns them to the kernel after
-     * each request, which then clears their pages again. */
-    mallopt(M_MMAP_THRESHOLD, 4 << 20);
-    mallopt(M_TRIM_THRESHOLD, 16 << 20);
+    heap_keep_buffers();
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
 }

@@ -22,6 +22,7 @@
 #include "core/client/journal/restart.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
+#include "io/os/heap.h"
 #include "io/os/mountinfo.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
@@ -754,6 +755,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
 int mounting_run(const struct mounting_options *options)
 {
     mallopt(M_ARENA_MAX, HEAPS);
+    heap_keep_buffers();
     struct mounting *mounting = zalloc(sizeof *mounting);
     mounting->options = options;
     mounting->entry.folder = mounting->journal.lock = -1;

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/shared_copy.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/direct.h"
@@ -261,16 +262,6 @@ enum before serve_asked_before(struct clients *c, struct slot *slot, struct obje
 
 /* --- coordination: the operation becomes ours --- */
 
-struct payload {
-    struct shared shared;
-    uint8_t data[];
-};
-
-static void payload_release(struct shared *shared)
-{
-    free(shared);
-}
-
 void call_adopt(struct call *call, const struct fs_op *from)
 {
     struct fs_op *op = &call->request.op;
@@ -295,13 +286,7 @@ void call_adopt(struct call *call, const struct fs_op *from)
         op->value = bytes_copy(&at, from->value);
         return;
     }
-    struct payload *payload = malloc(sizeof *payload + from->value.len);
-    INVARIANT(payload != NULL);
-    payload->shared = (struct shared){1, payload_release};
-    if (from->value.len)
-        memcpy(payload->data, from->value.data, from->value.len);
-    op->value = (struct bytes){payload->data, from->value.len};
-    op->owner = call->payload = &payload->shared;
+    op->owner = call->payload = shared_copy(&op->value);
 }
 
 static void make_room(struct call *call)

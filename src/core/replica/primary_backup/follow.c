@@ -7,6 +7,7 @@
  *       this node knows, and not while frozen (L5).
  *   F2  `stamp` in ACK and HEARD is durable here.
  */
+#include "core/base/shared_copy.h"
 #include "core/replica/primary_backup/private.h"
 
 static struct stamp durable_stamp(const struct primary *p)
@@ -146,7 +147,10 @@ void follow_record(struct primary *p, uint32_t from, const struct message *m)
         return;
     }
     struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
+    if (shipped.payload.len >= WINDOW_SHARES)
+        shipped.owner = shared_copy(&shipped.payload);
     enum err err = store_commit_record(p->store, &shipped);
+    shared_unref(shipped.owner);
     if (err == ERR_FAILED || err == ERR_IO)
         broke(p, err);
     if (err != OK) {

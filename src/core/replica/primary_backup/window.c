@@ -36,10 +36,16 @@ static void ring_add(struct window *window, struct record *record)
     *place_of(window, window->count++) = record;
 }
 
+static void record_free(struct record *record)
+{
+    shared_unref(record->owner);
+    free(record);
+}
+
 void window_free(struct window *window)
 {
     for (uint32_t i = 0; i < window->count; i++)
-        free(*place_of(window, i));
+        record_free(*place_of(window, i));
     free(window->ring);
     *window = (struct window){0};
 }
@@ -56,7 +62,7 @@ static void drop_first(struct primary *p)
     if (!record->next)
         p->window.last = NULL;
     p->window.bytes -= sizeof *record + record->head_len + record->payload_len;
-    free(record);
+    record_free(record);
 }
 
 void window_clear(struct primary *p)
@@ -83,23 +89,36 @@ static void note_author(struct primary *p, struct record *record, const struct s
     record->author.serial = author.serial;
 }
 
-void window_add(struct primary *p, const struct store_record *from)
+static struct record *record_new(struct primary *p, const struct store_record *from)
 {
-    size_t size = sizeof(struct record) + from->head.len + from->payload_len;
-    struct record *record = malloc(size);
-    INVARIANT(record != NULL);
+    const bool shares = from->owner && from->payload_len >= WINDOW_SHARES;
+    struct record *record =
+        allocated(malloc(sizeof *record + from->head.len + (shares ? 0 : from->payload_len)));
     *record = (struct record){.before = from->before,
                               .stamp = from->stamp,
                               .at = now_ns(p),
                               .head_len = (uint32_t)from->head.len,
                               .payload_len = (uint32_t)from->payload_len};
-    memcpy(record->bytes, from->head.data, from->head.len);
-    uint8_t *at = record->bytes + from->head.len;
+    memcpy(record->head, from->head.data, from->head.len);
+    if (shares) {
+        record->payload = from->payload[0].data;
+        record->owner = shared_ref(from->owner);
+        return record;
+    }
+    uint8_t *at = record->head + from->head.len;
+    record->payload = at;
     for (int i = 0; i < from->payload_count; i++) {
         memcpy(at, from->payload[i].data, from->payload[i].len);
         at += from->payload[i].len;
     }
-    INVARIANT(at == record->bytes + record->head_len + record->payload_len);
+    INVARIANT(at == record->payload + record->payload_len);
+    return record;
+}
+
+void window_add(struct primary *p, const struct store_record *from)
+{
+    size_t size = sizeof(struct record) + from->head.len + from->payload_len;
+    struct record *record = record_new(p, from);
     INVARIANT(stamp_less(record->before, record->stamp)); /* W1 */
     note_author(p, record, from);
     if (p->window.last && !stamp_equal(p->window.last->stamp, record->before))
@@ -148,8 +167,7 @@ static bool has_payload(struct primary *p, uint32_t node, const struct record *r
 void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
 {
     struct message m = message_new(&p->group, MESSAGE_RECORD);
-    struct env_iov payload = {(void *)(uintptr_t)(record->bytes + record->head_len),
-                              record->payload_len};
+    struct env_iov payload = {(void *)(uintptr_t)record->payload, record->payload_len};
     if (has_payload(p, to, record)) {
         m.session = record->author.session;
         m.slot = record->author.slot;
@@ -160,7 +178,7 @@ void record_send(struct primary *p, uint32_t to, const struct record *record, ui
     m.record.before = record->before;
     m.record.stamp = record->stamp;
     m.record.committed = p->group.committed;
-    m.record.head = (struct bytes){record->bytes, record->head_len};
+    m.record.head = (struct bytes){record->head, record->head_len};
     m.record.durable = record->durable;
     m.record.later = record->later;
     p->status.records_sent++;

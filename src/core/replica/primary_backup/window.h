@@ -7,7 +7,8 @@
 
 #include "core/store/replicate.h"
 
-#define WINDOW_BYTES (32u << 20) /* of the last records, in memory */
+#define WINDOW_BYTES  (32u << 20)  /* of the last records, in memory */
+#define WINDOW_SHARES (128u << 10) /* a payload of this size is shared with the log, not copied */
 
 struct primary;
 
@@ -21,9 +22,11 @@ struct record {
         uint32_t node, slot;
         uint64_t session, serial;
     } author;
-    bool durable;    /* somebody waits until it is on the disks */
-    bool later;      /* nobody waits for it at all: durability.c, M6 */
-    uint8_t bytes[]; /* head, payload */
+    bool durable; /* somebody waits until it is on the disks */
+    bool later;   /* nobody waits for it at all: durability.c, M6 */
+    const uint8_t *payload;
+    struct shared *owner; /* of the payload; NULL: it lies behind the head */
+    uint8_t head[];
 };
 
 struct window {
