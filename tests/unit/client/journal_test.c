@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/base/shared_copy.h"
 #include "core/client/cache/write_errors.h"
 #include "core/client/journal/restart.h"
 #include "core/client/journal/unsent.h"
@@ -206,7 +207,7 @@ static void begin(void (*make)(struct manager *m), struct remote_options options
     memset(&w, 0, sizeof w);
     make(&w.m);
     w.m.other = manager_open(&w.m, OTHER, false);
-    w.memory = calloc(1, UNSENT_LEAST);
+    w.memory = calloc(2, UNSENT_LEAST);
     w.region =
         (struct unsent_region){w.memory, UNSENT_LEAST, 1, false, write_memory, no_room, keep};
     w.net = (struct net){&ops, AGENT};
@@ -426,6 +427,31 @@ static void without_room_a_change_is_written_through(void **state)
     assert_false(remote_owes(w.remote));
 }
 
+static void a_large_write_is_journaled_and_sent_from_its_buffer(void **state)
+{
+    static const uint8_t large[FS_IO_MAX / 2] = "large";
+    struct fs_op op = appending(make(FS_MKNOD, FS_ROOT_INO, "file"), "");
+    (void)state;
+    w.region.size *= 2;
+    op.value = (struct bytes){large, sizeof large};
+    op.owner = shared_copy(&op.value);
+    for (uint64_t dies = 0; dies < 2; dies++) {
+        w.mute = dies;
+        assert_int_equal(call(op), OK);
+        request_end(&w.request);
+        request_begin(&w.request);
+        assert_int_equal(op.owner->refs, 2);
+        w.writes_left = dies ? 0 : FOREVER;
+        assert_int_equal(sync_file(op.ino), OK);
+        assert_int_equal(op.owner->refs, 1);
+    }
+    const struct message read =
+        other((struct fs_op){.code = FS_READ, .ino = op.ino, .offset = sizeof large, .length = 6});
+    assert_int_equal(read.payload.len, 6);
+    assert_memory_equal(read.payload.data, large, 6);
+    shared_unref(op.owner);
+}
+
 /* --- suspensions --- */
 
 static void readers_and_other_names_cost_no_change_and_no_lock(void **state)
@@ -537,6 +563,7 @@ int main(void)
         TEST(the_next_mount_sends_the_changes_and_frees_the_locks),
         TEST(after_a_reboot_changes_are_kept_and_not_sent),
         TEST(without_room_a_change_is_written_through),
+        TEST(a_large_write_is_journaled_and_sent_from_its_buffer),
         TEST(readers_and_other_names_cost_no_change_and_no_lock),
         TEST(a_suspension_outlives_the_primary),
         TEST(a_file_that_others_changed_is_left_alone),

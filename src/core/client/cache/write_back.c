@@ -61,6 +61,7 @@ struct owed {
     struct unsent_entry *entry; /* in the journal; or NULL */
     uint8_t *bytes;
     size_t room, size;
+    struct shared *lender; /* of a large write's data, which is then not in `bytes`; or NULL */
 };
 
 /* --- what it takes --- */
@@ -184,13 +185,20 @@ static struct owed *owed_take(struct remote *remote)
     return owed;
 }
 
-/* The caller's memory goes with its answer. */
+/* The caller's memory goes with its answer, unless it has an owner. Such a buffer may have
+ * FS_IO_MAX bytes, so only a write that fills half of it is worth holding it. */
 static void copy_op(struct owed *owed, const struct fs_op *from)
 {
     struct fs_op *op = &owed->request.op;
     struct bytes groups = {(const uint8_t *)from->cred.groups,
                            sizeof *from->cred.groups * from->cred.group_count};
     owed->size = size_of(from);
+    if (from->owner && owed->size == from->value.len && owed->size >= FS_IO_MAX / 2) {
+        *op = *from;
+        op->owner = NULL;
+        owed->lender = shared_ref(from->owner);
+        return;
+    }
     if (owed->size > owed->room) {
         free(owed->bytes);
         owed->bytes = malloc(owed->size);
@@ -204,6 +212,11 @@ static void copy_op(struct owed *owed, const struct fs_op *from)
     op->name = bytes_copy(&at, from->name);
     op->name2 = bytes_copy(&at, from->name2);
     op->value = bytes_copy(&at, from->value);
+}
+
+static struct bytes data_of(const struct owed *owed)
+{
+    return owed->lender ? owed->request.op.value : (struct bytes){owed->bytes, owed->size};
 }
 
 static void owed_done(struct request *request);
@@ -229,7 +242,7 @@ static struct owed *owed_new(struct remote *remote, const struct fs_op *op, uint
 /* JR1 of journal/recording.c. `request` has been executed on the cache. */
 static void record(struct remote *remote, struct owed *owed, struct request *request)
 {
-    const struct bytes data = {owed->bytes, owed->size};
+    const struct bytes data = data_of(owed);
     if (!remote->journal.file)
         return;
     struct unsent_change change = {.sequence = owed->sequence,
@@ -296,6 +309,7 @@ static void join(struct remote *remote, struct owed *owed, struct request *reque
     const struct fs_op *op = &request->op;
     struct fs_op *into = &owed->request.op;
     size_t before = owed->size - into->value.len, size = owed->size + op->value.len;
+    INVARIANT(!owed->lender); /* JOINED_MAX is too little for that */
     if (size > owed->room) {
         owed->room = 2 * size;
         owed->bytes = realloc(owed->bytes, owed->room);
@@ -485,7 +499,7 @@ static void owed_failed(struct remote *remote, struct owed *owed)
     if (!remote->journal.file || remote->options.journal->restarts ||
         owed->sequence > remote->journal.last_restored) /* else its programs are gone */
         write_back_note_error(remote, owed->touched, owed->touched_count, err);
-    recording_keep(remote, owed->entry, (struct bytes){owed->bytes, owed->size});
+    recording_keep(remote, owed->entry, data_of(owed));
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, err);
 }
@@ -505,6 +519,8 @@ static void owed_done(struct request *request)
         owed_failed(remote, owed);
     }
     request_end(request);
+    shared_unref(owed->lender);
+    owed->lender = NULL;
     if (owed->room > PAGE_BYTES * 16) { /* large ones are not hoarded */
         free(owed->bytes);
         owed->bytes = NULL;
@@ -635,6 +651,7 @@ void write_back_free(struct remote *remote)
         struct owed *owed = remote->write_back.all;
         remote->write_back.all = owed->all;
         request_abandon(&owed->request);
+        shared_unref(owed->lender);
         free(owed->bytes);
         free(owed);
     }
