@@ -155,6 +155,19 @@ class PageCache(Mounting):
         self.assert_requests('imports', imports, 2 * FILES + 2)
         self.assert_requests('small files after a pause', read_after_a_pause, 3 * FILES + 20)
 
+    def test_reads_across_the_pieces_that_were_read_ahead(self):
+        data = bytearray(os.urandom(3 * SIZE + 5))
+        write(self.written, data)
+        for mode, step, start in (('r+b', 700_001, 0), ('r+b', 99_999, 12_345), ('rb', 300_000, 4096)):
+            if mode == 'rb':
+                self.rest(self.written)
+            with open(self.read, mode, buffering=0) as file, open(self.written, 'r+b', buffering=0) as other:
+                for offset in range(start, len(data), step):
+                    if offset <= 2 * SIZE < offset + step:
+                        data[2 * SIZE] ^= 1
+                        os.pwrite(other.fileno(), data[2 * SIZE:2 * SIZE + 1], 2 * SIZE)
+                    self.assertTrue(os.pread(file.fileno(), step, offset) == data[offset:offset + step], f'{mode}: {step} bytes at {offset}')
+
     def test_requests_in_a_snapshot(self):
         os.mkdir(f'{self.writer.where}/d')
         for number in range(20):

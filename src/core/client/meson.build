@@ -5,6 +5,7 @@ core_sources += files(
   'local.c',
   'moment.c',
   'options.c',
+  'read_window.c',
   'refs.c',
   'snapshots.c',
   'stack.c',

@@ -17,8 +17,8 @@
  *       volume, at the moment of its answer.
  *   A2  What is known is forgotten when the kernel has to drop attributes; and it is not taken
  *       from an answer to what was asked for before that.
- *   A3  A file that is read in order is read ahead, FETCHES_MOST pieces, so that disks, encryption
- *       and copying work at the same time. Such a piece goes when it has been read to its end.
+ *   A3  A file that is read in order is read ahead, as far as read_window.h says. Such a piece goes
+ *       when it has been read to its end.
  *   A4  Small files that were read whole are kept, KEPT_BYTES of them; older ones make room.
  *   A5  An open file that shows a token (own_version.h) gets only what came with that token: the
  *       inode may hold another side's version by now.
@@ -32,24 +32,24 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/read_window.h"
 #include "core/client/refs.h"
 #include "io/fuse/private.h"
 
-#define PIECE        FS_IO_MAX
-#define KNOWN        4096u /* powers of two */
-#define PIECES       16384u
-#define FETCHES_MOST 3u /* of one file */
-#define FETCHES      8u
-#define SPARE_MOST   4u
-#define SMALL        (128u << 10)
-#define KEPT_BYTES   (32u << 20)
-#define SLACK_NS     UINT64_C(1000000) /* between the promise's being reckoned and our clock */
+#define PIECE         FS_IO_MAX
+#define KNOWN         4096u /* powers of two */
+#define PIECES        16384u
+#define FETCHES       READ_WINDOW_MOST
+#define FETCHES_USUAL 8u /* at once, unless a file's window is larger */
+#define SPARE_MOST    4u
+#define SMALL         (128u << 10)
+#define KEPT_BYTES    (32u << 20)
+#define SLACK_NS      UINT64_C(1000000) /* between the promise's being reckoned and our clock */
 
 struct known {
     uint64_t ino; /* 0: nothing */
     uint64_t size, until_ns, term;
     int64_t version;
-    uint64_t next; /* where the last READ ended */
     struct stamp token;
 };
 
@@ -58,6 +58,7 @@ struct piece {
     int64_t version;
     uint8_t *data; /* NULL: nothing */
     uint32_t length;
+    bool finished; /* read to its end, and kept for a read that begins in the piece before */
     struct stamp token;
 };
 
@@ -67,7 +68,8 @@ struct fetch {
     struct ahead *ahead;
     uint64_t ino, index;
     uint32_t began;
-    struct call *waiting; /* by `next` */
+    uint64_t asked_ns;
+    struct call *waiting; /* by `next`, the oldest first */
     bool busy;
 };
 
@@ -76,6 +78,7 @@ struct ahead {
     struct known known[KNOWN];
     struct piece pieces[PIECES];
     struct fetch fetches[FETCHES];
+    struct read_window window;
     uint8_t *spare[SPARE_MOST]; /* PIECE bytes each */
     uint32_t spare_count, hand;
     uint64_t kept; /* bytes in pieces */
@@ -145,7 +148,6 @@ static void know(struct ahead *ahead, const struct request *request, uint32_t be
         .version = attr->ctime,
         .until_ns =
             ahead->mount->env->ops->mono_ns(ahead->mount->env) + request->keep_ns - SLACK_NS,
-        .next = known->ino == attr->ino ? known->next : 0,
         .token = open_version_routes(&request->op) ? request->result.version.token : token,
     };
 }
@@ -228,7 +230,20 @@ void ahead_note(struct call *call)
 
 /* --- reading ahead --- */
 
-static void read_on(struct ahead *ahead, uint64_t ino);
+static uint64_t now_ns(const struct ahead *ahead)
+{
+    return ahead->mount->env->ops->mono_ns(ahead->mount->env);
+}
+
+static struct fetch *fetch_of(struct ahead *ahead, uint64_t ino, uint64_t index)
+{
+    for (uint32_t i = 0; i < FETCHES; i++) {
+        struct fetch *fetch = &ahead->fetches[i];
+        if (fetch->busy && fetch->ino == ino && fetch->index == index)
+            return fetch;
+    }
+    return NULL;
+}
 
 /* A5 */
 static bool suits(const struct call *call, struct stamp token)
@@ -237,8 +252,9 @@ static bool suits(const struct call *call, struct stamp token)
     return !shown.time || stamp_compare(shown, token) == 0;
 }
 
-static void finish(struct call *call, const uint8_t *data, uint64_t length, struct stamp token)
+static void finish(struct call *call, const struct iovec parts[2], struct stamp token)
 {
+    const uint64_t length = parts[0].iov_len + parts[1].iov_len;
     if (token.time) {
         call->request.err = OK;
         call->request.result.version = (struct open_version){call->request.op.ino, token};
@@ -246,11 +262,20 @@ static void finish(struct call *call, const uint8_t *data, uint64_t length, stru
     }
     call->mount->status.bytes_read += length;
     call->request.result.length = length;
-    fuse_reply_buf(call->req, (const char *)data, length);
+    fuse_reply_iov(call->req, parts, (parts[0].iov_len > 0) + (parts[1].iov_len > 0));
     call_end(call);
 }
 
-/* True: answered. */
+static bool is_reached_from_before(struct ahead *ahead, const struct piece *piece)
+{
+    const struct fetch *before = fetch_of(ahead, piece->ino, piece->index - 1);
+    for (const struct call *call = before ? before->waiting : NULL; call; call = call->next)
+        if (call->request.op.offset + call->request.op.length > piece->index * PIECE)
+            return true;
+    return false;
+}
+
+/* True: answered. A read is no longer than a piece, so it touches one or two. */
 static bool answer(struct ahead *ahead, struct call *call)
 {
     const struct fs_op *op = &call->request.op;
@@ -261,19 +286,45 @@ static bool answer(struct ahead *ahead, struct call *call)
     if (op->offset >= known->size) {
         if (!suits(call, known->token))
             return false;
-        finish(call, NULL, 0, known->token);
+        finish(call, (struct iovec[2]){{0}}, known->token);
         return true;
     }
     uint64_t end = op->offset + op->length < known->size ? op->offset + op->length : known->size;
-    uint64_t ino = op->ino, index = op->offset / PIECE, at = op->offset % PIECE;
-    struct piece *piece = piece_of(ahead, ino, index);
-    if (!is_current(piece, known) || end > index * PIECE + piece->length ||
+    uint64_t index = op->offset / PIECE, at = op->offset % PIECE, border = (index + 1) * PIECE;
+    uint64_t beyond = end > border ? end - border : 0, within = end - op->offset - beyond;
+    struct piece *piece = piece_of(ahead, op->ino, index);
+    struct piece *last = beyond ? piece_of(ahead, op->ino, index + 1) : piece;
+    if (!is_current(piece, known) || !is_current(last, known) || at + within > piece->length ||
+        beyond > last->length || stamp_compare(piece->token, last->token) != 0 ||
         !suits(call, piece->token))
         return false;
-    finish(call, piece->data + at, end - index * PIECE - at, piece->token);
-    if (end == (index + 1) * PIECE)
+    finish(call, (struct iovec[2]){{piece->data + at, within}, {last->data, beyond}}, piece->token);
+    if (beyond && last->finished)
+        drop(ahead, last);
+    piece->finished |= end >= border;
+    if (end >= border && !is_reached_from_before(ahead, piece))
         drop(ahead, piece);
     return true;
+}
+
+/* True: the call waits for its first missing piece from `index` on, which is under way. */
+static bool await_piece(struct ahead *ahead, struct call *call, uint64_t index)
+{
+    const struct fs_op *op = &call->request.op;
+    for (; index * PIECE < op->offset + op->length; index++) {
+        struct fetch *fetch = fetch_of(ahead, op->ino, index);
+        if (!fetch && !piece_of(ahead, op->ino, index))
+            return false;
+        if (!fetch)
+            continue;
+        struct call **last = &fetch->waiting;
+        while (*last)
+            last = &(*last)->next;
+        call->next = NULL;
+        *last = call;
+        return true;
+    }
+    return false;
 }
 
 static void fetched(struct fetch *fetch)
@@ -282,7 +333,9 @@ static void fetched(struct fetch *fetch)
     struct mount *mount = ahead->mount;
     const struct fs_result *result = &fetch->request.result;
     struct call *waiting = fetch->waiting;
-    uint64_t ino = fetch->ino;
+    uint64_t ino = fetch->ino, index = fetch->index;
+    if (fetch->request.err == OK && result->length == PIECE)
+        read_window_fetched(&ahead->window, fetch->asked_ns, now_ns(ahead), waiting != NULL);
     know(ahead, &fetch->request, fetch->began);
     if (fetch->request.err == OK && result->length > 0)
         keep(ahead, &(struct piece){.ino = ino,
@@ -302,10 +355,9 @@ static void fetched(struct fetch *fetch)
         waiting = call->next;
         if (call->answered)
             call_end(call);
-        else if (!answer(ahead, call))
+        else if (!answer(ahead, call) && !await_piece(ahead, call, index + 1))
             call_run(call, reply_data);
     }
-    read_on(ahead, ino);
     mount->calls--;
     mount_ended_call(mount);
 }
@@ -313,16 +365,6 @@ static void fetched(struct fetch *fetch)
 static void fetch_done(struct request *request)
 {
     fetched(request->ctx);
-}
-
-static struct fetch *fetch_of(struct ahead *ahead, uint64_t ino, uint64_t index)
-{
-    for (uint32_t i = 0; i < FETCHES; i++) {
-        struct fetch *fetch = &ahead->fetches[i];
-        if (fetch->busy && fetch->ino == ino && fetch->index == index)
-            return fetch;
-    }
-    return NULL;
 }
 
 /* A piece of PIECE bytes, or the first one, of fewer. */
@@ -335,6 +377,7 @@ static void start(struct ahead *ahead, struct fetch *fetch, struct piece piece)
     fetch->ino = ino;
     fetch->index = index;
     fetch->began = ahead->mount->cache.clock;
+    fetch->asked_ns = now_ns(ahead);
     fetch->busy = true;
     ahead->mount->calls++;
     request_begin(request);
@@ -352,9 +395,10 @@ static void start(struct ahead *ahead, struct fetch *fetch, struct piece piece)
         fetched(fetch);
 }
 
-static struct fetch *free_fetch(struct ahead *ahead)
+static struct fetch *free_fetch(struct ahead *ahead, uint32_t window)
 {
-    for (uint32_t i = 0; i < FETCHES; i++)
+    INVARIANT(window <= FETCHES);
+    for (uint32_t i = 0; i < FETCHES_USUAL || i < window; i++)
         if (!ahead->fetches[i].busy)
             return &ahead->fetches[i];
     return NULL;
@@ -362,7 +406,7 @@ static struct fetch *free_fetch(struct ahead *ahead)
 
 void ahead_renew(struct ahead *ahead, uint64_t ino)
 {
-    struct fetch *fetch = free_fetch(ahead);
+    struct fetch *fetch = free_fetch(ahead, 1);
     if (fetch && piece_of(ahead, ino, 0) && !fetch_of(ahead, ino, 0))
         start(ahead, fetch, (struct piece){.ino = ino, .length = PIECE});
 }
@@ -373,7 +417,7 @@ bool ahead_small(struct ahead *ahead, uint64_t ino)
     const struct piece *piece = piece_of(ahead, ino, 0);
     if (fetch_of(ahead, ino, 0) || (known ? is_current(piece, known) : piece && !piece->token.time))
         return true;
-    struct fetch *fetch = free_fetch(ahead);
+    struct fetch *fetch = free_fetch(ahead, 1);
     if (!fetch || !agent_ready(ahead->mount->agent) || ahead->mount->severed ||
         ahead->mount->closing)
         return false;
@@ -381,16 +425,16 @@ bool ahead_small(struct ahead *ahead, uint64_t ino)
     return true;
 }
 
-/* The pieces behind where the file was read last. */
-static void read_on(struct ahead *ahead, uint64_t ino)
+/* A3 */
+static void read_on(struct ahead *ahead, uint64_t ino, uint64_t next, uint32_t window)
 {
     const struct known *known = known_of(ahead, ino);
-    if (!known || known->next == 0 || ahead->mount->severed || ahead->mount->closing)
+    if (!known || ahead->mount->severed || ahead->mount->closing)
         return;
-    uint64_t first = (known->next + PIECE - 1) / PIECE, size = known->size;
-    for (uint64_t index = first; index < first + FETCHES_MOST && index * PIECE < size; index++) {
+    uint64_t first = (next + PIECE - 1) / PIECE, size = known->size;
+    for (uint64_t index = first; index < first + window && index * PIECE < size; index++) {
         const struct piece *piece = piece_of(ahead, ino, index);
-        struct fetch *fetch = free_fetch(ahead);
+        struct fetch *fetch = free_fetch(ahead, window);
         if (is_current(piece, known) || fetch_of(ahead, ino, index))
             continue;
         if (!fetch || !agent_ready(ahead->mount->agent))
@@ -399,31 +443,16 @@ static void read_on(struct ahead *ahead, uint64_t ino)
     }
 }
 
-/* A file's beginning, or what follows the last READ, in large steps or many. */
-static bool in_order(struct ahead *ahead, const struct fs_op *op)
-{
-    struct known *known = known_of(ahead, op->ino);
-    if (!known)
-        return false;
-    bool follows = op->offset == known->next && (op->offset > 0 || op->length == PIECE);
-    known->next = follows || op->offset == 0 ? op->offset + op->length : 0;
-    return follows;
-}
-
 bool ahead_read(struct call *call)
 {
     struct ahead *ahead = call->mount->ahead;
     const struct fs_op *op = &call->request.op;
-    uint64_t ino = op->ino;
-    bool on = in_order(ahead, op);
-    struct fetch *fetch = fetch_of(ahead, ino, op->offset / PIECE);
-    bool taken = answer(ahead, call);
-    if (!taken && fetch) {
-        call->next = fetch->waiting;
-        fetch->waiting = call;
-        taken = true;
-    }
-    if (on)
-        read_on(ahead, ino);
+    const uint64_t ino = op->ino, next = op->offset + op->length;
+    const struct known *known = known_of(ahead, ino);
+    const uint32_t window =
+        read_window_read(&ahead->window, op, known ? known->version : 0, now_ns(ahead));
+    const bool taken = answer(ahead, call) || await_piece(ahead, call, op->offset / PIECE);
+    if (window)
+        read_on(ahead, ino, next, window);
     return taken;
 }
