@@ -6,6 +6,8 @@
  *   DI1  Only the caller's bytes are written: whole pages directly, and the parts of pages at both
  *        ends through the page cache. A torn write therefore damages no more than a buffered one.
  *   DI2  A process has at most BUFFERS aligned buffers. A write that finds none free is buffered.
+ *   DI3  A process that reads its large writes back at once, as gossip does, needs the page cache.
+ *        Its writes are then buffered for a while.
  */
 #include "io/uv/direct.h"
 
@@ -21,10 +23,15 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/clock.h"
 
 #define BUFFERS      4u
 #define HUGE_PAGE    ((size_t)2 << 20)
 #define BUFFER_BYTES (2 * HUGE_PAGE)
+#define AT_ONCE_NS   UINT64_C(2000000000)
+#define CACHED_NS    UINT64_C(30000000000)
+
+static _Atomic uint64_t cached_until_ns; /* DI3 */
 
 static struct staging {
     atomic_bool taken;
@@ -105,7 +112,17 @@ static enum err write_parts(int fd, const struct gathering *all)
     return err ? err : write_range(fd, all, last, all->end);
 }
 
-enum err direct_io_write(int fd, uint64_t offset, const struct env_iov *iov, int count)
+void direct_io_note_read(struct direct_io *file, size_t len)
+{
+    if (len <= DIRECT_IO_PIECE)
+        return;
+    const uint64_t written = atomic_load(&file->written_ns), now = clock_ns(CLOCK_MONOTONIC);
+    if (written && now - written < AT_ONCE_NS)
+        atomic_store(&cached_until_ns, now + CACHED_NS);
+}
+
+enum err direct_io_write(struct direct_io *file, int fd, uint64_t offset, const struct env_iov *iov,
+                         int count)
 {
     struct gathering all = {.iov = iov, .start = offset, .end = offset};
     uint64_t large = 0;
@@ -113,7 +130,11 @@ enum err direct_io_write(int fd, uint64_t offset, const struct env_iov *iov, int
         all.end += iov[i].len;
         large += iov[i].len > DIRECT_IO_PIECE ? iov[i].len : 0;
     }
-    all.buffer = large >= DIRECT_IO_LEAST ? take_buffer() : NULL;
+    if (large < DIRECT_IO_LEAST)
+        return ERR_AGAIN;
+    const uint64_t now = clock_ns(CLOCK_MONOTONIC);
+    atomic_store(&file->written_ns, now);
+    all.buffer = now >= atomic_load(&cached_until_ns) ? take_buffer() : NULL;
     if (!all.buffer)
         return ERR_AGAIN;
     const enum err err = write_parts(fd, &all);

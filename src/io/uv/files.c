@@ -36,6 +36,7 @@ struct env_file {
     uint64_t read_end; /* of the last posix_file_read_now */
     pthread_mutex_t writing;
     bool direct; /* under that mutex: it is preallocated, and suits direct.h */
+    struct direct_io direct_io;
 };
 
 static enum err failed(void)
@@ -146,6 +147,7 @@ enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, 
     struct iovec iov = {buf, len};
     ssize_t n;
     advise(file, offset, len);
+    direct_io_note_read(&file->direct_io, len);
     do
         n = preadv2(file->fd, &iov, 1, (off_t)offset, RWF_NOWAIT);
     while (n < 0 && errno == EINTR);
@@ -217,7 +219,8 @@ enum err posix_file_write(struct env_file *file, uint64_t offset, const struct e
 {
     INVARIANT(file->writable && count >= 0);
     pthread_mutex_lock(&file->writing);
-    enum err err = file->direct ? direct_io_write(file->fd, offset, iov, count) : ERR_AGAIN;
+    enum err err =
+        file->direct ? direct_io_write(&file->direct_io, file->fd, offset, iov, count) : ERR_AGAIN;
     if (err == ERR_AGAIN)
         err = write_buffered(file, offset, iov, count);
     pthread_mutex_unlock(&file->writing);

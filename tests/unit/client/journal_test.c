@@ -543,7 +543,7 @@ static void each_open_file_hears_of_a_failure_once(void **state)
     assert_int_equal(REPORT(7, 3, 4), OK);
     assert_int_equal(REPORT(7, 5, 5), OK);
     assert_int_equal(REPORT(7, 4, 5), ERR_DQUOT);
-    for (uint64_t i = 0; i < 2 * WRITE_ERROR_INODES; i++)
+    for (uint64_t i = 0; i < UINT64_C(2) * WRITE_ERROR_INODES; i++)
         write_errors_note(&errors, 7 + i, ERR_STALE);
     assert_int_equal(REPORT(0, 0, 0), ERR_IO);
     assert_int_equal(REPORT(7, 3, 5), ERR_IO);

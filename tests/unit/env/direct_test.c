@@ -67,10 +67,11 @@ static void any_range_changes_only_its_bytes(void **state)
 static void small_files_stay_in_the_cache(void **state)
 {
     struct env_iov pieces[64];
+    struct direct_io direct = {0};
     (void)state;
     for (size_t i = 0; i < 64; i++)
         pieces[i] = (struct env_iov){expected, DIRECT_IO_PIECE};
-    assert_int_equal(direct_io_write(posix_file_fd(file), 0, pieces, 64), ERR_AGAIN);
+    assert_int_equal(direct_io_write(&direct, posix_file_fd(file), 0, pieces, 64), ERR_AGAIN);
 }
 
 int main(void)
