@@ -5,6 +5,7 @@
  * An adopted record stands in the log beside the commits. It replaces its objects whole, whatever
  * stamps they had: apply.c (A5) says how that stays so when the log is read again.
  */
+#include "core/store/recent.h"
 #include "core/store/ship.h"
 
 #define ABSENT_MOST 1024u /* objects deleted by one record */
@@ -172,6 +173,7 @@ enum err store_adopt_end(struct store *store, struct stamp at)
     if (err)
         return err;
     store->last_stamp = at;
+    recent_forget(store);
     checkpoint_kick(store);
     cleaner_kick(store);
     return OK;

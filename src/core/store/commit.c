@@ -2,6 +2,7 @@
  *
  * commit.c: a write set becomes a record of the log, and is applied.
  */
+#include "core/store/recent.h"
 #include "core/store/store_private.h"
 #include "core/store/versions.h"
 
@@ -15,6 +16,7 @@ void store_on_record(struct store *store,
 enum err store_apply(struct store *store, const struct entry *entries, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
+        recent_note(store, &entries[i]);
         enum err err = apply_entry(store, &entries[i]);
         if (err) {
             store_fail(store, err, "reading the index");

@@ -3,6 +3,7 @@
  * store.c: opening, closing, pinning. The law of the store is in store_private.h.
  */
 #include "core/store/store.h"
+#include "core/store/recent.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,6 +139,7 @@ static void store_free(struct store *store)
     if (store->index)
         ops->index_close(store->index);
     arena_free(&store->arena);
+    recent_forget(store);
     free(store);
 }
 

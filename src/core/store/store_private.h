@@ -197,6 +197,7 @@ struct store {
     bool skips_damage; /* see store_load_damaged */
     struct store_losses losses;
     struct store *fallback; /* or NULL */
+    struct recent *recent;  /* recent.c; or NULL */
     struct store_identity identity;
     enum err failed; /* not OK: nothing is written any more */
 

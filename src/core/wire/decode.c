@@ -131,6 +131,7 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
         return false;
     return wire_unpack_visit(head->visit, &out->visit) &&
            wire_unpack_resume(head->resume, &out->resume) &&
+           wire_unpack_written(head->written, &out->written) &&
            wire_unpack_lease(head->lease, out->kind == MESSAGE_REPLY, arena, &out->lease) &&
            unpack_inos(head, out) && wire_unpack_lists(head, arena, out) &&
            out->text.len <= WIRE_TEXT_MAX;

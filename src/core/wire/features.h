@@ -46,6 +46,7 @@ enum wire_scope {
     X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
     X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
     X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
+    X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

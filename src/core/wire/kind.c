@@ -48,11 +48,13 @@ LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total)
        AS(terms.sent_ns, serial), AS(terms.resume, resume));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
-       AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume));
+       AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
+       AS(request.written, written));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
-       AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits));
+       AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits),
+       AS(reply.written, written));
 LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count));
 LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.inos, inos),
        AS(recall.ino_count, ino_count));

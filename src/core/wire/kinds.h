@@ -100,6 +100,24 @@ struct message_name {
     uint64_t hash; /* of what it holds, where that was asked for; 0: it is not there */
 };
 
+/* Leased objects that the request did not need: see replica/clients/prefetch.c. Each list has
+ * WIRE_OBJECTS_MAX items at most. */
+struct message_prefetch {
+    const struct ws_found *objects;
+    const struct ws_range *ranges;
+    const uint64_t *exclusive; /* the inodes among them on which nobody else has a lease */
+    uint32_t object_count, range_count, exclusive_count;
+    uint64_t recall; /* not 0: the only exclusive lease is a time slice, under this recall number */
+};
+
+/* A request names the state of its client's cache. The reply may list all inodes that were written
+ * since: see client/cache/memo.c. */
+struct message_written {
+    struct stamp since; /* zero: nothing is asked, or known */
+    const uint64_t *inos;
+    uint32_t count;
+};
+
 /* What an agent may answer by itself. The law is in replica/clients/client_leases.c. */
 struct message_lease {
     uint64_t left_ns; /* it may, for so long; 0: nothing new is promised */
@@ -111,14 +129,16 @@ struct message_lease {
     const struct ws_range *ranges; /* REPLY: what is in them is among the objects; no limit */
     uint32_t range_count;
     bool exclusive; /* REPLY: nobody else has a lease on the inodes of the objects */
+    const struct message_prefetch *prefetch; /* REPLY; or NULL */
 };
 
 /* Of a client that answers changes before they are made: see replica/clients/write_back.c. */
 struct message_behind {
-    bool able;         /* it does so */
-    uint64_t sequence; /* the number of this change, or in RENEW of the last; 0: none */
-    uint64_t after;    /* it takes effect behind that one */
-    uint64_t first;    /* all before that one have an answer of the primary */
+    bool able;              /* it does so */
+    uint64_t sequence;      /* the number of this change, or in RENEW of the last; 0: none */
+    uint64_t after;         /* it takes effect behind that one */
+    uint64_t first;         /* all before that one have an answer of the primary */
+    uint64_t round_trip_ns; /* REQUEST: its shortest to the primary; 0: unknown */
 };
 
 /* Whether a change from before a suspension is made, if it has not been. */
@@ -188,6 +208,7 @@ struct message_request {
     uint64_t epoch;    /* of the lease under which a backup may answer this read; or 0 */
     struct message_behind behind;
     struct message_resume resume;
+    struct message_written written;
 };
 
 struct message_reply {
@@ -200,6 +221,7 @@ struct message_reply {
     const uint64_t *inos; /* used, but not leased */
     uint32_t ino_count;
     uint64_t near_quota; /* adds to that of message_space */
+    struct message_written written;
 };
 
 /* HOLDS, HELD */

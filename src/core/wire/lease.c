@@ -11,16 +11,14 @@ static bool may_be_kept(uint32_t kind)
 
 /* --- packing --- */
 
-static void pack_objects(const struct message_lease *lease, struct arena *arena,
-                         Pactfs__Wire__Lease *out)
+static Pactfs__Wire__Object **pack_objects(const struct ws_found *all, uint32_t count,
+                                           struct arena *arena)
 {
-    uint32_t count = lease->object_count;
     INVARIANT(count <= WIRE_OBJECTS_MAX);
     Pactfs__Wire__Object *objects = arena_alloc(arena, sizeof *objects * count);
-    out->n_objects = count;
-    out->objects = arena_alloc(arena, sizeof *out->objects * count);
+    Pactfs__Wire__Object **out = arena_alloc(arena, sizeof(Pactfs__Wire__Object *) * count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct ws_found *from = &lease->objects[i];
+        const struct ws_found *from = &all[i];
         pactfs__wire__object__init(&objects[i]);
         objects[i].kind = from->key.kind;
         objects[i].ino = from->key.ino;
@@ -30,26 +28,41 @@ static void pack_objects(const struct message_lease *lease, struct arena *arena,
         objects[i].present = from->version.present;
         if (from->version.present)
             objects[i].value = wire_binary(from->version.value);
-        out->objects[i] = &objects[i];
+        out[i] = &objects[i];
     }
+    return out;
 }
 
-static void pack_ranges(const struct message_lease *lease, struct arena *arena,
-                        Pactfs__Wire__Lease *out)
+static Pactfs__Wire__Range **pack_ranges(const struct ws_range *all, uint32_t count,
+                                         struct arena *arena)
 {
-    uint32_t count = lease->range_count;
-    INVARIANT(count <= WIRE_RANGES_MAX);
+    INVARIANT(count <= WIRE_OBJECTS_MAX);
     Pactfs__Wire__Range *ranges = arena_alloc(arena, sizeof *ranges * count);
-    out->n_ranges = count;
-    out->ranges = arena_alloc(arena, sizeof *out->ranges * count);
+    Pactfs__Wire__Range **out = arena_alloc(arena, sizeof(Pactfs__Wire__Range *) * count);
     for (uint32_t i = 0; i < count; i++) {
         pactfs__wire__range__init(&ranges[i]);
-        ranges[i].kind = lease->ranges[i].kind;
-        ranges[i].ino = lease->ranges[i].ino;
-        ranges[i].from = lease->ranges[i].from;
-        ranges[i].to = lease->ranges[i].to;
-        out->ranges[i] = &ranges[i];
+        ranges[i].kind = all[i].kind;
+        ranges[i].ino = all[i].ino;
+        ranges[i].from = all[i].from;
+        ranges[i].to = all[i].to;
+        out[i] = &ranges[i];
     }
+    return out;
+}
+
+static Pactfs__Wire__Prefetch *pack_prefetch(const struct message_prefetch *from,
+                                             struct arena *arena)
+{
+    Pactfs__Wire__Prefetch *out = arena_alloc(arena, sizeof *out);
+    pactfs__wire__prefetch__init(out);
+    out->n_objects = from->object_count;
+    out->objects = pack_objects(from->objects, from->object_count, arena);
+    out->n_ranges = from->range_count;
+    out->ranges = pack_ranges(from->ranges, from->range_count, arena);
+    out->n_exclusive = from->exclusive_count;
+    out->exclusive = (uint64_t *)(uintptr_t)from->exclusive;
+    out->recall = from->recall;
+    return out;
 }
 
 Pactfs__Wire__Lease *wire_pack_lease(const struct message_lease *lease, bool supply,
@@ -64,10 +77,17 @@ Pactfs__Wire__Lease *wire_pack_lease(const struct message_lease *lease, bool sup
     out->salt = lease->salt;
     out->known = lease->known;
     out->exclusive = lease->exclusive;
-    if (supply && lease->object_count)
-        pack_objects(lease, arena, out);
-    if (supply && lease->range_count)
-        pack_ranges(lease, arena, out);
+    if (supply && lease->object_count) {
+        out->n_objects = lease->object_count;
+        out->objects = pack_objects(lease->objects, lease->object_count, arena);
+    }
+    if (supply && lease->range_count) {
+        INVARIANT(lease->range_count <= WIRE_RANGES_MAX);
+        out->n_ranges = lease->range_count;
+        out->ranges = pack_ranges(lease->ranges, lease->range_count, arena);
+    }
+    if (supply && lease->prefetch)
+        out->prefetch = pack_prefetch(lease->prefetch, arena);
     return out;
 }
 
@@ -108,6 +128,32 @@ static bool unpack_supply(const Pactfs__Wire__Lease *lease, struct arena *arena,
     return sound;
 }
 
+/* NULL: it breaks a limit. */
+static const struct message_prefetch *unpack_prefetch(const Pactfs__Wire__Prefetch *from,
+                                                      struct arena *arena)
+{
+    if (from->n_objects > WIRE_OBJECTS_MAX || from->n_ranges > WIRE_OBJECTS_MAX ||
+        from->n_exclusive > WIRE_OBJECTS_MAX || (from->recall && from->n_exclusive != 1))
+        return NULL;
+    struct ws_found *objects = arena_alloc(arena, sizeof *objects * from->n_objects);
+    struct ws_range *ranges = arena_alloc(arena, sizeof *ranges * from->n_ranges);
+    for (size_t i = 0; i < from->n_objects; i++)
+        if (!unpack_object(from->objects[i], &objects[i]))
+            return NULL;
+    for (size_t i = 0; i < from->n_ranges; i++)
+        if (!unpack_range(from->ranges[i], &ranges[i]))
+            return NULL;
+    struct message_prefetch *out = arena_alloc(arena, sizeof *out);
+    *out = (struct message_prefetch){.objects = objects,
+                                     .ranges = ranges,
+                                     .exclusive = from->exclusive,
+                                     .object_count = (uint32_t)from->n_objects,
+                                     .range_count = (uint32_t)from->n_ranges,
+                                     .exclusive_count = (uint32_t)from->n_exclusive,
+                                     .recall = from->recall};
+    return out;
+}
+
 bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct arena *arena,
                        struct message_lease *out)
 {
@@ -119,6 +165,10 @@ bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct are
     out->known = lease->known != 0;
     out->exclusive = lease->exclusive != 0;
     bool sound = !supply || unpack_supply(lease, arena, out);
+    if (supply && lease->prefetch) {
+        out->prefetch = unpack_prefetch(lease->prefetch, arena);
+        sound = sound && out->prefetch;
+    }
     if (!out->epoch && !out->left_ns) /* as in packing, that is no lease */
         *out = (struct message_lease){0};
     return sound;
@@ -130,7 +180,7 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
 {
     const struct message_behind *behind = &head->behind;
     if (!behind->able && !behind->sequence && !behind->after && !behind->first &&
-        !head->numbers.from && !head->numbers.to)
+        !behind->round_trip_ns && !head->numbers.from && !head->numbers.to)
         return NULL;
     Pactfs__Wire__Behind *out = arena_alloc(arena, sizeof *out);
     pactfs__wire__behind__init(out);
@@ -138,6 +188,7 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
     out->sequence = behind->sequence;
     out->after = behind->after;
     out->first = behind->first;
+    out->round_trip_ns = behind->round_trip_ns;
     out->from = head->numbers.from;
     out->to = head->numbers.to;
     return out;
@@ -147,8 +198,8 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
 {
     if (!behind)
         return;
-    out->behind =
-        (struct message_behind){behind->able != 0, behind->sequence, behind->after, behind->first};
+    out->behind = (struct message_behind){behind->able != 0, behind->sequence, behind->after,
+                                          behind->first, behind->round_trip_ns};
     out->numbers = (struct message_numbers){behind->from, behind->to};
 }
 
@@ -177,4 +228,29 @@ bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resum
     out->precondition = resume->precondition;
     out->replay = (enum replay_rule)resume->replay;
     return resume->replay <= REPLAY_NEVER;
+}
+
+/* --- caches without leases --- */
+
+Pactfs__Wire__Written *wire_pack_written(const struct message_written *written, struct arena *arena)
+{
+    if (!written->since.time)
+        return NULL;
+    Pactfs__Wire__Written *out = arena_alloc(arena, sizeof *out);
+    INVARIANT(written->count <= WIRE_ENTRIES_MAX);
+    pactfs__wire__written__init(out);
+    out->time = written->since.time;
+    out->node = written->since.node;
+    out->n_inos = written->count;
+    out->inos = (uint64_t *)(uintptr_t)written->inos;
+    return out;
+}
+
+bool wire_unpack_written(const Pactfs__Wire__Written *written, struct message_written *out)
+{
+    if (!written || !written->time)
+        return true;
+    *out = (struct message_written){
+        {written->time, written->node}, written->inos, (uint32_t)written->n_inos};
+    return written->n_inos <= WIRE_ENTRIES_MAX;
 }

@@ -54,6 +54,7 @@ struct wire_head {
     struct message_numbers numbers; /* in Behind */
     struct message_visit visit;
     struct message_resume resume;
+    struct message_written written;
     struct wire_space space;
     const uint64_t *inos;
     const struct lock *locks;
@@ -150,6 +151,10 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
 
 Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, struct arena *arena);
 bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resume *out);
+
+Pactfs__Wire__Written *wire_pack_written(const struct message_written *written,
+                                         struct arena *arena);
+bool wire_unpack_written(const Pactfs__Wire__Written *written, struct message_written *out);
 
 /* visit.c. NULL: there is nothing to say, or was. */
 Pactfs__Wire__Visit *wire_pack_visit(const struct message_visit *visit, struct arena *arena);

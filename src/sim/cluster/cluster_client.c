@@ -390,6 +390,21 @@ static struct remote_options options_of(struct cluster_agent *agent)
     return options;
 }
 
+static void set_distance(const struct cluster_agent *agent)
+{
+    const struct cluster *cluster = agent->cluster;
+    struct run *run = cluster_run(cluster);
+    const uint64_t round_trip_ms = scenario_option_number(run->scenario, "distance-ms", 0);
+    struct sim_link link = sim_link_default();
+    link.least_ns = (round_trip_ms < 1000 ? round_trip_ms : 1000) * 500000;
+    link.mean_ns = link.least_ns / 4;
+    link.reordered_per_million = 100000;
+    for (uint32_t i = 0; round_trip_ms && i < cluster->node_count; i++) {
+        sim_net_link(run->sim, agent->number, cluster->place.first + i, &link);
+        sim_net_link(run->sim, cluster->place.first + i, agent->number, &link);
+    }
+}
+
 void agent_begin(struct cluster *cluster, uint32_t index)
 {
     struct cluster_agent *agent = &cluster->agents[index];
@@ -399,6 +414,7 @@ void agent_begin(struct cluster *cluster, uint32_t index)
     agent->hoard.disk = index && cluster_hoards(cluster) ? sim_disk_new() : NULL;
     agent->env = sim_env_add(run->sim, agent->hoard.disk);
     agent->net = sim_net(agent->env, agent->number);
+    set_distance(agent);
     arena_init(&agent->arena);
     const struct remote_options options = options_of(agent);
     struct stack_options all = {.volume = cluster->options};

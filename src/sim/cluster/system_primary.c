@@ -12,6 +12,7 @@
  *          agents          so many, which the clients share; 0: one each
  *          slots           requests that an agent has under way at once; 0: as many as by default
  *          patience-ms     after which an agent gives a request up; 0: as the contract has it
+ *          distance-ms     the round trip between agents and nodes, 1000 at most
  *          latency-ms      no operation takes longer, and
  *          mean-latency-ms on the average they do not; 0: no bound
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
@@ -146,6 +147,7 @@ static const char *const option_keys[] = {
     "cold-s3",
     "data-nodes",
     "racks",
+    "distance-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 

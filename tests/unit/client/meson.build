@@ -32,3 +32,5 @@ test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_mo
   c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)
 test('agent journal', executable('agent_journal_test', 'journal_test.c', '../replica/manager.c', include_directories: include_directories('../replica'),
   dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
+test('round trips', executable('round_trips_test', 'round_trips_test.c', 'distant.c', '../replica/manager.c',
+  include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 300)

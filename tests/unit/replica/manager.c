@@ -363,6 +363,11 @@ void manager_new(struct manager *m)
     make(m, (struct contract){0}, 0, 0);
 }
 
+void manager_new_with(struct manager *m, const struct contract *contract)
+{
+    make(m, *contract, 0, 0);
+}
+
 void manager_new_writing_ahead(struct manager *m, uint32_t record_bytes)
 {
     make(m, (struct contract){0}, record_bytes, 0);

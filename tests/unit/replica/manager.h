@@ -70,6 +70,8 @@ struct manager {
 
 /* The node makes the volume and is the only member; an agent has a session. */
 void manager_new(struct manager *m);
+/* The same, with any contract. */
+void manager_new_with(struct manager *m, const struct contract *contract);
 /* The same, with `isolate`. */
 void manager_new_isolating(struct manager *m, enum contract_isolate isolate);
 /* The same; transactions that change more than this take effect in steps, and write ahead. */

@@ -185,6 +185,15 @@ static uint32_t other_kind(unsigned number)
     return 0;
 }
 
+static void add_cache_hints(struct wire_head *head)
+{
+    static const uint64_t ino = 5;
+    static const struct message_prefetch prefetch = {objects,       ranges, &ino, COUNT(objects),
+                                                     COUNT(ranges), 1,      9};
+    head->lease.prefetch = &prefetch;
+    head->written = (struct message_written){{1234565, 2}, &ino, 1};
+}
+
 bool sample(unsigned number, struct message *out)
 {
     struct wire_head head = whole;
@@ -201,6 +210,7 @@ bool sample(unsigned number, struct message *out)
         head.lease.object_count = COUNT(objects);
         head.lease.ranges = ranges;
         head.lease.range_count = COUNT(ranges);
+        add_cache_hints(&head);
     } else {
         head.kind = (enum message_kind)other_kind(number - COUNT(ops) - COUNT(results));
     }

@@ -58,15 +58,26 @@ static void raise(struct acquired *acquired, uint64_t ino, struct stamp state)
         *of = state;
 }
 
-bool acquired_allows(const struct remote *remote, const struct fs_op *op,
-                     const struct fs_result *result, struct stamp state)
+bool acquired_unchanged(const struct remote *remote, const struct fs_op *op,
+                        const struct fs_result *result, struct stamp state)
 {
     const struct acquired *acquired = &remote->acquired;
-    bool all = !is_older(state, acquired->all) && allows(acquired, op->ino, state) &&
-               allows(acquired, op->ino2, state) && allows(acquired, result->attr.ino, state);
+    bool all = allows(acquired, op->ino, state) && allows(acquired, op->ino2, state) &&
+               allows(acquired, result->attr.ino, state);
     for (uint32_t i = 0; i < result->entry_count && all; i++)
         all = allows(acquired, result->entries[i].attr.ino, state);
     return all;
+}
+
+bool acquired_allows(const struct remote *remote, const struct fs_op *op,
+                     const struct fs_result *result, struct stamp state)
+{
+    return !is_older(state, remote->acquired.all) && acquired_unchanged(remote, op, result, state);
+}
+
+void acquired_outdate(struct remote *remote, uint64_t ino, struct stamp state)
+{
+    raise(&remote->acquired, ino, state);
 }
 
 void acquired_changed(struct remote *remote, const struct fs_op *op, const struct fs_result *result,

@@ -23,6 +23,11 @@ struct acquired {
 /* Is the answer, from this state, as good as when it came? */
 bool acquired_allows(const struct remote *remote, const struct fs_op *op,
                      const struct fs_result *result, struct stamp state);
+/* The same, as far as changes of single inodes tell. */
+bool acquired_unchanged(const struct remote *remote, const struct fs_op *op,
+                        const struct fs_result *result, struct stamp state);
+/* Answers about this inode from before `state` are outdated: memo.c, ME7. */
+void acquired_outdate(struct remote *remote, uint64_t ino, struct stamp state);
 /* It is shown to a program, or says what a program here has changed. */
 void acquired_shown(struct remote *remote, const struct fs_op *op, const struct fs_result *result,
                     struct stamp state);

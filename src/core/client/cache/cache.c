@@ -304,6 +304,13 @@ void cache_own(struct cache *cache, uint64_t ino)
     need(cache, ino)->ours = true;
 }
 
+void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order)
+{
+    struct cached *inode = find(cache, ino);
+    if (inode && inode->inode && order > inode->after)
+        inode->ours = true;
+}
+
 bool cache_is_ours(const struct cache *cache, uint64_t ino)
 {
     const struct cached *inode = find(cache, ino);

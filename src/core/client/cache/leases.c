@@ -20,6 +20,8 @@
  *       leased. One that does not is taken to have written all that it may.
  *   E6  A change that waited for a slot is made behind all that was answered here meanwhile, which
  *       did not rest on it. So what these left in the cache is out of date when it is answered.
+ *   E7  Prefetched objects are taken like those of a read, but not of an inode that was changed
+ *       here since the request, or is in doubt.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -247,6 +249,9 @@ void leases_promised(struct remote *remote, const struct message_lease *lease, u
         return;
     if (lease->epoch > leases->epoch)
         take_epoch(remote, lease->epoch);
+    const uint64_t took = remote_now(remote) - sent_ns;
+    if (!leases->round_trip_ns || took < leases->round_trip_ns)
+        leases->round_trip_ns = took;
     if (lease->left_ns && grantor_may_promise(remote) && sent_ns + lease->left_ns > leases->until)
         leases->until = sent_ns + lease->left_ns;
 }
@@ -294,8 +299,32 @@ static bool take_objects(struct remote *remote, const struct slot *slot,
         if (!cache_is_newer(cache, lease->ranges[i].ino, asked) ||
             (slot->read && cache_is_ours(cache, lease->ranges[i].ino)))
             cache_take_range(cache, &lease->ranges[i], order);
-    cache_shrink(cache, remote->order);
     return all;
+}
+
+/* E7 */
+static bool is_untouched(const struct cache *cache, uint64_t ino, uint64_t order)
+{
+    return !cache_is_newer(cache, ino, (struct led){order, 0}) && !cache_in_doubt(cache, ino);
+}
+
+static void take_prefetch(struct remote *remote, const struct slot *slot,
+                          const struct message_lease *lease)
+{
+    const struct message_prefetch *prefetch = lease->prefetch;
+    struct cache *cache = &remote->leases.cache;
+    const uint64_t order = slot->asked.order;
+    for (uint32_t i = 0; i < prefetch->object_count; i++)
+        if (is_untouched(cache, prefetch->objects[i].key.ino, order))
+            cache_take(cache, &prefetch->objects[i], order);
+    for (uint32_t i = 0; i < prefetch->range_count; i++)
+        if (is_untouched(cache, prefetch->ranges[i].ino, order))
+            cache_take_range(cache, &prefetch->ranges[i], order);
+    for (uint32_t i = 0; i < prefetch->exclusive_count; i++)
+        if (is_untouched(cache, prefetch->exclusive[i], order))
+            cache_own_since(cache, prefetch->exclusive[i], order);
+    if (prefetch->recall)
+        slice_begin(remote, slot->to, lease);
 }
 
 void leases_take(struct remote *remote, struct slot *slot, const struct message *message)
@@ -314,11 +343,14 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
             distrust(remote, slot);
         return;
     }
-    if (lease->object_count)
+    if (lease->object_count || lease->prefetch)
         leases->volume.salt = lease->salt;
     for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->reply.inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;
+    if (lease->prefetch)
+        take_prefetch(remote, slot, lease);
+    cache_shrink(&leases->cache, remote->order);
     grantor_supplied(remote, slot, all);
     leases->used_ns = now;
     struct request *request = slot->asked.request;
@@ -447,6 +479,7 @@ void leases_recall(struct remote *remote, uint32_t from, const struct message *m
         if (cache_in_doubt(&leases->cache, message->recall.inos[i]))
             names_change(remote, message->recall.inos[i]);
         cache_drop(&leases->cache, message->recall.inos[i], remote->order);
+        slices_cancel(remote, message->recall.inos[i]);
     }
     struct recall *recall = recall_begin(remote, from, message);
     if (!recall)
@@ -503,6 +536,7 @@ void leases_tick(struct remote *remote, uint64_t now)
 void leases_revoked(struct remote *remote)
 {
     struct leases *leases = &remote->leases;
+    slices_cancel(remote, 0);
     for (uint32_t i = 0; i < RECALLS_MAX; i++) {
         free(leases->recalls[i].inos);
         leases->recalls[i] = (struct recall){0};
@@ -515,7 +549,7 @@ void leases_new_session(struct remote *remote)
 {
     struct leases *leases = &remote->leases;
     leases_revoked(remote);
-    leases->epoch = 0;
+    leases->epoch = leases->round_trip_ns = 0;
     leases->stray_count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
         remote->slots[i].astray = false;
@@ -529,6 +563,7 @@ void leases_init(struct remote *remote)
 
 void leases_free(struct remote *remote)
 {
+    slices_cancel(remote, 0);
     for (uint32_t i = 0; i < RECALLS_MAX; i++)
         free(remote->leases.recalls[i].inos);
     cache_free(&remote->leases.cache);

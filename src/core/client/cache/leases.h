@@ -8,6 +8,7 @@
 
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
+#include "core/client/cache/slices.h"
 #include "core/client/cache/write_errors.h"
 #include "core/client/session/remote.h"
 #include "core/fs/fs.h"
@@ -41,6 +42,8 @@ struct leases {
     uint64_t used_ns;
     uint32_t unsure, stray_count;
     struct recall recalls[RECALLS_MAX];
+    struct slice slices[SLICES_MAX];
+    uint64_t round_trip_ns; /* the shortest in this session; 0: unknown */
     uint64_t tokens;
     uint64_t answered, recalled; /* since start: requests, inodes */
 };

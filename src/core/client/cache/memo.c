@@ -22,6 +22,8 @@
  *        behind which record each of them was made (primary_backup/active/aftermath.c).
  *   ME5  What an answer says of an inode's attributes is also the answer to a question for these.
  *   ME6  An entry of a listing with attributes is also the answer to a lookup of its name.
+ *   ME7  A reply may list the inodes that anybody has written since `newest`. Then ME4 holds for
+ *        these changes, too. Without the list, all older answers are outdated.
  *
  * Where programs say when they want to see what others did (options.sync), acquired.c has the law.
  */
@@ -117,6 +119,9 @@ static bool is_right_yet(const struct remote *remote, const struct fs_op *op,
 {
     bool of_inodes = op->code == FS_GETATTR || op->code == FS_LOOKUP ||
                      (op->code == FS_GETXATTR && !quota_is_attribute(op->name));
+    bool of_contents = op->code == FS_READDIR || op->code == FS_READ || op->code == FS_READLINK;
+    if (remote->memo.selective && of_contents)
+        of_inodes = !op->cred.walks && !op->version.time;
     return of_inodes && op->ino < FS_VERSIONS_INO && result->attr.ino < FS_VERSIONS_INO &&
            acquired_allows(remote, op, result, state);
 }
@@ -177,7 +182,7 @@ bool memo_answer(struct remote *remote, struct request *request)
     answer_take(request, &one->answer);
     if (other)
         request->result.attr = other->answer.reply.result.attr;
-    if (stamp_compare(one->state, memo->newest) == 0)
+    if (stamp_compare(one->state, memo->newest) == 0 || memo->selective)
         promises_give(remote, request);
     memo->answered++;
     return true;
@@ -320,7 +325,7 @@ static void note_change(struct remote *remote, const struct slot *slot,
     remember_attributes(remote, slot, answer, &result->attr2, answer->reply.stamp);
 }
 
-void memo_keep(struct remote *remote, const struct slot *slot, const struct message *answer)
+static void keep(struct remote *remote, const struct slot *slot, const struct message *answer)
 {
     struct memo *memo = &remote->memo;
     const struct fs_op *op = &slot->asked.request->op;
@@ -341,6 +346,44 @@ void memo_keep(struct remote *remote, const struct slot *slot, const struct mess
         remember_entries(remote, slot, answer);
     if (newest)
         promises_give(remote, slot->asked.request);
+}
+
+struct stamp memo_written_until(const struct remote *remote, const struct slot *slot,
+                                const struct message *answer)
+{
+    const struct fs_op *op = &slot->asked.request->op;
+    const struct stamp since = answer->reply.written.since;
+    if (!since.time || stamp_compare(since, remote->memo.newest) > 0 || op->txn ||
+        op->code == FS_LOCK)
+        return STAMP_ZERO;
+    if (slot->read)
+        return stamp_compare(answer->reply.stamp, answer->reply.before) <= 0 ? answer->reply.before
+                                                                             : STAMP_ZERO;
+    return answer->err == OK ? answer->reply.stamp : STAMP_ZERO;
+}
+
+void memo_outdate(struct remote *remote, const struct message_written *written, struct stamp until)
+{
+    if (stamp_compare(until, remote->memo.newest) <= 0 || MUTANT(memo_of_changed))
+        return;
+    for (uint32_t i = 0; i < written->count; i++)
+        acquired_outdate(remote, written->inos[i], until);
+}
+
+void memo_keep(struct remote *remote, const struct slot *slot, const struct message *answer)
+{
+    struct memo *memo = &remote->memo;
+    const struct stamp until = memo_written_until(remote, slot, answer), all = remote->acquired.all;
+    const uint64_t since = memo->since;
+    memo_outdate(remote, &answer->reply.written, until);
+    keep(remote, slot, answer);
+    if (!until.time)
+        return;
+    if (stamp_compare(until, memo->newest) > 0)
+        memo->newest = until;
+    remote->acquired.all = all; /* ME7 */
+    memo->since = since;
+    memo->selective = true;
 }
 
 void memo_free(struct memo *memo)

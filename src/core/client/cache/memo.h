@@ -11,6 +11,7 @@
 #include "core/replica/request.h"
 
 struct message;
+struct message_written;
 struct remembered;
 struct remote;
 struct slot;
@@ -25,6 +26,9 @@ struct promises {
     uint64_t tokens;
     struct request request; /* how far is the replica? */
     uint64_t asked_ns;
+    uint64_t recalled_ns; /* when some of them were recalled last */
+    uint32_t recalls;     /* so many times in quick succession */
+    uint64_t paused_until;
     bool asks, calling;
 };
 
@@ -34,7 +38,8 @@ struct memo {
     size_t bytes;
     struct stamp newest; /* the replica nearby had so much, as far as is known */
     uint64_t until;      /* and nothing newer matters before */
-    uint64_t since;      /* it is known */
+    uint64_t since;      /* the last state came without a list of what was written */
+    bool selective;      /* a replica has sent such a list */
     uint64_t answered;   /* since start */
     struct promises promises;
 };
@@ -43,6 +48,11 @@ struct memo {
 bool memo_answer(struct remote *remote, struct request *request);
 /* This answers what is in the slot. */
 void memo_keep(struct remote *remote, const struct slot *slot, const struct message *answer);
+/* The answer's state, if it lists all that was written between `newest` and that; else ZERO. */
+struct stamp memo_written_until(const struct remote *remote, const struct slot *slot,
+                                const struct message *answer);
+/* Ends the answers about the inodes of such a list. */
+void memo_outdate(struct remote *remote, const struct message_written *written, struct stamp until);
 void memo_free(struct memo *memo);
 
 /* --- promises.c --- */
@@ -50,6 +60,7 @@ void memo_free(struct memo *memo);
 /* An answer of the newest state, which is about to be shown: it may be kept, if that is wise. */
 void promises_give(struct remote *remote, struct request *request);
 void promises_recall(struct remote *remote);
+void promises_before_change(struct remote *remote);
 /* Nothing may be kept from now on. False: whoever keeps something has yet to let go. */
 bool promises_end_now(struct remote *remote);
 /* True: the recall was of promises, and is over. */

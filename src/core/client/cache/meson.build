@@ -10,6 +10,7 @@ core_sources += files(
   'policy_primary.c',
   'postponed.c',
   'promises.c',
+  'slices.c',
   'tokens.c',
   'write_back.c',
   'write_errors.c',

@@ -40,6 +40,8 @@ static void describe(struct remote *remote, struct slot *slot, uint32_t to, stru
     (void)to;
     INVARIANT(m->kind == MESSAGE_REQUEST);
     m->request.caches &= tokens_orders(remote, slot);
+    if (remote->options.alone && !remote->options.tokens)
+        m->request.written.since = remote->memo.newest; /* memo.c, ME7 */
     m->visit.txn_life = host_life(remote, &m->request.op);
 }
 
@@ -82,7 +84,7 @@ const struct cache_policy policy_nearby = {
     .answer = answer,
     .whom = whom,
     .learn = learn,
-    .changes = promises_recall,
+    .changes = promises_before_change,
     .describe = describe,
     .delays = promises_delay,
     .waits = note_working_primary,

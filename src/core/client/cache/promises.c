@@ -17,6 +17,9 @@
  *        in time, they are recalled: ME3 of memo.c holds for what is kept, too.
  *   PM3  They are recalled before a change of this machine is sent, and given only while the volume
  *        is at rest. So whoever changes it again and again does not pay for them.
+ *   PM4  Where replies list the written inodes (memo.c, ME7), only these are recalled, before the
+ *        reply is shown. The other promises pass on to the new state. Rest is then required of each
+ *        inode, and after BURST such recalls in a row all promises end.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +31,10 @@
 #define KEEP  UINT64_C(500000000)
 #define CALM  UINT64_C(100000000)
 #define ASK   UINT64_C(20000000)
+#define BURST 4u
 #define TOKEN (UINT64_C(1) << 63) /* those of leases.c are less */
+
+static const struct hash_shape shape = {sizeof(uint64_t), sizeof(uint64_t)};
 
 /* --- giving them --- */
 
@@ -46,13 +52,20 @@ static bool may_promise(const struct remote *remote, uint64_t now)
     const struct memo *memo = &remote->memo;
     return remote->options.recalled && !memo->promises.token && now < memo->until &&
            now - memo->since >= CALM && stamp_compare(memo->newest, remote->seen) >= 0 &&
-           !is_changing(remote);
+           now >= memo->promises.paused_until && !is_changing(remote);
+}
+
+/* PM4. A wrong clock costs only speed. */
+static bool has_rested(const struct remote *remote, const struct request *request)
+{
+    const struct stamp lately = {stamp_time(remote->env->ops->wall_ns(remote->env) - KEEP), 0};
+    return !remote->memo.selective ||
+           acquired_unchanged(remote, &request->op, &request->result, lately);
 }
 
 /* False: there is no room for it. */
 static bool note(struct promises *promises, uint64_t ino)
 {
-    const struct hash_shape shape = {sizeof ino, sizeof ino};
     if (ino == 0)
         return true;
     if (promises->inos.count == PROMISES_MAX)
@@ -74,7 +87,8 @@ void promises_give(struct remote *remote, struct request *request)
 {
     struct promises *promises = &remote->memo.promises;
     uint64_t now = remote_now(remote);
-    if (request == &promises->request || request->err != OK || !may_promise(remote, now))
+    if (request == &promises->request || request->err != OK || !may_promise(remote, now) ||
+        !has_rested(remote, request))
         return; /* PM2 ends when nobody has kept anything for KEEP */
     if (!note_all(promises, request)) {
         promises_recall(remote);
@@ -88,22 +102,76 @@ void promises_give(struct remote *remote, struct request *request)
 
 /* --- taking them back --- */
 
+/* Frees `inos`, which have been taken out of the promises. */
+static void recall(struct remote *remote, struct hash_table *inos)
+{
+    struct promises *promises = &remote->memo.promises;
+    INVARIANT(!promises->token && inos->count);
+    if (remote_now(remote) < promises->until && !MUTANT(kept_answers_not_recalled)) {
+        promises->token = TOKEN | ++promises->tokens;
+        promises->calling = true;
+        remote->options.recalled(remote->options.ctx, inos->entries, inos->count, promises->token);
+        promises->calling = false;
+    }
+    hash_free(inos);
+}
+
 void promises_recall(struct remote *remote)
 {
     struct promises *promises = &remote->memo.promises;
     if (!promises->inos.count || promises->token)
         return;
     struct hash_table inos = promises->inos;
-    bool lasts = remote_now(remote) < promises->until;
     promises->inos = (struct hash_table){0};
-    promises->until = 0;
-    if (lasts && !MUTANT(kept_answers_not_recalled)) {
-        promises->token = TOKEN | ++promises->tokens;
-        promises->calling = true;
-        remote->options.recalled(remote->options.ctx, inos.entries, inos.count, promises->token);
-        promises->calling = false;
+    recall(remote, &inos);
+}
+
+void promises_before_change(struct remote *remote)
+{
+    if (!remote->memo.selective) /* PM3, PM4 */
+        promises_recall(remote);
+}
+
+/* PM4 */
+static void recall_written(struct remote *remote, const struct message_written *written)
+{
+    struct promises *promises = &remote->memo.promises;
+    struct hash_table inos = {0};
+    const uint64_t now = remote_now(remote);
+    for (uint32_t i = 0; i < written->count; i++)
+        if (hash_find(&promises->inos, shape, &written->inos[i]))
+            hash_add(&inos, shape, &written->inos[i], NULL);
+    if (!inos.count)
+        return;
+    promises->recalls = now - promises->recalled_ns < CALM ? promises->recalls + 1 : 1;
+    promises->recalled_ns = now;
+    if (promises->recalls >= BURST) {
+        promises->paused_until = now + 2 * KEEP;
+        hash_free(&inos);
+        promises_recall(remote);
+        return;
     }
-    hash_free(&inos);
+    for (uint32_t i = 0; i < inos.count; i++)
+        hash_remove(&promises->inos, shape, (const uint64_t *)inos.entries + i);
+    recall(remote, &inos);
+}
+
+/* PM1, PM4: before an answer is shown that may rest on a later state. */
+static void advance(struct remote *remote, const struct slot *slot, const struct message *answer)
+{
+    struct promises *promises = &remote->memo.promises;
+    const struct message_written *written = &answer->reply.written;
+    const struct stamp until = memo_written_until(remote, slot, answer);
+    if (!until.time || stamp_compare(written->since, promises->state) > 0) {
+        promises_recall(remote);
+        return;
+    }
+    if (promises->token || stamp_compare(until, promises->state) <= 0)
+        return;
+    memo_outdate(remote, written, until);
+    recall_written(remote, written);
+    if (!promises->token)
+        promises->state = until;
 }
 
 /* A change is to be answered here, and what is kept was right before it: TK5 of tokens.c. */
@@ -121,6 +189,8 @@ bool promises_forgotten(struct remote *remote, uint64_t token)
         return false;
     INVARIANT(token == promises->token);
     promises->token = 0;
+    if (promises->inos.count)
+        remote_wake(remote, remote_now(remote)); /* PM2 */
     if (!promises->calling)
         slots_send(remote);
     return true;
@@ -134,7 +204,7 @@ bool promises_delay(struct remote *remote, struct slot *slot, const struct messa
                  stamp_compare(state, promises->state) <= 0 &&
                  stamp_compare(answer->reply.stamp, promises->state) <= 0;
     if (!older)
-        promises_recall(remote);
+        advance(remote, slot, answer);
     if (older || !promises->token)
         return false;
     slots_take_back(remote, slot);

@@ -71,10 +71,12 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.visit.noted = slot->noted;
     message.visit.fence = slot->fence;
     if (remote->write_back.able)
-        message.request.behind = (struct message_behind){.able = true,
-                                                         .sequence = slot->asked.sequence,
-                                                         .after = slot->asked.after,
-                                                         .first = slots_first_unmade(remote)};
+        message.request.behind =
+            (struct message_behind){.able = true,
+                                    .sequence = slot->asked.sequence,
+                                    .after = slot->asked.after,
+                                    .first = slots_first_unmade(remote),
+                                    .round_trip_ns = remote->leases.round_trip_ns};
     message.request.op = *op;
     if (!slot->asked.sequence)
         message.request.op.new_ino = 0;

@@ -50,6 +50,8 @@ struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from, cons
     call->slot = m->slot;
     call->from = from;
     call->asker = m->visit.asker;
+    if (!m->request.op.cred.bound && !m->request.op.cred.walks) /* may it know of all inodes? */
+        call->extension.cached = m->request.written.since;
     call->durable = m->request.durable || fs_settles(m->request.op.code);
     return call;
 }

@@ -117,6 +117,9 @@ struct call {
     bool revoked; /* its session has been suspended since it came */
     struct granted *wants[CALL_WANTS];
     uint32_t want_count;
+    uint32_t lease_waits;       /* how often it has waited for recalls */
+    bool takes_prefetch;        /* its sender knows message_prefetch */
+    uint64_t round_trip_ns;     /* as in message_behind */
     struct message_lease lease; /* goes with the answer, as do `inos` */
     uint64_t *inos;
     uint32_t ino_count;
@@ -144,6 +147,7 @@ struct call {
     struct {
         struct stamp before;      /* cache hints: the record before its own, */
         struct fs_attr directory; /* and where it has made or removed a name */
+        struct stamp cached;      /* the state of its sender's cache: message_written */
         uint64_t undone;          /* group_ops.undone, before its change was made */
         uint64_t numbers_since;   /* a hosted BEGIN has waited for inode numbers */
     } extension;

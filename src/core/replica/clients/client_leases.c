@@ -76,7 +76,9 @@ static void ask_back(struct clients *c, struct grant *grant)
 {
     struct session *session = grant->session;
     uint64_t now = now_ns(c);
-    if (now - grant->since < c->timing.failover / FOUGHT_OVER) {
+    if (grant->prefetched) {
+        prefetch_back_off(c, grant);
+    } else if (now - grant->since < c->timing.failover / FOUGHT_OVER) {
         uint64_t ino = grant->inode->ino;
         c->leases.resting[ino % RESTING].ino = ino;
         c->leases.resting[ino % RESTING].until = now + c->timing.heartbeat;
@@ -119,6 +121,20 @@ void client_leases_asked(struct clients *c)
     }
 }
 
+uint64_t client_leases_ask_in_reply(struct clients *c, struct grant *grant)
+{
+    struct session *session = grant->session;
+    client_leases_asked(c);
+    if (!session->recalled_grants.oldest) {
+        session->reminded = 0;
+        remind_later(c, session); /* the reply may be lost */
+    }
+    grant->since = now_ns(c);
+    grant_recall(&c->leases.grants, grant, ++c->leases.recalls);
+    c->leases.recalled++;
+    return grant->number;
+}
+
 void client_leases_returned(struct clients *c, uint32_t from, const struct message *m)
 {
     struct session *session = lessee_find(c, m->session);
@@ -147,6 +163,7 @@ struct writing {
 
 static void want(struct call *call, struct granted *inode)
 {
+    time_slices_note_wait(call, inode->ino);
     if (call->want_count == CALL_WANTS)
         return;                      /* the next attempt finds the others */
     INVARIANT(inode->first != NULL); /* H1: it waits for a lease */
@@ -156,6 +173,7 @@ static void want(struct call *call, struct granted *inode)
 
 void client_leases_unwant(struct call *call)
 {
+    call->lease_waits += call->want_count > 0;
     while (call->want_count) {
         struct granted *inode = call->wants[--call->want_count];
         INVARIANT(inode->wanted > 0); /* H5 */

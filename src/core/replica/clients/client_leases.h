@@ -10,6 +10,8 @@
 #include <stdint.h>
 
 #include "core/replica/clients/grants.h"
+#include "core/replica/clients/prefetch.h"
+#include "core/replica/clients/time_slices.h"
 #include "core/txn/workspace.h"
 
 #define CALL_WANTS   8u   /* inodes that one waiting change keeps free of new leases */
@@ -36,6 +38,7 @@ struct client_leases {
     struct {
         uint64_t ino, until;
     } resting[RESTING];
+    struct shared_directory shared[SHARED_DIRECTORIES]; /* by inode number */
 };
 
 /* Before the commit of a call's write set: true when others may yet answer from what it changes.
@@ -48,6 +51,10 @@ void client_leases_unwant(struct call *call);      /* it does not wait for any *
  * change: nobody waits for them yet. client_leases_asked: that was all of them. */
 void client_leases_ask_ahead(struct clients *c, const struct session *session, uint64_t ino);
 void client_leases_asked(struct clients *c);
+/* Recalls a lease without a message: the reply at hand has to carry the number that it returns. */
+uint64_t client_leases_ask_in_reply(struct clients *c, struct grant *grant);
+/* lease_supply.c: is the inode so contended that nobody gets a lease on it for now? */
+bool client_leases_rest(const struct clients *c, uint64_t ino);
 
 /* Asks all sessions for their exclusive leases: true while some stand. */
 bool client_leases_gather(struct call *call);

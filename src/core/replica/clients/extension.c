@@ -5,6 +5,7 @@
  */
 #include "core/replica/clients/private.h"
 #include "core/replica/reconcile/serving/told.h"
+#include "core/store/recent.h"
 
 bool conflicts_takes(struct call *call)
 {
@@ -40,7 +41,20 @@ static bool may_be_undone(const struct call *call)
     return group->ops->parted(group) || group->ops->undone(group) != call->extension.undone;
 }
 
-void extension_reply(const struct call *call, struct message *m)
+/* client/cache/memo.c, ME7. */
+static void tell_written(struct call *call, struct message *m)
+{
+    const struct stamp since = call->extension.cached;
+    uint64_t inos[RECENT_MAX];
+    uint32_t count = 0;
+    if (!since.time || call->kind == CALL_GUEST ||
+        !store_written_since(call->clients->store, since, inos, &count))
+        return;
+    m->reply.written = (struct message_written){
+        since, arena_copy(&call->reply, inos, sizeof *inos * count), count};
+}
+
+void extension_reply(struct call *call, struct message *m)
 {
     struct clients *c = call->clients;
     INVARIANT(m->kind == MESSAGE_REPLY && call->phase == CALL_COMMITTING);
@@ -53,5 +67,6 @@ void extension_reply(const struct call *call, struct message *m)
         c->cache_hints->tell(call, m);
     if (c->group->ops->past)
         m->body = c->group->ops->past(c->group);
+    tell_written(call, m);
     m->reply.parted = may_be_undone(call);
 }

@@ -96,6 +96,7 @@ struct grant *grant_new(struct grants *grants, struct granted *inode, struct ses
 void grant_used(struct grant *grant)
 {
     struct grant_list *held = &grant->session->held_grants;
+    grant->prefetched = false;
     if (grant->number || held->newest == grant)
         return;
     list_remove(held, grant);

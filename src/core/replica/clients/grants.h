@@ -18,9 +18,14 @@
 
 #include "core/base/hash_table.h"
 
-#define GRANTS_MAX 131072u /* of one session: 15 MiB */
+#define GRANTS_MAX 131072u /* of one session: 20 MiB */
 
 struct session;
+
+/* Where a name is in a listing. */
+struct tree_position {
+    uint64_t dir, hash; /* dir 0: unknown */
+};
 
 struct grant {
     struct grant *next;          /* of the inode */
@@ -28,8 +33,13 @@ struct grant {
     struct granted *inode;
     struct session *session;
     bool exclusive;  /* write_back.c */
+    bool sliced;     /* time_slices.c: it was recalled when it was given */
+    bool prefetched; /* prefetch.c: no request has used it yet */
     uint64_t number; /* of the recall that asked it back; 0: none has */
     uint64_t since;  /* when it was given, or asked back */
+    /* prefetch.c */
+    uint32_t supplied_in, listed_in; /* the last scan that sent the inode, and all its names */
+    struct tree_position name;       /* by which the session has found it */
 };
 
 struct granted {

@@ -4,6 +4,7 @@
  * in client_leases.c: H5 and H6.
  */
 #include "core/fs/inode.h"
+#include "core/replica/clients/extras.h"
 #include "core/replica/clients/private.h"
 
 #define SUPPLY_MAX (512u << 10)
@@ -28,14 +29,19 @@ struct supply {
     bool others; /* there are objects that the change did not write */
 };
 
+bool client_leases_rest(const struct clients *c, uint64_t ino)
+{
+    const uint32_t place = ino % RESTING;
+    return c->leases.resting[place].ino == ino && now_ns(c) < c->leases.resting[place].until;
+}
+
 static bool may_grant(struct clients *c, const struct granted *inode, struct session *session)
 {
     const struct client_leases *leases = &c->leases;
-    uint32_t place = inode->ino % RESTING;
     if ((inode->wanted && !MUTANT(lease_on_what_is_wanted)) ||
         prepared_bars(c, inode->ino, false)) /* H5; prepared.c, Q2 */
         return false;
-    if (leases->resting[place].ino == inode->ino && now_ns(c) < leases->resting[place].until)
+    if (client_leases_rest(c, inode->ino))
         return false;
     return !session->crowded && !leases->crowded && !c->lessees.withheld;
 }
@@ -55,7 +61,7 @@ static bool lease(struct clients *c, struct session *session, uint64_t ino, bool
     struct grant *grant = grant_find(inode, session);
     if (grant) {
         grant_used(grant);
-        return grant->number == 0;
+        return grant->number == 0 || (must && grant->sliced); /* time_slices.c, SL2 */
     }
     count_leases(c, session);
     bool may = must || may_grant(c, inode, session);
@@ -303,6 +309,10 @@ void client_leases_supply(struct call *call, struct session *session)
     call->lease.known = true;
     if (call->change && request->err != OK)
         return; /* nothing was done */
+    const bool extras = extras_allowed(call);
+    struct scan *scan = extras ? prefetch_observe(call, session) : NULL;
+    if (extras)
+        time_slices_note_change(call);
     struct supply s = {.call = call, .clients = c, .session = session};
     s.room =
         request->ws.object_count < WIRE_OBJECTS_MAX ? request->ws.object_count : WIRE_OBJECTS_MAX;
@@ -329,4 +339,8 @@ void client_leases_supply(struct call *call, struct session *session)
     call->lease.range_count = s.range_count;
     call->inos = s.inos;
     call->ino_count = s.ino_count;
+    if (extras)
+        prefetch_note_names(call, session);
+    if (extras && !time_slice_supply(call, session) && scan)
+        prefetch_supply(call, session, scan);
 }

@@ -9,6 +9,7 @@
  *   bound clients      paths.c: the directories above an inode; name_hints.c
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
+ *                      prefetch.c, time_slices.c, extras.c: leases that it did not need;
  *                      lessees.c: where each replica answers alone
  *   locks, open files  locks.c, orphans.c
  *   limits             counting.c
@@ -103,7 +104,7 @@ bool closed_list_takes(struct call *call);
 /* extension.c */
 bool conflicts_takes(struct call *call);  /* likewise, for the list of conflicts */
 void extension_commit(struct call *call); /* its change is about to be committed */
-void extension_reply(const struct call *call, struct message *m);
+void extension_reply(struct call *call, struct message *m);
 
 /* near.c */
 bool near_takes(struct clients *c, uint32_t from, const struct message *m); /* else: the leader */

@@ -59,6 +59,7 @@ struct session {
     struct stamp mark;    /* of the record that says so */
     struct write_back write_back;
     struct suspension suspension;
+    struct prefetching prefetching;
 };
 RB_HEAD(sessions, session);
 

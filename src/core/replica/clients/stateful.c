@@ -236,6 +236,8 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->sequence = m->request.behind.sequence;
     call->after = m->request.behind.after;
     call->first = m->request.behind.first;
+    call->round_trip_ns = m->request.behind.round_trip_ns;
+    call->takes_prefetch = wire_has(m->version, WIRE_FEATURE_PREFETCH);
     call->replay = m->request.resume.replay;
     call->precondition = m->request.resume.precondition;
     call->caches &= call->replay == REPLAY_NONE;
