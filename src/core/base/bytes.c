@@ -4,11 +4,6 @@
 #include <endian.h>
 #include <string.h>
 #include <xxhash.h>
-#if defined(__x86_64__) && defined(__has_include)
-#if __has_include(<xxh_x86dispatch.h>)
-#include <xxh_x86dispatch.h> /* the same sums, with the processor's widest vectors */
-#endif
-#endif
 
 struct cursor cursor_over(const void *data, size_t len)
 {
