@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import sqlite3
 import sys
 import tempfile
@@ -71,19 +72,34 @@ class AfterMerge:
             self.assertEqual(db.execute('pragma integrity_check').fetchall(), [('ok',)], path)
             return {key for key, in db.execute('select k from t')}
 
+    def restart_mounts(self):
+        for user in self.cell.users[:2]:
+            pid, = user.machine.agents(user.mount)
+            two_sides.mm.supervisor.release(pid)
+            os.kill(pid, signal.SIGKILL)
+            self.assertTrue(two_sides.mm.wait_gone(pid))
+            os.statvfs(user.mount)
+
     def test_no_commit_is_lost(self):
+        self.commit_across_a_merge(lambda: None)
+
+    def test_restarted_mounts_lose_no_commit(self):
+        self.commit_across_a_merge(self.restart_mounts)
+
+    def commit_across_a_merge(self, after_partition):
         for plan in PLANS:
             folder = self.top / 'databases' / '-'.join(plan)
             folder.mkdir(parents=True)
             with contextlib.closing(sqlite3.connect(folder / 'data.db')) as db:
                 db.executescript(f'create table t (k primary key, v); pragma journal_mode = {plan[0]}')
-        shell.sh(str(self.top), f'mv databases {self.mounts[0]}')
+        shell.sh(str(self.top), f'rm -rf {self.mounts[0]}/databases; mv databases {self.mounts[0]}')
         self.cell.barrier()
         connections = {}
         with self.cell.partition():
             for plan, side in itertools.product(PLANS, (0, 1)):
                 connections[plan, side] = Connection(self, f'{self.mounts[side]}/databases/{"-".join(plan)}/data.db', plan[0])
                 self.cell.expect(f'side {side} of {plan} works', getattr(connections[plan, side], plan[1 + side]))
+        after_partition()
         # Each side commits while the other has a journal.
         for side, steps in (0, [Connection.write]), (1, [Connection.commit, Connection.write]), (0, [Connection.commit]), (1, [Connection.commit]):
             self.cell.barrier()

@@ -25,6 +25,7 @@
  *   DB4  A connection whose commit was interrupted does not read while it is displaced, because
  *        it cannot find the journal that takes the commit back.
  *   DB5  The kernel does not cache the names of journals.
+ *   DB6  Each change of a connection is in the ledger, so all this holds across a restart.
  */
 #include "io/fuse/databases.h"
 
@@ -63,6 +64,7 @@ struct connection {
     bool fenced, torn;  /* torn: DB4 */
     uint64_t dir;       /* 0: it has no name yet */
     uint8_t length, name[FS_NAME_MAX];
+    uint32_t record, name_records[NAME_PIECES]; /* in the ledger, or 0 */
 };
 
 /* A call waits while the connections that it concerns are checked, one after the other. */
@@ -76,6 +78,84 @@ struct check {
     uint64_t holder; /* of the database's name; 0: nothing has it */
     enum err refusal;
 };
+
+/* --- DB6 --- */
+
+STATIC_ASSERT(sizeof(struct connection_record) <= LEDGER_OTHER_SIZE, "a record fits");
+STATIC_ASSERT(FS_NAME_MAX / NAME_PIECE < NAME_PIECES, "a name fits");
+
+/* A name never changes. */
+static void save_name(struct ledger *ledger, struct connection *one)
+{
+    for (size_t i = 0, at = 0; at < one->length && !one->name_records[i]; i++, at += NAME_PIECE) {
+        const size_t rest = one->length - at;
+        struct name_record piece = {.length = rest < NAME_PIECE ? rest : NAME_PIECE};
+        memcpy(piece.bytes, one->name + at, piece.length);
+        one->name_records[i] = ledger_put(ledger, LEDGER_NAMES, 0, &piece, sizeof piece);
+    }
+}
+
+/* NULL: nothing. */
+static void save(struct mount *mount, struct connection *one)
+{
+    struct ledger *ledger = mount->resumable.ledger;
+    if (!ledger || !one)
+        return;
+    struct connection_record record = {.ino = one->ino,
+                                       .owner = one->owner,
+                                       .file = one->file,
+                                       .version = one->version,
+                                       .journal = one->journal,
+                                       .index = one->index,
+                                       .dir = one->dir,
+                                       .thread = one->thread,
+                                       .level = (uint8_t)one->level,
+                                       .has_journal = one->suffix != NULL,
+                                       .has_log = one->suffix && strcmp(one->suffix, "-wal") == 0,
+                                       .begins = one->begins,
+                                       .fenced = one->fenced,
+                                       .torn = one->torn};
+    save_name(ledger, one);
+    memcpy(record.name, one->name_records, sizeof record.name);
+    memcpy(record.header, one->header, HEADER_BYTES);
+    one->record = ledger_put(ledger, LEDGER_CONNECTIONS, one->record, &record, sizeof record);
+}
+
+void databases_restore(struct mount *mount)
+{
+    const struct ledger *ledger = mount->resumable.ledger;
+    for (uint32_t number = 0; (number = ledger_next(ledger, LEDGER_CONNECTIONS, number));) {
+        const struct connection_record *record = ledger_get(ledger, LEDGER_CONNECTIONS, number);
+        struct connection *one = zalloc(sizeof *one);
+        *one = (struct connection){.serial = ++mount->versions.connected,
+                                   .ino = record->ino,
+                                   .owner = record->owner,
+                                   .file = record->file,
+                                   .version = record->version,
+                                   .journal = record->journal,
+                                   .index = record->index,
+                                   .dir = record->dir,
+                                   .thread = record->thread,
+                                   .level = (enum level)record->level,
+                                   .begins = record->begins,
+                                   .fenced = record->fenced,
+                                   .torn = record->torn,
+                                   .record = number};
+        if (record->has_journal)
+            one->suffix = record->has_log ? "-wal" : "-journal";
+        memcpy(one->header, record->header, HEADER_BYTES);
+        for (uint32_t i = 0; i < NAME_PIECES && record->name[i]; i++) {
+            const struct name_record *piece = ledger_get(ledger, LEDGER_NAMES, record->name[i]);
+            INVARIANT(one->length + piece->length <= FS_NAME_MAX);
+            memcpy(one->name + one->length, piece->bytes, piece->length);
+            one->length = (uint8_t)(one->length + piece->length);
+            one->name_records[i] = record->name[i];
+        }
+        if (!opened_find(mount, one->file))
+            opened_add(mount, one->file, one->ino);
+        LIST_INSERT_HEAD(&mount->versions.connections, one, link);
+    }
+}
 
 /* --- which connections a call concerns --- */
 
@@ -368,6 +448,7 @@ static void finish(struct check *check)
 
 static void check_next(struct check *check)
 {
+    save(check->call->mount, checked(check));
     const struct connection *connection = next_concerned(check->call, check->serial);
     if (!connection || check->call->answered) {
         finish(check);
@@ -404,8 +485,12 @@ static bool expects_merges(const struct mount *mount)
            options->merges(options->ctx);
 }
 
-static void forget(struct connection *connection)
+static void forget(struct mount *mount, struct connection *connection)
 {
+    if (connection->record)
+        ledger_drop(mount->resumable.ledger, LEDGER_CONNECTIONS, connection->record);
+    for (uint32_t i = 0; i < NAME_PIECES && connection->name_records[i]; i++)
+        ledger_drop(mount->resumable.ledger, LEDGER_NAMES, connection->name_records[i]);
     LIST_REMOVE(connection, link);
     free(connection);
 }
@@ -422,7 +507,7 @@ static struct connection *connection_of(const struct call *call)
         (one && (one->file == call->file || one->level != LEVEL_UNLOCKED)))
         return one;
     if (one) /* this descriptor may have been opened by another name */
-        forget(one);
+        forget(call->mount, one);
     if (!opened_find(call->mount, call->file)) /* for databases_closed */
         opened_add(call->mount, call->file, call->node);
     one = zalloc(sizeof *one);
@@ -450,6 +535,7 @@ void databases_lock(struct call *call, void (*next)(struct call *call))
                  connection->level == LEVEL_SHARED)
             connection->level = LEVEL_RESERVED;
     }
+    save(call->mount, connection);
     check_all(call, next);
 }
 
@@ -457,10 +543,13 @@ static void note_removed(struct mount *mount, uint64_t journal)
 {
     struct connection *one = LIST_FIRST(&mount->versions.connections);
     for (; one; one = LIST_NEXT(one, link)) {
+        if (one->journal != journal && one->index != journal)
+            continue;
         if (one->journal == journal)
             one->suffix = NULL;
         if (one->index == journal)
             one->index = 0;
+        save(mount, one);
     }
 }
 
@@ -489,6 +578,6 @@ void databases_closed(struct mount *mount, uint64_t file)
          one = next) {
         next = LIST_NEXT(one, link);
         if (one->file == file)
-            forget(one);
+            forget(mount, one);
     }
 }

@@ -20,5 +20,7 @@ void databases_lock(struct call *call, void (*next)(struct call *call));
  * call ends if it was answered meanwhile. */
 void databases_reply(struct call *call);
 void databases_closed(struct mount *mount, uint64_t file);
+/* From the ledger of an earlier process, after its open files. */
+void databases_restore(struct mount *mount);
 
 #endif

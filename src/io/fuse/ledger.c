@@ -45,6 +45,8 @@ struct area {
 };
 enum { AREA_HEADER, AREA_UNDO, AREA_TABLES, AREAS = AREA_TABLES + LEDGER_TABLES };
 
+STATIC_ASSERT(AREAS <= LEDGER_BUFFERS_AT / AREA_BYTES, "the areas end before the buffers");
+
 struct ledger {
     int fd;
     struct header *header;

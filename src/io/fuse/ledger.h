@@ -25,7 +25,14 @@
 
 struct ledger;
 
-enum ledger_table { LEDGER_INODES, LEDGER_HANDLES, LEDGER_LOCKERS, LEDGER_TABLES };
+enum ledger_table {
+    LEDGER_INODES,
+    LEDGER_HANDLES,
+    LEDGER_LOCKERS,
+    LEDGER_CONNECTIONS,
+    LEDGER_NAMES,
+    LEDGER_TABLES
+};
 
 /* Facts outside of transactions: each is set once, or only grows. */
 struct ledger_facts {

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/fuse/databases.h"
 #include "io/fuse/private.h"
 
 #define COPIED_MOST   20480u /* bytes of a request that are not worth a resident buffer */
@@ -270,6 +271,7 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how)
     const uint64_t given_up = weigh_suspects(mount, how->faulted);
     INVARIANT(mount->calls == 0);
     resume_restore_handles(mount, how->leases_end_ns);
+    databases_restore(mount);
     lock_users_restore(mount, how);
     announce(mount, how);
     for (struct buffer *buffer; (buffer = mount->resumable.inherited);) {

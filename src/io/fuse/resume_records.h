@@ -42,6 +42,23 @@ struct locker_record {
     bool whole, holds;
 };
 
+#define NAME_PIECE  120u
+#define NAME_PIECES 3u
+
+/* A `struct connection` of databases.c. */
+struct connection_record {
+    uint64_t ino, owner, file, version, journal, index, dir;
+    uint32_t thread, name[NAME_PIECES]; /* name records, or 0 */
+    uint8_t header[40], level;
+    bool has_journal, has_log, begins, fenced, torn;
+};
+
+/* A piece of its name. */
+struct name_record {
+    uint64_t length;
+    uint8_t bytes[NAME_PIECE];
+};
+
 /* A request whose reply changes a record. */
 struct awaited_reply {
     uint64_t unique, nodeid, file;
