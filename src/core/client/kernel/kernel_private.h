@@ -5,7 +5,7 @@
 #ifndef PACTFS_CLIENT_KERNEL_PRIVATE_H
 #define PACTFS_CLIENT_KERNEL_PRIVATE_H
 
-#include <sys/queue.h>
+#include <bsd/sys/queue.h>
 #include <sys/stat.h>
 
 #include "core/base/assert.h"
