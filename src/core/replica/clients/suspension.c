@@ -6,14 +6,14 @@
  * core/client/journal/replay.c.
  *
  * Invariants
- *   SU1  A suspension is a record that begins the session's next generation. No request of an
+ *   SN1  A suspension is a record that begins the session's next generation. No request of an
  *        earlier generation is executed behind it, by any primary.
- *   SU2  It revokes all leases. It revokes the locks only if others want one, or in a failover.
- *   SU3  The client learns the generation when the record is committed and revoked locks are gone.
- *   SU4  A change that was answered in an earlier generation is committed only if its precondition
+ *   SN2  It revokes all leases. It revokes the locks only if others want one, or in a failover.
+ *   SN3  The client learns the generation when the record is committed and revoked locks are gone.
+ *   SN4  A change that was answered in an earlier generation is committed only if its precondition
  *        holds. It waits for others' leases like any change, and gets none.
- *   SU5  Nobody waits for a suspended session, except for its locks.
- *   SU6  The record deletes an object of the session, as its end would: a hoard stops following
+ *   SN5  Nobody waits for a suspended session, except for its locks.
+ *   SN6  The record deletes an object of the session, as its end would: a hoard stops following
  *        there (P8 of core/client/offline/apart.h). So two slots take turns.
  */
 #include <inttypes.h>
@@ -70,7 +70,7 @@ void suspension_prepare(struct clients *c, struct session *session)
         record_possible(c, session);
 }
 
-/* SU1, SU6 */
+/* SN1, SN6 */
 static bool record_suspension(struct clients *c, struct session *session, enum revocation what)
 {
     uint8_t mark[MARK_BYTES] = {0}, exists[WRITE_BACK_MARK] = {0};
@@ -127,7 +127,7 @@ static void revoke_leases(struct clients *c, struct session *session)
             session->slots[i].call->dropped = session->slots[i].call->revoked = true;
     client_leases_outlive(c, session);
     client_leases_forget(c, session);
-    INVARIANT(!session->held_grants.count && !session->recalled_grants.count); /* SU2 */
+    INVARIANT(!session->held_grants.count && !session->recalled_grants.count); /* SN2 */
     session->epoch++;
     session->due = session->passed_over = session->crowded = false;
     c->away_count -= w->away;
@@ -154,7 +154,7 @@ bool suspension_begin(struct clients *c, struct session *session, enum revocatio
          " ms is suspended: it loses its leases%s",
          (now_ns(c) - session->heard) / 1000000, what == REVOKE_LEASES ? "" : " and locks");
     revoke_leases(c, session);
-    transactions_end(c, session->id); /* SU5 */
+    transactions_end(c, session->id); /* SN5 */
     if (what == REVOKE_LOCKS_TOO)
         revoke_locks(c, session);
     c->group->ops->recorded(c->group);
@@ -180,7 +180,7 @@ bool suspension_hears(struct clients *c, struct session *session, const struct m
             note_restart(c, session);
         suspension->incarnation = said->incarnation;
     }
-    if (said->generation != suspension->generation) /* SU1 */
+    if (said->generation != suspension->generation) /* SN1 */
         return false;
     if (suspension_in_force(session) && has_least(c) && !c->group->yields && !c->group->stopping &&
         record_possible(c, session))
@@ -188,7 +188,7 @@ bool suspension_hears(struct clients *c, struct session *session, const struct m
     return true;
 }
 
-/* SU3 */
+/* SN3 */
 bool suspension_tell(const struct clients *c, const struct session *session,
                      struct message_resume *out)
 {
@@ -200,7 +200,7 @@ bool suspension_tell(const struct clients *c, const struct session *session,
            !(holds && suspension_took_locks(session));
 }
 
-/* SU1, SU4 */
+/* SN1, SN4 */
 enum err suspension_permits(struct call *call)
 {
     if (call->revoked)
