@@ -3,9 +3,12 @@
  * command_mount.c: mount and umount, of a volume of a cell (mount [CELL/]VOLUME DIR) or of the one
  * volume of a home (mount DIR [HOME]).
  */
+#include <errno.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "admin/caches.h"
@@ -166,6 +169,32 @@ bool umount_elsewhere(const struct arguments *arguments, int *code)
     return true;
 }
 
+static bool is_dead_mount(const char *word)
+{
+    struct statvfs space;
+    bool ours = false;
+    char *dir = realpath(word, NULL);
+    FILE *table = dir ? setmntent("/proc/self/mounts", "re") : NULL;
+    for (const struct mntent *one; table && (one = getmntent(table));)
+        if (strcmp(one->mnt_dir, dir) == 0)
+            ours = strstr(one->mnt_type, ".pactfs") != NULL;
+    if (table)
+        endmntent(table);
+    free(dir);
+    return ours && statvfs(word, &space) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
+}
+
+/* Without a process, nothing says which home it was mounted from. */
+static int umount_dead(const struct arguments *arguments, const char *dir)
+{
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL, "unmount %s, whose process has died", dir);
+    if (mount_clear_stale(dir) != OK)
+        return complain("the mount's process has died. As root: umount -l %s", shell_word(dir));
+    printf("unmounted; the mount's process had died\n");
+    return EXIT_DONE;
+}
+
 static int umount_from(const struct arguments *arguments, const struct cell_home *home)
 {
     char dir[HOME_PATH_MAX];
@@ -181,6 +210,8 @@ static int umount_from(const struct arguments *arguments, const struct cell_home
         return umount_cell(arguments, home->path, &entry);
     if (!option_given(arguments, "--home") && umount_elsewhere(arguments, &code))
         return code;
+    if (!option_given(arguments, "--home") && is_dead_mount(word))
+        return umount_dead(arguments, word);
     complain("nothing is mounted at %s from the home %s; pactfs status lists its mounts", dir,
              home->path);
     return EXIT_STOPPED;
@@ -209,7 +240,7 @@ static int unmount(const struct arguments *arguments)
     else if (umount_elsewhere(arguments, &code))
         ; /* and that is all */
     else if (word)
-        code = nothing_mounted(word);
+        code = is_dead_mount(word) ? umount_dead(arguments, word) : nothing_mounted(word);
     else
         code = umount_local(arguments, word);
     free(home);

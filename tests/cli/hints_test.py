@@ -112,6 +112,10 @@ class Hints(volume.Case):
         self.kill_mount()
         self.said('mount', 'work', self.mount, '--home', self.home)
         self.assertNotIn('DIED', self.said('status', self.home))
+        self.kill_mount()
+        self.assertIn('had died', self.said('umount', self.mount))  # without its home
+        self.assertEqual(volume.mounts_below(self.top), [])
+        self.said('mount', 'work', self.mount, '--home', self.home)
         status = self.kill_mount()
         self.follow('\n'.join(line for line in status.splitlines() if 'DIED' in line), 'umount')
         self.assertEqual(volume.mounts_below(self.top), [])
