@@ -19,6 +19,7 @@
 
 #define SUPPLY 4096u /* numbers at once */
 #define HASTY  10u   /* P9: times the patience */
+#define STEADY 2u    /* likewise: a copy that has not lagged for so long is no longer slow */
 
 struct owed_change {
     struct owed_change *next;
@@ -111,6 +112,9 @@ static bool is_awaited(struct apart_agent *a, uint64_t now)
 {
     uint64_t most = a->options.patience_ns;
     bool owed = is_owed(a);
+    if (now - a->lagged_at > STEADY * most)
+        a->hasty_until = 0;
+    a->lagged_at = now;
     if (MUTANT(owed_behind_answers) || (!owed && now < a->hasty_until))
         return false;
     if (now - a->behind_since < (owed ? most : most / 4) ||

@@ -125,6 +125,7 @@ struct apart_agent {
     uint64_t behind_since;                /* P9: it has not what an answer rests on; or 0 */
     uint64_t calm_at;                     /* and soon after it is not relied on */
     uint64_t hasty_until;                 /* P9: until then no answer waits for it */
+    uint64_t lagged_at;                   /* when it last lacked what an answer rests on */
     struct apart_name **names;
     struct apart_touched touched;
     struct lock_table *locks; /* while the copy answers */
