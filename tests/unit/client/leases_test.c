@@ -312,6 +312,98 @@ static void recall_waits_for_what_was_answered(void **state)
     end_world(w);
 }
 
+static uint64_t returned; /* the serial of the last answer to a recall */
+
+static bool note_returned(struct manager *node, const struct message *message)
+{
+    (void)node;
+    if (message->kind == MESSAGE_RECALLED)
+        returned = message->serial;
+    return false;
+}
+
+static uint64_t returned_soon(struct world *w)
+{
+    returned = 0;
+    w->all->takes = note_returned;
+    sim_advance(w->all->sim, 10 * MS);
+    return returned;
+}
+
+static void supply_again(struct world *w, uint32_t slot, uint64_t serial)
+{
+    struct ask again = {0};
+    ask(w->all, &again, FS_GETATTR, 2);
+    sim_advance(w->all->sim, MS);
+    answer(w, slot, serial, EPOCH, true);
+    assert_true(again.done == 1 && again.request.keep_ns > 0);
+    ask_end(&again);
+}
+
+/* E8: a reminder has crossed its answer, so the lease is granted again while it is pending. */
+static void newer_recall_waits_for_who_keeps(void **state)
+{
+    (void)state;
+    struct world *w = begin_world();
+    struct ask first = {0};
+    supply(w, &first);
+    recall(w, 2, 1);
+    assert_int_equal(returned_soon(w), 1);
+    w->forgets = false;
+    recall(w, 2, 1);
+    supply_again(w, 0, 2);
+    recall(w, 2, 2);
+    remote_forgotten(w->all->remote, w->token); /* only what it had before the second grant */
+    assert_int_equal(returned_soon(w), 1);
+    assert_int_equal(w->recalled, 3);
+    remote_forgotten(w->all->remote, w->token);
+    assert_int_equal(returned_soon(w), 2);
+    end_world(w);
+}
+
+/* E8, and D4 of write_back.c */
+static void newer_recall_waits_for_later_changes(void **state)
+{
+    (void)state;
+    struct world *w = begin_world_with((struct remote_options){.behind = true});
+    struct ask first = {0};
+    w->alone = true;
+    supply(w, &first);
+    recall(w, 2, 1);
+    assert_int_equal(returned_soon(w), 1);
+    w->forgets = false;
+    recall(w, 2, 1);
+    supply_again(w, 0, 2);
+    write_here(w);
+    recall(w, 2, 2);
+    w->forgets = true;
+    remote_forgotten(w->all->remote, w->token);
+    assert_int_equal(returned_soon(w), 1);
+    answer(w, 0, 3, EPOCH, false); /* it has been made */
+    assert_int_equal(returned_soon(w), 2);
+    end_world(w);
+}
+
+/* E8: each reminder has the primary's newest serial, which other sessions' recalls raise, too. */
+static void reminders_do_not_pile_up(void **state)
+{
+    (void)state;
+    struct world *w = begin_world();
+    struct ask first = {0};
+    w->forgets = false;
+    supply(w, &first);
+    for (uint64_t serial = 1; serial <= 100; serial++)
+        recall(w, 2, serial);
+    recall(w, 2, 50); /* overtaken */
+    assert_int_equal(w->recalled, 1);
+    w->forgets = true;
+    remote_forgotten(w->all->remote, w->token);
+    assert_int_equal(returned_soon(w), 100);
+    assert_int_equal(w->recalled, 2);
+    assert_int_equal(managers_heard(w->all, MESSAGE_RECALLED), 2);
+    end_world(w);
+}
+
 /* W3 of syncs.c; and so does a request that is behind such changes. */
 static void sync_of_what_was_answered_ends(void **state)
 {
@@ -747,6 +839,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(appends_to_what_is_there),
         cmocka_unit_test(blocks_beside_a_change),
         cmocka_unit_test(recall_waits_for_what_was_answered),
+        cmocka_unit_test(newer_recall_waits_for_who_keeps),
+        cmocka_unit_test(newer_recall_waits_for_later_changes),
+        cmocka_unit_test(reminders_do_not_pile_up),
         cmocka_unit_test(sync_of_what_was_answered_ends),
         cmocka_unit_test(writes_go_with_their_sync),
         cmocka_unit_test(lock_is_given_back_behind_what_was_written),

@@ -22,6 +22,9 @@
  *       did not rest on it. So what these left in the cache is out of date when it is answered.
  *   E7  Prefetched objects are taken like those of a read, but not of an inode that was changed
  *       here since the request, or is in doubt.
+ *   E8  An answer has the serial with which its recall began: a higher one may be about a lease
+ *       that was granted since. Reminders look the same, so of all that come meanwhile for the same
+ *       inodes only the newest is kept. It arrives again after the answer.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -390,7 +393,7 @@ void leases_found(struct remote *remote, struct slot *slot)
 
 static void answer_recall(struct remote *remote, struct recall *recall)
 {
-    INVARIANT(recall->token && recall->forgotten); /* E3 */
+    INVARIANT(recall->token && recall->forgotten && !recall->answered); /* E3 */
     struct message message = remote_message(remote, MESSAGE_RECALLED);
     message.session = remote->session;
     message.serial = recall->serial;
@@ -398,6 +401,11 @@ static void answer_recall(struct remote *remote, struct recall *recall)
     message.recall.inos = recall->inos;
     message.recall.ino_count = recall->count;
     remote_say(remote, recall->from, &message);
+    if (recall->newer.epoch) { /* E8 */
+        recall->answered = true;
+        remote_wake(remote, remote_now(remote));
+        return;
+    }
     free(recall->inos);
     *recall = (struct recall){0};
 }
@@ -407,7 +415,7 @@ void leases_followed(struct remote *remote)
     uint64_t first = slots_first_unmade(remote);
     for (uint32_t i = 0; i < RECALLS_MAX; i++) {
         struct recall *recall = &remote->leases.recalls[i];
-        if (recall->token && recall->forgotten &&
+        if (recall->token && recall->forgotten && !recall->answered &&
             (first > recall->after || MUTANT(token_passed_early)))
             answer_recall(remote, recall);
     }
@@ -430,6 +438,17 @@ void remote_forgotten(struct remote *remote, uint64_t token)
     leases_followed(remote);
 }
 
+/* E8. Each epoch has its own serials. */
+static void note_newer(struct recall *recall, const struct message *message)
+{
+    const uint64_t epoch = recall->newer.epoch ? recall->newer.epoch : recall->epoch;
+    const uint64_t serial = recall->newer.epoch ? recall->newer.serial : recall->serial;
+    if (message->recall.epoch == epoch && message->serial <= serial)
+        return;
+    recall->newer.epoch = message->recall.epoch;
+    recall->newer.serial = message->serial;
+}
+
 /* A place for it; NULL: it is being answered, or there are too many: it comes again. */
 static struct recall *recall_begin(struct remote *remote, uint32_t from,
                                    const struct message *message)
@@ -443,7 +462,7 @@ static struct recall *recall_begin(struct remote *remote, uint32_t from,
             free_one = recall;
         } else if (recall->count == message->recall.ino_count &&
                    memcmp(recall->inos, message->recall.inos, bytes) == 0) {
-            recall->serial = message->serial;
+            note_newer(recall, message);
             recall->from = from;
             return NULL;
         }
@@ -491,6 +510,21 @@ void leases_recall(struct remote *remote, uint32_t from, const struct message *m
         remote_forgotten(remote, recall->token);
 }
 
+/* E8: as if the network had delayed it. */
+static void begin_newer(struct remote *remote, struct recall *place)
+{
+    const struct recall done = *place;
+    struct message message = remote_message(remote, MESSAGE_RECALL);
+    INVARIANT(done.answered && done.newer.epoch);
+    *place = (struct recall){0};
+    message.session = remote->session;
+    message.serial = done.newer.serial;
+    message.recall = (struct message_recall){
+        .epoch = done.newer.epoch, .inos = done.inos, .ino_count = done.count};
+    leases_recall(remote, done.from, &message);
+    free(done.inos);
+}
+
 /* --- time --- */
 
 /* When half of what is promised at most is over; not too often. */
@@ -522,6 +556,9 @@ void leases_wake(struct remote *remote)
 
 void leases_tick(struct remote *remote, uint64_t now)
 {
+    for (uint32_t i = 0; i < RECALLS_MAX; i++)
+        if (remote->leases.recalls[i].answered)
+            begin_newer(remote, &remote->leases.recalls[i]);
     if (!is_used(remote, now))
         return;
     if (now >= renew_at(remote)) {

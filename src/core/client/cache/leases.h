@@ -29,6 +29,10 @@ struct recall {
     bool forgotten;
     uint64_t *inos;
     uint32_t count, from;
+    bool answered; /* and kept only for `newer` */
+    struct {
+        uint64_t serial, epoch; /* epoch 0: none */
+    } newer;                    /* leases.c, E8 */
 };
 
 struct leases {
