@@ -46,14 +46,15 @@ def let_pass(seconds):
 
 
 class Survival(site.Case):
-    def start(self, *keys):
-        node = self.cell(OPTIONS.nodes)[0]
+    def start(self, *keys, nodes=1):
+        node = self.cell(max(nodes, OPTIONS.nodes))[0]
         keys = dict(key.split('=', 1) for key in (f'replicas={min(OPTIONS.nodes + 1, 3)}', *keys, *OPTIONS.contract))
         node.run('volume', 'create', 'v', *map('='.join, sorted(keys.items(), key=lambda key: key[0] != 'preset')))
         self.client = self.machine('client').join(node, role='client')
         self.other = pathlib.Path(node.mount('v'))
         self.writers, self.observers = [], []
         steady.make_sources(self.path('sources'))
+        return node
 
     def launch(self, kind, folder, pace):
         os.makedirs(folder, exist_ok=True)
@@ -102,6 +103,14 @@ class Survival(site.Case):
     def test_kills(self):
         # A silent client keeps its locks for a multiple of `failover`, and a machine that runs other tests may be slow to start a process.
         self.start(*([] if os.environ.get('PACTFS_SOAK') else ['failover=5s']))
+        self.kill_repeatedly()
+
+    def test_kills_on_bft(self):
+        owner = self.start('preset=bft', 'replicas=4', nodes=4)
+        shutil.copy(f'{owner.home}/tls/owner.key', f'{self.client.home}/tls')
+        self.kill_repeatedly()
+
+    def kill_repeatedly(self):
         where, waits = self.busy_mount([steady.Reader, steady.Rival]), []
         appender = next(worker for worker in self.writers if type(worker) is steady.Appender)
         for _ in range(OPTIONS.kills):

@@ -133,16 +133,31 @@ class Restart(site.Case):
             unchanged.write(b'er')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('read', 'draft')], [b'older', b'old'])
 
-    def test_a_lock_that_cannot_be_kept_gives_errors(self):
-        self.begin(4)
-        self.volume('v', '--contract', 'bft')
+    def lose_lock(self, prepare):
         with open(f'{self.here}/locked', 'wb', buffering=0) as locked, open(f'{self.here}/plain', 'wb', buffering=0) as plain:
             fcntl.lockf(locked, fcntl.LOCK_EX)
-            self.assertIn('hold locks', self.node.run('handover', self.here, code=1).stderr)
+            prepare()
             self.node.crash_mount(self.here)
             self.assertRaises(OSError, locked.write, b'unprotected')
             plain.write(b'goes on')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('locked', 'plain')], [b'', b'goes on'])
+
+    def test_a_lock_that_cannot_be_kept_gives_errors(self):
+        self.begin()
+        pathlib.Path(f'{self.node.home}/unsent').touch()  # so that there is no journal
+        self.volume('v', 'replicas=2')
+        self.lose_lock(lambda: self.assertIn('hold locks', self.node.run('handover', self.here, code=1).stderr))
+
+    def test_bft(self):
+        self.begin(4)
+        self.volume('v', '--contract', 'bft')
+        self.hold_everything(self.node.crash_mount, 'killed')
+        self.hold_everything(self.node.hand_over, 'replaced')
+        unsent = pathlib.Path(f'{self.node.home}/unsent')
+        self.lose_lock(lambda: [key.unlink() for key in unsent.glob('*.key')])
+        for where in (self.here, self.there):
+            self.node.umount(where)
+        self.assertEqual(list(unsent.iterdir()), [])
 
     def test_syncfs_waits_for_the_replicas(self):
         self.begin()

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/journal/restart.h"
 #include "core/client/routing/jury.h"
 
 static void *owner_of(const struct client_stack *stack)
@@ -45,6 +46,12 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
     return stack->options.volume.client.holds(owner_of(stack), inos, count);
 }
 
+static void record(void *ctx, struct bytes note)
+{
+    const struct client_stack *stack = ctx;
+    remote_set_jury_note(stack->remote, note);
+}
+
 /* The session takes the jury for the one primary that there is. */
 static struct net *open_jury(struct client_stack *stack, const struct stack_options *options)
 {
@@ -61,6 +68,7 @@ static struct net *open_jury(struct client_stack *stack, const struct stack_opti
                                 .patience_ns = client->patience_ns,
                                 .heard = hear,
                                 .holds = client->holds ? holds : NULL,
+                                .record = client->journal ? record : NULL,
                                 .ctx = stack};
     memcpy(jury.volume, client->volume, sizeof jury.volume);
     stack->jury = jury_new(&jury);
@@ -73,10 +81,12 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
     *stack = (struct client_stack){.options = *options};
     if (options->volume.jury) {
         client.net = open_jury(stack, options);
-        client.journal = NULL; /* the session ends with its key, which this process alone has */
+        client.only_session = letter_session(options->signer->key);
     }
     enum err err = remote_new(&client, &stack->remote);
     INVARIANT(err == OK);
+    if (stack->jury)
+        jury_resume(stack->jury, remote_jury_note(stack->remote));
 }
 
 void stack_close(struct client_stack *stack)

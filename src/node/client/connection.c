@@ -149,6 +149,13 @@ static void end_remote(struct connection *connection)
     connection->signer = NULL;
 }
 
+static struct signer *client_key(const struct connection *connection)
+{
+    struct signer *kept =
+        connection->kept_key ? connection->kept_key(connection->events.ctx) : NULL;
+    return kept ? kept : signer_new();
+}
+
 static void begin(struct connection *connection)
 {
     struct stack_options all = {.volume = connection_options(connection),
@@ -167,7 +174,7 @@ static void begin(struct connection *connection)
         options->seen = seen_file_read(connection);
     memcpy(options->volume, connection->uuid, sizeof options->volume);
     if (all.volume.jury)
-        all.signer = connection->signer = signer_new();
+        all.signer = connection->signer = client_key(connection);
     stack_open(&connection->stack, &all);
     whence_free(&connection->whence); /* of a try before */
     whence_init(&connection->whence, remote_executor(connection->stack.remote));

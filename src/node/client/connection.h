@@ -58,7 +58,7 @@ struct question {
 };
 
 /* Zero, but for these, which stay the caller's: home, volume, loop, env, events, quiet,
- * patience_ns, outage_ns, waits, known, heard, knows. */
+ * patience_ns, outage_ns, waits, known, heard, knows, kept_key. */
 struct connection {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     uv_loop_t *loop;
@@ -83,6 +83,9 @@ struct connection {
     struct remote_options events;
     /* As events.holds, about inodes that may have names. NULL: events.holds is asked. */
     uint32_t (*knows)(void *ctx, uint64_t *inos, uint32_t count);
+    /* With events.ctx: a key for PBFT that outlives the process, as events.journal does. It may be
+     * NULL, or return NULL: then the key is a new one. */
+    struct signer *(*kept_key)(void *ctx);
 
     char tls[HOME_PATH_MAX + 8];
     bool guest; /* the cell does not know this machine: it only reads, and keeps no session there */

@@ -675,6 +675,11 @@ static enum err open_control(struct mounting *mounting)
     return err;
 }
 
+static struct signer *kept_key(void *ctx)
+{
+    return unsent_file_key(&((struct mounting *)ctx)->journal);
+}
+
 static void open_journal(struct mounting *mounting)
 {
     struct connection *connection = &mounting->connection;
@@ -684,6 +689,7 @@ static void open_journal(struct mounting *mounting)
     unsent_file_open(&mounting->journal, connection->home, connection->volume, inherited != NULL,
                      inherited ? dup(keeper_file(inherited, KEPT_JOURNAL)) : -1);
     connection->events.journal = &mounting->journal.region;
+    connection->kept_key = kept_key;
 }
 
 static enum err start(struct mounting *mounting)

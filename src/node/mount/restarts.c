@@ -191,7 +191,7 @@ static bool is_drained(const struct mounting *mounting)
 static bool needs_session(const struct mounting *mounting)
 {
     const struct connection *connection = &mounting->connection;
-    if (!connection->events.journal || (mounting->journal.region.size && !connection->stack.jury))
+    if (!connection->events.journal || mounting->journal.region.size)
         return false;
     return mount_has_lockers(mounting->mount) ||
            (mounting->restarts.handover && !is_drained(mounting));
@@ -216,8 +216,8 @@ static json_t *objection(struct mounting *mounting, bool force)
                            "again later, or use --force.");
     if (needs_session(mounting))
         return refusal_new(
-            ERR_BUSY, "programs hold locks or wait for calls, and it has no journal (the volume is "
-                      "bft, or the home is full). Try again later; with --force they get errors.");
+            ERR_BUSY, "programs hold locks or wait for calls, and it has no journal (the home is "
+                      "full). Try again later; with --force they get errors.");
     const uint32_t fragile = mount_fragile_files(mounting->mount);
     if (fragile)
         return refusal_new(ERR_BUSY,

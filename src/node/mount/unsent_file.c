@@ -19,7 +19,7 @@
 #include "core/base/assert.h"
 #include "io/nofollow.h"
 #include "io/os/clock.h"
-#include "node/home.h"
+#include "io/tls/signer.h"
 #include "node/journal.h"
 
 /* Left to the replicas and the registry, which may share the disk. */
@@ -173,6 +173,34 @@ static void guard(struct unsent_file *file)
     sigaction(SIGBUS, &action, &unguarded);
 }
 
+/* --- the key: UF4 --- */
+
+static void name_key(const struct unsent_file *file, const char *suffix, char *out, size_t size)
+{
+    snprintf(out, size, "%.*s%s", (int)(strrchr(file->name, '.') - file->name), file->name, suffix);
+}
+
+static void delete_key(const struct unsent_file *file)
+{
+    char name[sizeof file->name];
+    name_key(file, ".key", name, sizeof name);
+    unlinkat(file->folder, name, 0);
+}
+
+struct signer *unsent_file_key(const struct unsent_file *file)
+{
+    char name[sizeof file->name];
+    struct store_error error = {""};
+    struct signer *key = NULL;
+    if (!file->region.size)
+        return NULL;
+    name_key(file, "", name, sizeof name);
+    if (signer_open(file->path, name, true, &key, &error) != OK)
+        journal_error("locks and changes under way will fail if the mount's process dies: %s",
+                      error.text);
+    return key;
+}
+
 /* --- opening --- */
 
 /* How many changes it holds; -1: it is not for this version. */
@@ -258,6 +286,8 @@ static void let_go(struct unsent_file *file, bool ends)
 {
     if (file->lock < 0)
         return;
+    if (ends)
+        delete_key(file);
     if (ends && count_changes(file->lock) == 0)
         unlinkat(file->folder, file->name, 0);
     close(file->lock);
@@ -267,18 +297,20 @@ static void let_go(struct unsent_file *file, bool ends)
 void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
                       int lock)
 {
-    char path[HOME_PATH_MAX + 16];
+    const char *path = file->path;
     bool created;
     *file = (struct unsent_file){
         .region = {.restarts = restarts, .write = write_region, .grow = grow_region, .keep = keep},
         .lock = -1};
     snprintf(file->volume, sizeof file->volume, "%s", volume);
-    snprintf(path, sizeof path, "%s/" UNSENT_FOLDER, home);
+    snprintf(file->path, sizeof file->path, "%s/" UNSENT_FOLDER, home);
     file->folder = open_named_directory(path, &created);
     if (file->folder >= 0 && (!restarts || lock >= 0))
         find(file, path, lock);
     if (lock >= 0)
         close(lock);
+    if (file->lock >= 0 && !restarts)
+        delete_key(file);
     if (file->folder >= 0 && file->lock < 0 && leaves_free(file, SPARED))
         file->lock = create(file, true);
     if (file->lock >= 0 && map(file))

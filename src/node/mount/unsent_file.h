@@ -4,19 +4,24 @@
  *
  *     HOME/unsent/VOLUME.ID.journal   locked while its mount exists; the next mount takes it over
  *     HOME/unsent/VOLUME.ID.kept      changes that could not be made (journal/change.h)
+ *     HOME/unsent/VOLUME.ID.key       with PBFT: the key that names the journal's session
  *
  * Invariants
  *   UF1  Only the holder of a file's lock changes or deletes it.
  *   UF2  Space is allocated before it is written. If the mapping faults all the same, the journal
  *        is deleted, because it would be out of date, and the mount writes through.
  *   UF3  Otherwise a journal is deleted only when it holds no change.
+ *   UF4  A key serves the processes of one mount, and is deleted with its journal.
  */
 #ifndef PACTFS_NODE_MOUNT_UNSENT_FILE_H
 #define PACTFS_NODE_MOUNT_UNSENT_FILE_H
 
 #include "core/client/journal/unsent.h"
+#include "node/home.h"
 
 #define UNSENT_FOLDER "unsent"
+
+struct signer;
 
 struct unsent_name {
     char volume[128], id[9];
@@ -28,6 +33,7 @@ struct unsent_file {
     int lock;                    /* goes to the mount's next process; -1: there is no journal */
     int folder;
     uint8_t *map;
+    char path[HOME_PATH_MAX + 16]; /* of the folder */
     char volume[128], name[256], kept_name[256];
     uint64_t full_until_ns;
 };
@@ -36,6 +42,9 @@ struct unsent_file {
  * room the region has no size, as the log says. */
 void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
                       int lock);
+/* The mount's key for PBFT, made at the first call; the caller's, by signer_free. NULL: there is no
+ * journal, or no room for the key. */
+struct signer *unsent_file_key(const struct unsent_file *file);
 /* `ends`: no process will go on with this mount. */
 void unsent_file_close(struct unsent_file *file, bool ends);
 

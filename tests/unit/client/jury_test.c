@@ -46,6 +46,8 @@ struct table {
     uint32_t told; /* messages that the agent has heard */
     struct message last;
     char data[INTO_MAX];
+    uint8_t note[4096]; /* the journal */
+    size_t note_len;
 };
 static struct table *here;
 
@@ -129,6 +131,36 @@ static void heard(void *ctx, uint32_t from, const struct message *message)
     here->data[message->payload.len] = '\0';
 }
 
+static void record(void *ctx, struct bytes note)
+{
+    (void)ctx;
+    assert_true(note.len <= sizeof here->note);
+    memcpy(here->note, note.data, note.len);
+    here->note_len = note.len;
+}
+
+/* Also after a crash, with nothing but the key and the journal. */
+static void start(struct table *t)
+{
+    struct pass pass;
+    pass_sign(t->owner, t->volume, t->client->key, &pass);
+    struct jury_options options = {.env = &t->env,
+                                   .net = &t->net,
+                                   .signer = t->client,
+                                   .pass = &pass,
+                                   .charter = &t->charter,
+                                   .timing = timing_of(1000 * MS),
+                                   .patience_ns = 60000 * MS,
+                                   .heard = heard,
+                                   .record = record};
+    memcpy(options.volume, t->volume, sizeof t->volume);
+    jury_free(t->jury);
+    t->now += 10 * MS;
+    t->count = t->told = 0;
+    t->jury = jury_new(&options);
+    jury_resume(t->jury, (struct bytes){t->note, t->note_len});
+}
+
 static struct table *table_new(void)
 {
     static const struct env_ops env_ops = {.mono_ns = mono_ns,
@@ -138,7 +170,6 @@ static struct table *table_new(void)
                                            .timer_stop = timer_stop};
     static const struct net_ops net_ops = {.send = hear_ask};
     struct table *t = here = calloc(1, sizeof *t);
-    struct pass pass;
     uint8_t bytes[CHARTER_BYTES];
     assert_non_null(t);
     t->env.ops = &env_ops;
@@ -154,17 +185,7 @@ static struct table *table_new(void)
         memcpy(t->charter.members[i].key, t->replicas[i]->key, SIGN_KEY);
     }
     charter_uuid(t->client, charter_encode(&t->charter, bytes), t->volume);
-    pass_sign(t->owner, t->volume, t->client->key, &pass);
-    struct jury_options options = {.env = &t->env,
-                                   .net = &t->net,
-                                   .signer = t->client,
-                                   .pass = &pass,
-                                   .charter = &t->charter,
-                                   .timing = timing_of(1000 * MS),
-                                   .patience_ns = 60000 * MS,
-                                   .heard = heard};
-    memcpy(options.volume, t->volume, sizeof t->volume);
-    t->jury = jury_new(&options);
+    start(t);
     return t;
 }
 
@@ -391,7 +412,7 @@ static void views_and_sessions(void **state)
     table_free(t);
 }
 
-static void lock_of(struct table *t, uint32_t slot, uint64_t owner, const struct saying *said)
+static void ask_lock(struct table *t, uint32_t slot, uint64_t owner)
 {
     struct fs_op op = {.code = FS_LOCK, .ino = 5, .flags = FS_LOCK_WAIT, .offset = owner};
     struct message request = {
@@ -403,8 +424,21 @@ static void lock_of(struct table *t, uint32_t slot, uint64_t owner, const struct
     say(t, &request);
     assert_int_equal(t->asked[t->count - 1].code, FS_LOCK);
     assert_int_equal(t->asked[t->count - 1].how, ASK_ORDERED);
-    for (uint32_t i = 0; i < MEMBERS - 1; i++)
+}
+
+static void agree(struct table *t, const struct saying *said)
+{
+    const uint32_t count = t->count;
+    for (uint32_t i = 0; i < MEMBERS - 1; i++) {
+        assert_int_equal(t->count, count);
         answer(t, i, said);
+    }
+}
+
+static void lock_of(struct table *t, uint32_t slot, uint64_t owner, const struct saying *said)
+{
+    ask_lock(t, slot, owner);
+    agree(t, said);
 }
 
 /* J5: one of the replicas may say what it likes. */
@@ -498,6 +532,86 @@ static void what_came_late_is_written_anew(void **state)
     table_free(t);
 }
 
+/* --- restarts --- */
+
+/* J7 */
+static void a_repeated_change_is_the_same_letter(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    ask(t, 2, 7, &change);
+    const uint64_t letter = t->asked[0].letter;
+    start(t);
+    ask(t, 1, 9, &change);             /* this process dies before it repeats the first */
+    for (uint32_t i = 0; i < 2; i++) { /* an answer may be lost with the process, too */
+        start(t);
+        ask(t, 2, 7, &change);
+        assert_int_equal(t->asked[0].letter, letter);
+        agree(t, &right);
+        assert_int_equal(t->last.serial, 7);
+    }
+    t->now = 0; /* the clock is set back */
+    start(t);
+    ask(t, 2, 8, &change);
+    assert_true(t->asked[0].letter > letter);
+    table_free(t);
+}
+
+static void another_key_inherits_nothing(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    lock_of(t, 0, 1, &right);
+    free(t->client);
+    t->client = sim_signer_new(1, 12);
+    start(t);
+    ask_lock(t, 1, 2);
+    assert_false(t->asked[0].holds);
+    table_free(t);
+}
+
+/* J4, J7 */
+static void locks_outlive_the_process(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    t->now += 100000 * MS;
+    lock_of(t, 0, 1, &right);
+    start(t);
+    renew(t);
+    assert_int_equal(t->last.err, OK);
+    assert_int_equal(t->last.visit.fence, 1);
+    ask_lock(t, 1, 2);
+    assert_true(t->asked[0].holds);
+    table_free(t);
+}
+
+/* J8 */
+static void an_old_lock_request_is_overtaken(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    const struct saying refused = {.err = ERR_LOCK_LOST, .whole = true};
+    lock_of(t, 0, 1, &right);
+    ask_lock(t, 3, 2);
+    uint64_t letter = t->asked[t->count - 1].letter;
+    for (uint32_t i = 0; i < 2; i++) {
+        start(t);
+        say(t, &(struct message){.kind = MESSAGE_RENEW, .visit.fence = 1});
+        pass_time(0);
+        assert_int_equal(t->count, MEMBERS);
+        assert_int_equal(t->asked[0].name.slot, 3);
+        assert_true(t->asked[0].letter > letter);
+        letter = t->asked[0].letter;
+    }
+    assert_int_equal(t->told, 0);
+    agree(t, &refused);
+    assert_int_equal(t->told, 1);
+    assert_int_equal(t->last.kind, MESSAGE_RENEWED);
+    assert_int_equal(t->last.err, OK);
+    table_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -511,6 +625,10 @@ int main(void)
         cmocka_unit_test(locks_are_renewed_or_lost),
         cmocka_unit_test(who_holds_locks_says_so),
         cmocka_unit_test(what_came_late_is_written_anew),
+        cmocka_unit_test(a_repeated_change_is_the_same_letter),
+        cmocka_unit_test(another_key_inherits_nothing),
+        cmocka_unit_test(locks_outlive_the_process),
+        cmocka_unit_test(an_old_lock_request_is_overtaken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

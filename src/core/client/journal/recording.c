@@ -67,6 +67,19 @@ void recording_save_errors(struct remote *remote)
         unsent_set_note(remote->journal.file, NOTE_ERRORS, errors, errors ? sizeof *errors : 0);
 }
 
+void remote_set_jury_note(struct remote *remote, struct bytes note)
+{
+    INVARIANT(!remote->sight);
+    if (remote->journal.file)
+        unsent_set_note(remote->journal.file, NOTE_JURY, note.data, note.len);
+}
+
+struct bytes remote_jury_note(const struct remote *remote)
+{
+    const struct unsent *file = remote->journal.file;
+    return file ? unsent_note(file, NOTE_JURY) : (struct bytes){NULL, 0};
+}
+
 /* --- results: JR3 --- */
 
 static struct unsent_result result_of(const struct request *request)

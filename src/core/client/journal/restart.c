@@ -191,6 +191,11 @@ static void forget_locks(struct remote *remote)
     held_locks_save(remote);
 }
 
+static bool may_resume(const struct remote *remote, uint64_t session)
+{
+    return !session || !remote->options.only_session || session == remote->options.only_session;
+}
+
 void restart_begin(struct remote *remote)
 {
     struct journaling *journal = &remote->journal;
@@ -200,7 +205,7 @@ void restart_begin(struct remote *remote)
     const bool restarts = remote->options.journal->restarts;
     const bool complete = held_locks_load(remote) && journal->file->trusted && !note.incomplete;
     journal->kernel_unknown = restarts;
-    journal->resumed = restarts && complete;
+    journal->resumed = restarts && complete && may_resume(remote, note.session);
     journal->adopted = note.session && (!journal->resumed || note.adopted);
     journal->phase = note.session ? RESTART_ASKING : RESTART_OVER;
     journal->asking_until = remote_now(remote) + remote->timing.failover / 2;

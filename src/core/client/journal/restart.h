@@ -10,6 +10,7 @@
 #ifndef PACTFS_CLIENT_JOURNAL_RESTART_H
 #define PACTFS_CLIENT_JOURNAL_RESTART_H
 
+#include "core/base/bytes.h"
 #include "core/lock/lock.h"
 
 struct remote;
@@ -24,6 +25,9 @@ bool remote_is_recovering(const struct remote *remote);
 void remote_expect(struct remote *remote, const uint64_t *tokens, uint32_t count);
 /* The call has been answered, and will never be executed again. */
 void remote_replied(struct remote *remote, uint64_t token);
+/* The PBFT client's part of the journal: J7 of routing/jury.h. Empty if there is none. */
+void remote_set_jury_note(struct remote *remote, struct bytes note);
+struct bytes remote_jury_note(const struct remote *remote);
 /* The locks that programs here hold. */
 void remote_each_lock(const struct remote *remote, void (*each)(void *ctx, const struct lock *lock),
                       void *ctx);

@@ -65,7 +65,14 @@ struct unsent_entry {
     struct kept_change kept; /* of ASKED: only the code and `set` */
 };
 
-enum unsent_note { NOTE_SESSION, NOTE_LOCKS, NOTE_SEEN, NOTE_ERRORS, UNSENT_NOTES };
+enum unsent_note {
+    NOTE_SESSION,
+    NOTE_LOCKS,
+    NOTE_SEEN,
+    NOTE_JURY = NOTE_SEEN, /* a volume has gossip or PBFT, never both */
+    NOTE_ERRORS,
+    UNSENT_NOTES
+};
 
 struct unsent {
     struct unsent_region *region;

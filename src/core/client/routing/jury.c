@@ -49,6 +49,20 @@ struct question {
     uint64_t sent_ns, wait_ns;            /* when it was sent last; how long an answer may take */
     struct transfer transfers[GROUP_MAX]; /* of the letter, to each member */
     uint64_t taken_ns, begun_ns;          /* when the agent asked; when the letter was written */
+    bool inherited;                       /* J7: `serial` and asked.serial are the last process's */
+    bool overtakes;                       /* J8: a lock request of that one may still take effect */
+};
+
+/* J7. Later versions may only add to its end. */
+struct jury_note {
+    uint64_t session, era, kept_ns, touch_ns;
+    int64_t clock_us;
+    uint64_t holds, locks_lost;
+    uint64_t locking; /* bits: slots in which a lock request may still take effect */
+    struct {
+        uint64_t request, letter;
+    } serials[LETTER_SLOTS];
+    uint64_t removed_count, removed[REMOVED];
 };
 
 /* J5 */
@@ -104,6 +118,63 @@ static void wake(struct jury *jury, uint64_t at_ns)
 static uint32_t slot_of(const struct jury *jury, const struct question *q)
 {
     return (uint32_t)(q - jury->questions);
+}
+
+/* --- the journal: J7 --- */
+
+static bool changes_locks(const struct fs_op *op)
+{
+    return op->code == FS_LOCK && !letter_only_reads(op) && !letter_renews(op);
+}
+
+static void record(const struct jury *jury)
+{
+    if (!jury->options.record)
+        return;
+    struct jury_note note = {.session = letter_session(jury->pass.key),
+                             .era = jury->era,
+                             .kept_ns = jury->kept_ns,
+                             .touch_ns = jury->touch_ns,
+                             .clock_us = jury->clock_us,
+                             .holds = jury->holds,
+                             .locks_lost = jury->locks_lost,
+                             .removed_count = jury->removed_count};
+    for (uint32_t i = 0; i < QUESTIONS; i++) {
+        const struct question *q = &jury->questions[i];
+        note.serials[i].request = q->asked.serial;
+        note.serials[i].letter = q->serial;
+        if (q->overtakes || (q->busy && changes_locks(&q->asked.request.op)))
+            note.locking |= UINT64_C(1) << i;
+    }
+    memcpy(note.removed, jury->removed, sizeof *note.removed * jury->removed_count);
+    jury->options.record(jury->options.ctx, (struct bytes){(const uint8_t *)&note, sizeof note});
+}
+
+void jury_resume(struct jury *jury, struct bytes stored)
+{
+    struct jury_note note;
+    INVARIANT(jury->status.questions == 0);
+    if (stored.len < sizeof note)
+        return;
+    memcpy(&note, stored.data, sizeof note);
+    if (note.session != letter_session(jury->pass.key) || note.removed_count > REMOVED)
+        return;
+    jury->era = note.era;
+    jury->kept_ns = note.kept_ns;
+    jury->touch_ns = note.touch_ns;
+    jury->clock_us = note.clock_us;
+    jury->holds = note.holds != 0;
+    jury->locks_lost = note.locks_lost != 0;
+    jury->removed_count = (uint32_t)note.removed_count;
+    memcpy(jury->removed, note.removed, sizeof jury->removed);
+    for (uint32_t i = 0; i < QUESTIONS; i++) {
+        struct question *q = &jury->questions[i];
+        q->asked.serial = note.serials[i].request;
+        q->serial = note.serials[i].letter;
+        q->inherited = q->asked.serial != 0;
+        q->overtakes = note.locking >> i & 1;
+    }
+    wake(jury, 0);
 }
 
 /* --- asking --- */
@@ -163,7 +234,9 @@ static void write_letter(struct jury *jury, struct question *q, enum ask_how how
         m.request.holds_locks = jury->holds;
         m.visit.fence = q->asked.visit.fence;
     }
-    q->serial = clock > q->serial ? clock : q->serial + 1;
+    if (!q->inherited) /* J7 */
+        q->serial = clock > q->serial ? clock : q->serial + 1;
+    q->inherited = false;
     q->begun_ns = now_ns(jury);
     q->how = how;
     m.serial = q->serial;
@@ -186,6 +259,7 @@ static void begin(struct jury *jury, struct question *q, enum ask_how how)
     q->busy = true;
     jury->status.questions++;
     jury->status.ordered += how == ASK_ORDERED;
+    record(jury);
     send_all(jury, q);
 }
 
@@ -199,25 +273,39 @@ static void ask_anew(struct jury *jury, struct question *q)
     send_all(jury, q);
 }
 
-static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op)
+static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op, uint64_t era)
 {
     struct question *q = &jury->questions[slot];
     if (q->busy)
         return;
     q->asked = (struct message){.kind = MESSAGE_REQUEST, .request.op = *op};
-    q->asked.visit.fence = jury->era;
+    q->asked.visit.fence = era;
+    q->inherited = false;
     q->taken_ns = now_ns(jury);
     begin(jury, q, letter_only_reads(op) ? ASK_NOW : ASK_ORDERED);
 }
 
 /* --- locks: J4 --- */
 
+static const struct fs_op renewal = {.code = FS_LOCK, .lock.last = LOCK_END, .cred.checked = true};
+
 static void renew_locks(struct jury *jury)
 {
-    struct fs_op op = {.code = FS_LOCK, .lock = {.last = LOCK_END}};
-    op.cred.checked = true;
     if (now_ns(jury) - jury->kept_ns >= RENEW_NS)
-        ask_own(jury, OWN_RENEW, &op);
+        ask_own(jury, OWN_RENEW, &renewal, jury->era);
+}
+
+/* J8. The replicas refuse a renewal in no era, and keep that answer. True: some are under way. */
+static bool overtake_lock_requests(struct jury *jury)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < JURY_SLOTS; i++) {
+        if (!jury->questions[i].overtakes)
+            continue;
+        ask_own(jury, i, &renewal, 0);
+        any = true;
+    }
+    return any;
 }
 
 static void note_lock(struct jury *jury, const struct question *q, enum err err)
@@ -273,6 +361,8 @@ static struct message_space space_of(const struct jury *jury)
 
 static void tell_waiting(struct jury *jury)
 {
+    if (overtake_lock_requests(jury))
+        return;
     if (jury->open) {
         struct message opened = jury->opened;
         jury->open = false;
@@ -332,7 +422,7 @@ static void touch(struct jury *jury)
         op.cred.checked = true;
         memmove(jury->removed, jury->removed + 1, --jury->removed_count * sizeof first);
         jury->removed[jury->removed_count++] = first;
-        ask_own(jury, OWN_TOUCH, &op);
+        ask_own(jury, OWN_TOUCH, &op, jury->era);
     }
     jury->touch_ns = jury->removed_count ? now_ns(jury) + TOUCH_NS / jury->removed_count : 0;
     if (jury->touch_ns)
@@ -364,6 +454,7 @@ static void finish(struct jury *jury, struct question *q)
     arena_init(&q->arena);
     q->bytes = NULL;
     q->busy = false;
+    q->overtakes &= letter_only_reads(&asked.request.op);
     if (err != OK || reply.kind != MESSAGE_REPLY)
         reply = (struct message){.err = ERR_IO};
     if (reply.err == ERR_UNSURE) /* and it is void: J2 */
@@ -373,7 +464,8 @@ static void finish(struct jury *jury, struct question *q)
     reply.slot = asked.slot;
     reply.serial = asked.serial;
     note_result(jury, &asked.request.op, &reply);
-    if (slot_of(jury, q) < JURY_SLOTS)
+    record(jury);
+    if (asked.session) /* the jury's own questions have none */
         tell(jury, &reply);
     tell_waiting(jury);
     free((void *)(uintptr_t)contents.data);
@@ -496,13 +588,15 @@ static void fire(struct env_timer *timer)
         jury->where = false;
         tell(jury, &moved);
     }
-    if (jury->open || jury->renew)
-        ask_own(jury, OWN_PING, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
+    if (!overtake_lock_requests(jury) && (jury->open || jury->renew))
+        ask_own(jury, OWN_PING, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO}, jury->era);
     for (uint32_t i = 0; i < QUESTIONS; i++)
         if (jury->questions[i].busy && jury->questions[i].due_ns <= now)
             late(jury, &jury->questions[i]);
     if (jury->touch_ns && jury->touch_ns <= now)
         touch(jury);
+    else if (jury->touch_ns)
+        wake(jury, jury->touch_ns);
     for (uint32_t i = 0; i < QUESTIONS; i++)
         if (jury->questions[i].busy)
             wake(jury, jury->questions[i].due_ns);
@@ -523,6 +617,7 @@ static void take_request(struct jury *jury, const struct message *message, uint8
     }
     free(q->bytes); /* nobody waits for that any more */
     arena_free(&q->arena);
+    q->inherited &= q->asked.serial == message->serial;
     q->asked = *message;
     q->bytes = bytes;
     q->arena = *memory;

@@ -20,6 +20,10 @@
  *   J5  A wait for a lock is over when f + 1 replicas say so: then it is worth asking again.
  *   J6  A question is not asked again while it, or data that may be its answer, is in transit; but
  *       after LARGE_GRACE timeouts at the latest.
+ *   J7  A letter is sent, and an answer passed on, only when the journal has the state behind it.
+ *       After a restart with the same key, a change that the agent repeats is the same letter (J2).
+ *   J8  The agent repeats a lock request as a new one, which the old letter must not follow. So a
+ *       letter without effect overtakes that in its slot, before the agent hears of its session.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H
@@ -45,12 +49,16 @@ struct jury_options {
     void (*heard)(void *ctx, uint32_t from, const struct message *message);
     /* Which of these inodes does the kernel still know? As remote_options.holds; may be NULL. */
     uint32_t (*holds)(void *ctx, uint64_t *inos, uint32_t count);
+    /* J7: stores this in place of the last, for jury_resume. May be NULL. */
+    void (*record)(void *ctx, struct bytes note);
     void *ctx;
 };
 
 /* Never NULL. */
 struct jury *jury_new(const struct jury_options *options);
 void jury_free(struct jury *jury); /* NULL: nothing */
+/* Before the agent's first message: goes on from the last process's note, if that had this key. */
+void jury_resume(struct jury *jury, struct bytes note);
 /* For remote_options.net. */
 struct net *jury_net(struct jury *jury);
 /* A message of a replica, about this volume. */

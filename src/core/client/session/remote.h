@@ -70,6 +70,7 @@ struct remote_options {
     bool synced; /* a change that was answered is on the disks only when it has been synced */
     /* Outlives it; see journal/unsent.h. NULL: unsent changes end with the process or session. */
     struct unsent_region *journal;
+    uint64_t only_session; /* not 0: it cannot resume another, because a key names the session */
     /* With a journal: the session had been suspended, with so many changes unsent. May be NULL. */
     void (*resumed)(void *ctx, uint32_t changes);
     /* A change that was answered could not be made, or was lost with the session: the next sync

@@ -442,10 +442,7 @@ void locks_tell(struct byzantine *b)
     struct message m = statement_new(b, MESSAGE_PBFT_ANSWER);
     for (uint32_t i = 0; h && i < h->granted_count; i++) {
         m.pbft_answer.granted = h->granted[i].number;
-        uint32_t to = reader_of(b, h->granted[i].session);
-        arena_reset(&b->arena);
-        if (to)
-            wire_send(b->options.net, to, &m, NULL, 0, &b->arena);
+        tell_readers(b, h->granted[i].session, &m);
     }
     if (h)
         h->granted_count = 0;

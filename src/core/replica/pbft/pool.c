@@ -343,12 +343,15 @@ static void note_reader(struct byzantine *b, uint32_t from, uint64_t session)
         b->readers[b->next_reader++ % PASSES] = (struct reader){from, session};
 }
 
-uint32_t reader_of(const struct byzantine *b, uint64_t session)
+/* A session outlives its client's process, and the next one has another address. */
+void tell_readers(struct byzantine *b, uint64_t session, const struct message *m)
 {
-    for (uint32_t i = 0; i < PASSES; i++)
-        if (b->readers[i].session == session)
-            return b->readers[i].from;
-    return 0;
+    for (uint32_t i = 0; i < PASSES; i++) {
+        if (b->readers[i].session != session)
+            continue;
+        arena_reset(&b->arena);
+        wire_send(b->options.net, b->readers[i].from, m, NULL, 0, &b->arena);
+    }
 }
 
 /* BP3 */

@@ -62,8 +62,8 @@ enum err may_ask(const struct fs_op *op);
 void take_operation(struct request *request, const struct message *asked, struct arena *arena);
 void pool_add_proof(struct byzantine *b, const struct vote *a, const struct vote *other);
 void pool_drop_all(struct byzantine *b);
-/* The machine of the client with that session; 0: not known any more. */
-uint32_t reader_of(const struct byzantine *b, uint64_t session);
+/* Sends it to the client with that session, if its machine is still known. */
+void tell_readers(struct byzantine *b, uint64_t session, const struct message *m);
 void reads_abandon(struct byzantine *b);
 /* The answer to the question of `to`: a REPLY with the result, and what was read. */
 struct saying {
