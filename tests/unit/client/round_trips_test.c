@@ -15,6 +15,8 @@
 
 #include <cmocka.h>
 
+#include "core/client/cache/round_trip.h"
+#include "core/client/read_window.h"
 #include "core/fs/dir.h"
 #include "distant.h"
 
@@ -292,6 +294,14 @@ static void two_clients_fill_one_directory(void **state)
     create_side_by_side(420);
 }
 
+static void clients_that_moved_away_share_a_directory(void **state)
+{
+    distant_end(state);
+    distant_begin(PRESET_STRONG, MS / 10);
+    distant.round_trip_ns = 10 * MS;
+    create_side_by_side(65 + 4 * ROUND_TRIP_SAMPLES);
+}
+
 static void an_occasional_file_costs_one_round_trip(void **state)
 {
     const uint64_t dir = change_name(A, FS_MKDIR, FS_ROOT_INO, "shared");
@@ -380,6 +390,74 @@ static void a_large_file(void **state)
     for (uint32_t i = 0; i < 20; i++)
         read_at(B, file, (uint64_t)distant_below(4096) * PAGE_BYTES, PAGE_BYTES);
     expect_trips("20 cold random reads", 22);
+}
+
+/* --- a stream, which the mount reads ahead as far as its window says --- */
+
+#define STREAM_PIECES 64u
+
+static struct stream {
+    struct read_window window;
+    struct fetch {
+        struct request request;
+        uint64_t asked_ns;
+        bool arrived;
+    } fetches[STREAM_PIECES];
+    uint32_t asked, awaited;
+} stream;
+
+static void piece_arrived(struct request *request)
+{
+    struct fetch *fetch = OWNER(request, struct fetch, request);
+    assert_int_equal(request->result.length, FS_IO_MAX);
+    fetch->arrived = true;
+    read_window_fetched(&stream.window, fetch->asked_ns, distant_now(),
+                        fetch == &stream.fetches[stream.awaited]);
+}
+
+static struct fs_op piece_of(uint64_t file, uint64_t index)
+{
+    return (struct fs_op){.code = FS_READ,
+                          .ino = file,
+                          .offset = index * FS_IO_MAX,
+                          .length = FS_IO_MAX,
+                          .cred.checked = true};
+}
+
+static void fetch_next(struct client *client, uint64_t file)
+{
+    static uint8_t data[FS_IO_MAX];
+    struct executor *executor = remote_executor(client->remote);
+    struct fetch *fetch = &stream.fetches[stream.asked];
+    request_begin(&fetch->request);
+    fetch->request.op = piece_of(file, stream.asked++);
+    fetch->request.into = data;
+    fetch->request.done = piece_arrived;
+    fetch->asked_ns = distant_now();
+    assert_false(executor->ops->execute(executor, &fetch->request));
+}
+
+static void a_stream_fills_the_link(void **state)
+{
+    const uint64_t file = change_name(A, FS_MKNOD, FS_ROOT_INO, "large");
+    (void)state;
+    for (uint64_t i = 0; i < STREAM_PIECES; i++)
+        write_at(A, file, i * FS_IO_MAX, FS_IO_MAX);
+    sync_all(A);
+    begin_counting();
+    for (stream.awaited = 0; stream.awaited < STREAM_PIECES; stream.awaited++) {
+        const struct fs_op read = piece_of(file, stream.awaited);
+        const uint32_t ahead = read_window_read(&stream.window, &read, 1, distant_now());
+        while (stream.asked <= stream.awaited + ahead && stream.asked < STREAM_PIECES)
+            fetch_next(B, file);
+        while (!stream.fetches[stream.awaited].arrived) {
+            assert_true(distant_now() - began < FAILOVER);
+            distant_pass(MS / 10);
+        }
+        request_end(&stream.fetches[stream.awaited].request);
+        request_free(&stream.fetches[stream.awaited].request);
+    }
+    expect_trips("read 64 MiB", 10);
 }
 
 /* --- without leases --- */
@@ -479,9 +557,11 @@ int main(void)
         TEST(old_clients_get_no_prefetch),
         TEST(prefetching_is_bounded),
         TEST(two_clients_fill_one_directory),
+        TEST(clients_that_moved_away_share_a_directory),
         TEST(an_occasional_file_costs_one_round_trip),
         TEST(sqlite_waits_only_in_fsync),
         TEST(a_large_file),
+        TEST(a_stream_fills_the_link),
         TEST(no_client_sees_the_past),
         cmocka_unit_test_teardown(git_status_on_config_keeps_its_caches, distant_end),
     };

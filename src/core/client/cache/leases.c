@@ -252,9 +252,7 @@ void leases_promised(struct remote *remote, const struct message_lease *lease, u
         return;
     if (lease->epoch > leases->epoch)
         take_epoch(remote, lease->epoch);
-    const uint64_t took = remote_now(remote) - sent_ns;
-    if (!leases->round_trip_ns || took < leases->round_trip_ns)
-        leases->round_trip_ns = took;
+    round_trip_sample(&leases->round_trip, remote_now(remote) - sent_ns);
     if (lease->left_ns && grantor_may_promise(remote) && sent_ns + lease->left_ns > leases->until)
         leases->until = sent_ns + lease->left_ns;
 }
@@ -586,7 +584,8 @@ void leases_new_session(struct remote *remote)
 {
     struct leases *leases = &remote->leases;
     leases_revoked(remote);
-    leases->epoch = leases->round_trip_ns = 0;
+    leases->epoch = 0;
+    leases->round_trip = (struct round_trip){0};
     leases->stray_count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
         remote->slots[i].astray = false;

@@ -8,6 +8,7 @@
 
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
+#include "core/client/cache/round_trip.h"
 #include "core/client/cache/slices.h"
 #include "core/client/cache/write_errors.h"
 #include "core/client/session/remote.h"
@@ -47,7 +48,7 @@ struct leases {
     uint32_t unsure, stray_count;
     struct recall recalls[RECALLS_MAX];
     struct slice slices[SLICES_MAX];
-    uint64_t round_trip_ns; /* the shortest in this session; 0: unknown */
+    struct round_trip round_trip;
     uint64_t tokens;
     uint64_t answered, recalled; /* since start: requests, inodes */
 };

@@ -19,7 +19,7 @@
 static void wait_for_changes(struct slice *slice, uint64_t now)
 {
     struct remote *remote = slice->remote;
-    const uint64_t idle = IDLE_NS + remote->leases.round_trip_ns / 2, left = slice->ends_ns - now;
+    const uint64_t idle = IDLE_NS + remote->leases.round_trip.ns / 2, left = slice->ends_ns - now;
     INVARIANT(slice->ino && now <= slice->ends_ns); /* SC2 */
     slice->order = remote->order;
     remote->env->ops->timer_start(remote->env, &slice->timer, idle < left ? idle : left);
@@ -51,7 +51,7 @@ static void check_use(struct env_timer *timer)
 void slice_begin(struct remote *remote, uint32_t from, const struct message_lease *lease)
 {
     const uint64_t now = remote_now(remote), most = remote->timing.failover / 40;
-    const uint64_t lasts = TRIPS_MAX * remote->leases.round_trip_ns;
+    const uint64_t lasts = TRIPS_MAX * remote->leases.round_trip.ns;
     struct slice *slice = remote->leases.slices;
     INVARIANT(lease->prefetch->recall && lease->prefetch->exclusive_count == 1);
     while (slice < remote->leases.slices + SLICES_MAX && slice->ino)

@@ -76,7 +76,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
                                     .sequence = slot->asked.sequence,
                                     .after = slot->asked.after,
                                     .first = slots_first_unmade(remote),
-                                    .round_trip_ns = remote->leases.round_trip_ns};
+                                    .round_trip_ns = remote->leases.round_trip.ns};
     message.request.op = *op;
     if (!slot->asked.sequence)
         message.request.op.new_ino = 0;
