@@ -299,6 +299,26 @@ static void connected(struct conn *conn)
     conn_end(conn);
 }
 
+/* --- TLS's buffers --- */
+
+/* OpenSSL otherwise allocates 17 KiB for each record, which is slow in a fragmented heap. */
+#define BUSY_RECORDS 32u
+
+void conn_count_record(struct conn *conn)
+{
+    conn->records++;
+    if (++conn->lately == BUSY_RECORDS && !conn->anybody)
+        SSL_clear_mode(conn->ssl, SSL_MODE_RELEASE_BUFFERS);
+}
+
+/* The buffers go with the next record: SSL_free_buffers is unsafe before OpenSSL 3.0.14. */
+void conn_sweep(struct conn *conn)
+{
+    if (conn->lately >= BUSY_RECORDS)
+        SSL_set_mode(conn->ssl, SSL_MODE_RELEASE_BUFFERS);
+    conn->lately = 0;
+}
+
 /* --- reading --- */
 
 /* A stranger may ask, and nothing else (T1). The kind is in the prefix (core/wire/message.h). */
@@ -380,7 +400,7 @@ static size_t read_some(struct conn *conn)
     }
     t->status.bytes_in += got;
     conn->part_read += got;
-    conn->records++; /* new keys come with what is written next */
+    conn_count_record(conn); /* new keys come with what is written next */
     enum err err = frames_add(&conn->in, (struct bytes){at, got}, take_message, conn);
     if (conn->state == CONN_ENDED)
         return 0;

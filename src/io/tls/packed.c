@@ -7,7 +7,8 @@
  * Of a message of PACKED_LESS bytes the head is no matter, and it would have to be copied.
  * That of a multicast packet says only its kind: packing it would add latency, and save little.
  * Between a client and the node on its machine there is no link to spare, and packing would take a
- * tenth of the processor time of a small read.
+ * tenth of the processor time of a small read. A fast local network, too, carries a head in less
+ * time than packing takes; a queue on it lowers TCP's rate, and packing resumes.
  */
 #include <netinet/in.h>
 #include <string.h>
@@ -46,10 +47,16 @@ static bool ends_share_address(int fd)
            IN6_ARE_ADDR_EQUAL(&own.v6.sin6_addr, &other.v6.sin6_addr);
 }
 
+static bool link_is_fast(const struct conn *conn)
+{
+    const struct tcp_state *tcp = &conn->bulk.tcp;
+    return tcp->least_rtt_ms == 0 && tcp->bytes_per_s >= conn->transport->options.fast_bytes_per_s;
+}
+
 static bool is_worth_packing(const struct conn *conn)
 {
     bool of_client = !conn->transport->net.self || conn->peer >= TRANSPORT_GUESTS;
-    return conn->packed.agreed && !(of_client && conn->packed.same_machine);
+    return conn->packed.agreed && !(of_client && conn->packed.same_machine) && !link_is_fast(conn);
 }
 
 void packed_agree(struct conn *conn)

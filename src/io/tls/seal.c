@@ -173,7 +173,7 @@ static bool encrypt(struct conn *conn, const void *data, size_t len)
         ERR_clear_error();
     if (!renew_keys(conn))
         return false;
-    conn->records++; /* OUTBOX_CHUNK at most */
+    conn_count_record(conn); /* OUTBOX_CHUNK at most */
     if (SSL_write_ex(conn->ssl, data, len, &done) != 1 || done != len)
         return false;
     return conn->transport->cipher_len < CIPHER_PUSH || seal_push(conn);

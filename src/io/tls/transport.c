@@ -15,6 +15,7 @@
 #define HANDSHAKE_MS 3000u
 #define AGAIN_MS     100u
 #define KEY_RECORDS  (1u << 22)
+#define FAST_LINK    125000000u
 
 static struct transport *transport_of(struct net *net)
 {
@@ -182,6 +183,8 @@ static struct transport *transport_new(const struct transport_options *options)
         t->options.again_ms = AGAIN_MS;
     if (!t->options.key_records)
         t->options.key_records = KEY_RECORDS;
+    if (!t->options.fast_bytes_per_s)
+        t->options.fast_bytes_per_s = FAST_LINK;
     if (!t->options.data_loops)
         t->options.data_loops = uv_available_parallelism();
     if (t->options.data_loops > DATA_LOOPS_MAX)

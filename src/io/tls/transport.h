@@ -58,6 +58,7 @@ struct transport_options {
     uint64_t queue_bytes;            /* 0: 64 MiB */
     uint32_t handshake_ms, again_ms; /* 0: 3000, 100 */
     uint32_t key_records;            /* of one connection, before it gets new keys; 0: 2^22 */
+    uint64_t fast_bytes_per_s;       /* of a link that needs no packing; 0: 1 Gbit/s */
     uint32_t data_loops;             /* 0: one for each processor; at most 8 */
     /* May be NULL. joined and lost are never called from inside a call of the transport, nor after
      * transport_close. A stranger's identity has role 0. `joined` of a node that this side

@@ -92,6 +92,7 @@ struct conn {
     uint64_t part_read;   /* bytes since then */
     size_t part_counted;  /* of GUESTS_PARTS */
     uint32_t records;     /* written and read since its keys are new */
+    uint32_t lately;      /* records since the last sweep */
     char why[SENTENCE];   /* it is refused; "": OpenSSL knows */
 };
 
@@ -221,6 +222,10 @@ void conn_start_tls(struct conn *conn);
 /* The next step of the handshake; takes a good part of a millisecond. */
 void conn_shake(struct conn *conn);
 void conn_read(struct conn *conn);
+/* A TLS record was read or written. */
+void conn_count_record(struct conn *conn);
+/* Once in SWEEP_MS, or more often. */
+void conn_sweep(struct conn *conn);
 /* Polls for what it waits for. */
 void conn_update(struct conn *conn);
 /* Ends it; its peer is told (lost) by the loop, never from in here. */

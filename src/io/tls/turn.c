@@ -210,6 +210,7 @@ static void on_timer(uv_timer_t *timer)
     {
         if (conn->state == CONN_ENDED)
             continue;
+        conn_sweep(conn);
         look_at(conn, now);
         if (conn->state != CONN_ENDED && conn->deadline_ms)
             turn_due(t, conn->deadline_ms);

@@ -44,7 +44,9 @@ static void heads_are_packed(void **state)
 {
     (void)state;
     struct arena arena;
-    struct end *one = ends_open(0, "node-1", 1), *two = ends_open(1, "node-2", 2);
+    struct transport_options options = ends_options(&ends.end[0], "node-1", 1);
+    options.fast_bytes_per_s = UINT64_MAX;
+    struct end *one = ends_open_with(0, &options), *two = ends_open(1, "node-2", 2);
     size_t all = 0;
     arena_init(&arena);
     ends_place(one, two, 2);
@@ -66,6 +68,28 @@ static void heads_are_packed(void **state)
     assert_int_equal(two->len[204], two->len[203]);
     assert_int_equal(two->len[204], two->len[190]);
     assert_in_range(ends_status(one).bytes_out - before, 1, 4 * 20400 + all / 2);
+    arena_free(&arena);
+}
+
+static void heads_stay_unpacked_on_a_fast_link(void **state)
+{
+    (void)state;
+    struct arena arena;
+    struct transport_options options = ends_options(&ends.end[0], "node-1", 1);
+    options.fast_bytes_per_s = 1;
+    struct end *one = ends_open_with(0, &options), *two = ends_open(1, "node-2", 2);
+    const struct message message = {.kind = MESSAGE_HELD, .volume = {9}, .session = UINT64_MAX};
+    arena_init(&arena);
+    ends_place(one, two, 2);
+    assert_int_equal(ends_send(one, 2, "before there is a connection"), OK);
+    ENDS_UNTIL(two->got == 1);
+    assert_int_equal(ends_send_bytes(one, 2, 20000), OK); /* data has the link measured */
+    ENDS_UNTIL(two->got == 2);
+    const uint64_t before = ends_status(one).bytes_out;
+    for (uint32_t i = 0; i < 200; i++)
+        assert_int_equal(wire_send(one->net, 2, &message, NULL, 0, &arena), OK);
+    ENDS_UNTIL(two->got == 202);
+    assert_true(ends_status(one).bytes_out - before > 200 * wire_encode(&message, &arena).len);
     arena_free(&arena);
 }
 
@@ -342,6 +366,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_talk, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(heads_are_packed, ends_begin, ends_end),
+        cmocka_unit_test_setup_teardown(heads_stay_unpacked_on_a_fast_link, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(heads_stay_unpacked_on_one_machine, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(unknown_nodes, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(to_oneself, ends_begin, ends_end),
