@@ -110,6 +110,10 @@ class Survival(site.Case):
         shutil.copy(f'{owner.home}/tls/owner.key', f'{self.client.home}/tls')
         self.kill_repeatedly()
 
+    def test_kills_with_sessions(self):
+        self.start('share=session', 'failover=5s')
+        self.kill_repeatedly()
+
     def kill_repeatedly(self):
         where, waits = self.busy_mount([steady.Reader, steady.Rival]), []
         appender = next(worker for worker in self.writers if type(worker) is steady.Appender)

@@ -21,8 +21,10 @@ ALLOWED = {
         'node/cell/s3/purge.c': 1},
     "a client's cache or hoard": {
         'io/cache/disk.c': 2, 'io/cache/draft.c': 1, 'node/mount/copy_home.c': 5},
-    'a journal without changes, or one that has failed while its process still has them': {
-        'node/mount/unsent_file.c': 2},
+    'a journal without changes, or one that has failed while its process still has them; its key': {
+        'node/mount/unsent_file.c': 3},
+    'the log of an open file whose changes are published, refused, or held by the process or its disk cache': {
+        'node/mount/edition_files.c': 1},
     'a home or file whose creation did not finish': {
         'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 1, 'node/cell/machines/setup.c': 7,
         'node/client/seen_file.c': 1, 'node/home.c': 6},

@@ -4,6 +4,7 @@
 import contextlib
 import errno
 import fcntl
+import json
 import mmap
 import os
 import pathlib
@@ -117,8 +118,76 @@ class Restart(site.Case):
                 self.volume(preset, '--contract', preset)
                 self.hold_everything(self.node.crash_mount, preset)
 
-    def test_unpublished_changes_give_errors(self):
+    def keep_writing(self, restart, name):
+        here, there = f'{self.here}/{name}', f'{self.there}/{name}'
+        site.write(here, b'old contents')
+        with open(here, 'r+b', buffering=0) as file, open(f'{here}.log', 'ab', buffering=0) as log, open(f'{here}.gone', 'w+b', buffering=0) as gone:
+            file.write(b'new')
+            file.truncate(7)
+            os.posix_fallocate(file.fileno(), 0, 9)
+            os.fchmod(file.fileno(), 0o600)
+            os.setxattr(file.fileno(), 'user.note', b'kept', os.XATTR_CREATE)
+            gone.write(b'nameless')
+            os.unlink(gone.name)
+            log.write(b'one')
+            os.fsync(log.fileno())
+            synced = site.read(f'{there}.log')  # with share = transaction, nothing
+            for word in (b'two', b'three'):
+                log.write(word)
+                restart(self.here)
+            self.assertEqual([os.pread(one.fileno(), 99, 0) for one in (file, gone)], [b'new con\0\0', b'nameless'])
+            self.assertEqual([site.read(there), site.read(f'{there}.log')], [b'old contents', synced])
+            file.write(b'!')
+        self.assertEqual([site.read(there), site.read(f'{there}.log')], [b'new!con\0\0', b'onetwothree'])
+        self.assertEqual((os.stat(there).st_mode & 0o777, os.getxattr(there, 'user.note')), (0o600, b'kept'))
+
+    def test_unpublished_changes_go_on(self):
         self.begin()
+        for name, key in (('s', 'share=session'), ('t', 'share=transaction'), ('w', 'access=whole-file')):
+            with self.subTest(key):
+                self.volume(name, 'replicas=2', key)
+                self.keep_writing(self.node.crash_mount, 'killed')
+                self.keep_writing(self.node.hand_over, 'replaced')
+                for where in (self.here, self.there):
+                    self.node.umount(where)
+        self.assertEqual(os.listdir(f'{self.node.home}/unsent'), [])
+        self.assertEqual(list(pathlib.Path(self.node.home).glob('cache/*/unpublished/*')), [])
+
+    def recover(self, name):
+        self.assertIn(name, self.node.run('status', code=None).stdout)
+        kept, = json.loads(self.node.run('unsent', '--json').stdout)['unsent']
+        self.node.run('unsent', '--recover', kept['id'], self.path(kept['id']))
+        return site.read(self.path(kept['id'], 'files', name))
+
+    def test_unpublished_changes_that_cannot_go_on_are_kept(self):
+        self.begin()
+        self.volume('v', 'replicas=2', 'share=session')
+        overtaken, orphaned = (os.open(f'{self.here}/{name}', os.O_WRONLY | os.O_CREAT) for name in ('overtaken', 'orphaned'))
+        for fd in (overtaken, orphaned):
+            os.write(fd, b'mine')
+        site.write(f'{self.there}/overtaken', b'your version')
+        self.node.crash_mount(self.here)
+        self.assertRaises(OSError, os.close, overtaken)
+        self.assertEqual((self.recover('overtaken'), site.read(f'{self.there}/overtaken')), (b'mine', b'your version'))
+        self.node.kill_mount(self.here)
+        self.assertRaises(OSError, os.close, orphaned)
+        self.node.mount('v')
+        self.assertEqual((self.recover('orphaned'), site.read(f'{self.there}/orphaned')), (b'mine', b''))
+
+    def test_unpublished_changes_beyond_the_disk_cache_are_kept(self):
+        self.begin()
+        self.node.create('v', 'replicas=2', 'access=whole-file')
+        self.node.run('mount', 'v', where := self.path('small'), '--cache', '8M')
+        large = os.open(f'{where}/large', os.O_WRONLY | os.O_CREAT)
+        os.write(large, data := os.urandom(9 << 20))
+        self.node.kill_mount(where)
+        self.assertRaises(OSError, os.close, large)
+        self.node.mount('v')
+        self.assertTrue(self.recover('large') == data)
+
+    def test_unpublished_changes_without_a_journal_give_errors(self):
+        self.begin()
+        pathlib.Path(f'{self.node.home}/unsent').touch()
         self.volume('v', 'replicas=2', 'share=session')
         for name in ('read', 'draft'):
             site.write(f'{self.here}/{name}', b'old')
@@ -185,7 +254,7 @@ class Restart(site.Case):
     def fail_upgrade(self):
         self.node.release_mount(self.here)
         self.assertFalse(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=0)['ok'])
-        self.assertIsNone(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=1))
+        self.assertIsNone(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=2))
 
     def restart_in_outage(self):
         self.kill(*self.nodes)

@@ -65,9 +65,20 @@ static uint64_t offset_of(const struct set_change *change)
                                        : op->offset;
 }
 
+static bool allocate(const struct set_change *change, int fd)
+{
+    const struct fs_op *op = &change->op;
+    const bool zeroes = op->flags & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE);
+    return ftruncate(fd, (off_t)change->kept.change.size_after) == 0 &&
+           (!zeroes || fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)op->offset,
+                                 (off_t)op->length) == 0);
+}
+
 static bool apply(const struct set_change *change, int fd)
 {
     const bool writes = change->op.code == FS_WRITE;
+    if (change->op.code == FS_FALLOCATE)
+        return allocate(change, fd);
     if (!writes && !(change->op.set & FS_SET_SIZE))
         return true;
     return ftruncate(fd, (off_t)change->kept.change.size_after) == 0 &&

@@ -13,6 +13,7 @@
 #include "cli/unsent/unsent.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/client/transaction/edition_log.h"
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
 #include "io/json.h"
@@ -26,6 +27,8 @@ static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct set_ino
 
 static void add(struct set *set, const struct set_change *change)
 {
+    if (edition_log_is_mark(&change->op))
+        return;
     set->changes = grow(set->changes, set->count, &set->room, sizeof *set->changes);
     set->changes[set->count++] = *change;
 }
@@ -77,7 +80,8 @@ static void note_change(struct set *set, const struct set_change *change)
     if (inode->changes++ == 0)
         inode->cause = unsent_err_unpack(&change->kept.reason);
     inode->created |= fs_makes_inode(op->code);
-    inode->has_data |= op->code == FS_WRITE || (op->set & FS_SET_SIZE) ||
+    inode->has_data |= op->code == FS_WRITE || op->code == FS_FALLOCATE ||
+                       (op->set & FS_SET_SIZE) ||
                        (op->code == FS_MKNOD && (op->mode & FS_TYPE) == FS_REG);
     inode->bytes += op->code == FS_WRITE ? op->value.len : 0;
 }
@@ -168,6 +172,8 @@ static const char *cause_text(enum err cause)
         return "changed by another machine";
     case ERR_LOCK_LOST:
         return "a lock was lost";
+    case ERR_SNAPSHOT_GONE:
+        return "open when its mount died";
     case ERR_IO:
     case ERR_UNSURE:
     case ERR_MOVED:

@@ -124,6 +124,7 @@ struct executor *stack_attach_files(struct client_stack *stack, const struct fil
     editions.env = volume->client.env;
     editions.inner = top;
     editions.machine = layers->machine;
+    editions.store = layers->store;
     stack->editions = editions_new(&editions);
     return editions_executor(stack->editions);
 }

@@ -44,7 +44,8 @@ struct file_layers {
     /* NULL: the session, with editions if the contract is close-to-open. Otherwise the caller's own
      * view of the volume, such as a past state, which gets no editions. */
     struct executor *base;
-    const char *machine; /* its name; copied */
+    const char *machine;         /* its name; copied */
+    struct edition_store *store; /* as in editions_options */
     /* Builds the whole-file cache, which needs a file system and so is not in the core. Gets
      * volume.client.ctx, whose owner frees the cache. NULL: there is none. */
     struct executor *(*open_cache)(void *ctx, struct executor *inner,

@@ -48,6 +48,9 @@ struct executor *file_cache_executor(struct file_cache *cache);
 /* For editions_options. */
 struct edition_observer file_cache_observer(struct file_cache *cache);
 
+/* Does a saved draft hold the changes that had this edition_transaction.origin? It blocks. */
+bool file_cache_has_saved(struct disk *disk, uint64_t origin);
+
 /* A program has opened a file for reading / has closed a file. `file` is unique to the opening. */
 void file_cache_opened(struct file_cache *cache, uint64_t file, uint64_t ino, struct fs_cred cred);
 void file_cache_closed(struct file_cache *cache, uint64_t file);

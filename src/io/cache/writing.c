@@ -17,7 +17,9 @@
  *   CW3  After the commit, the pieces that the draft holds completely move into the cache.
  *   CW4  A draft outlives a transaction that is lost in a failover, until the edition has begun to
  *        redo its changes in the next.
+ *   CW5  The draft of a dead process is deleted when its edition goes on, whose log has it all.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/assert.h"
@@ -43,6 +45,7 @@ struct writing {
     struct ranges dirty;
     struct fs_cred writer;
     bool direct;
+    bool inherited;   /* CW5: there may be a draft with the ID `random` */
     bool changed;     /* at the primary, which so no longer shows the base version */
     bool cut_short;   /* a write has failed */
     enum err failure; /* of a write or the commit */
@@ -154,8 +157,41 @@ static void flush(struct writing *w, void (*next)(struct writing *w))
 
 /* --- the draft; these run in jobs --- */
 
+static uint32_t draft_number(uint64_t origin)
+{
+    return (uint32_t)checksum64(&origin, sizeof origin, 0);
+}
+
+/* NULL: there is none. */
+static struct draft *open_saved(struct disk *disk, uint32_t number)
+{
+    char id[DRAFT_ID_SIZE];
+    struct draft *draft = NULL;
+    snprintf(id, sizeof id, "%08x", number);
+    return draft_open(disk, id, &draft) == OK ? draft : NULL;
+}
+
+bool file_cache_has_saved(struct disk *disk, uint64_t origin)
+{
+    struct draft *draft = open_saved(disk, draft_number(origin));
+    const bool has = draft && !draft->contents.overflowed;
+    if (draft)
+        draft_close(draft);
+    return has;
+}
+
+/* CW5 */
+static void discard_inherited(struct writing *w)
+{
+    struct draft *old = w->inherited ? open_saved(w->cache->options.disk, w->random) : NULL;
+    if (old)
+        (old->contents.base.ino == w->about.ino ? draft_discard : draft_close)(old);
+    w->inherited = false;
+}
+
 static enum err need_draft(struct writing *w)
 {
+    discard_inherited(w);
     if (w->superseded)
         draft_discard(w->superseded);
     w->superseded = NULL;
@@ -201,7 +237,7 @@ static void go_direct(struct writing *w, enum err why)
     if (why != OK)
         cache_log(w->cache,
                   "the cache cannot hold the changes to '%s' (%s): they are uploaded as they are "
-                  "written, and a crash before the close loses them",
+                  "written",
                   w->about.name, why == ERR_LIMIT ? "it is too small" : strerror(err_errno(why)));
 }
 
@@ -534,6 +570,9 @@ static void end_drafts(struct env_job *job)
 {
     struct writing *w = OWNER(job, struct writing, job);
     struct draft *draft = w->draft ? w->draft : w->superseded;
+    discard_inherited(w);
+    if (!draft)
+        return;
     INVARIANT(!w->draft != !w->superseded); /* CW4 */
     if (w->lost && w->failure != OK)
         w->deleted = draft_fail(draft, err_errno(w->failure), w->cut_short);
@@ -572,7 +611,7 @@ static void end(struct writing *w)
     if (draft && w->lost)
         cache_log(w->cache, "changes to '%s' were not published; pactfs cache lists them as %s",
                   w->about.name, draft->id);
-    if (draft)
+    if (draft || w->inherited)
         submit(w, end_drafts, drafts_ended);
     else
         free_writing(w);
@@ -636,7 +675,8 @@ static void began(void *ctx, const struct edition_transaction *transaction)
         w->cache = cache;
         w->next = cache->writings;
         cache->writings = w;
-        w->random = (uint32_t)cache->options.env->ops->random(cache->options.env);
+        w->random = draft_number(transaction->origin);
+        w->inherited = transaction->origin != transaction->txn;
         w->about.ino = transaction->ino;
         INVARIANT(transaction->name.len < sizeof w->about.name);
         memcpy(w->about.name, transaction->name.data, transaction->name.len);

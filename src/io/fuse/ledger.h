@@ -16,7 +16,7 @@
 /* Another release can take over a mount only if it has the same number. Raise it with any change
  * of this memory, of the records (resume_records.h), of file handles, or of node/mount/keeper.c's
  * state. */
-#define LEDGER_LAYOUT 1u
+#define LEDGER_LAYOUT 2u
 
 #define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* offset in ledger_descriptor */
 #define LEDGER_BYTES      (UINT64_C(1) << 40) /* sparse */

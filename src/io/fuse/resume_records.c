@@ -16,6 +16,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/client/refs.h"
+#include "core/client/transaction/edition_log.h"
 #include "io/fuse/private.h"
 
 STATIC_ASSERT(sizeof(struct inode_record) <= LEDGER_INODE_SIZE, "a record fits");
@@ -125,6 +126,7 @@ static bool describe(struct mount *mount, const struct opened *opened)
     record.written = opened->written;
     record.followed = opened->used != 0;
     record.has_edition = opened->edition != NULL;
+    record.edition = opened->edition ? edition_number(opened->edition) : 0;
     record.unpublished = opened->edition && edition_changed(opened->edition);
     if (opened->edition && !record.unpublished) {
         record.mtime = edition_version(opened->edition)->mtime;
@@ -194,7 +196,8 @@ static void restore_opened(struct mount *mount, const struct handle_record *reco
     opened->writes = record->writes;
     opened->written = record->written;
     if (record->has_edition && mount->options.editions) /* RR3 */
-        opened->edition = edition_reopen(mount->options.editions, &shown, record->unpublished);
+        opened->edition =
+            edition_reopen(mount->options.editions, record->edition, &shown, record->unpublished);
     if (record->followed)
         own_version_restore(mount, opened, record->nodeid,
                             &(struct open_version){record->version_ino,
@@ -218,6 +221,8 @@ void resume_restore_handles(struct mount *mount, uint64_t leases_end_ns)
         if (record.described && (record.has_edition || !mount->options.editions))
             restore_opened(mount, &record);
     }
+    if (mount->options.editions)
+        editions_resume(mount->options.editions);
 }
 
 uint32_t mount_fragile_files(struct mount *mount)

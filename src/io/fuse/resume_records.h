@@ -29,7 +29,7 @@ struct handle_record {
     uint64_t nodeid, file;
     uint64_t version_ino, version_time;
     int64_t mtime; /* with `size`: the version that its edition shows */
-    uint64_t size;
+    uint64_t size, edition;
     uint32_t version_node, pid, user, rights;
     uint32_t count; /* open directories share their numbers */
     uint8_t seal[ENV_SEAL];

@@ -516,7 +516,8 @@ static struct executor *open_layers(struct mounting *mounting)
     if (mounting->as_of) {
         layers.base = as_of_executor(mounting->as_of);
     } else if (sharing_needs_editions(mounting)) {
-        layers.base = NULL;
+        layers.store = edition_files_open(&mounting->edition_files, &mounting->journal,
+                                          mounting->caching.disk);
     } else if (mounting->transacting || connection->guest || mounting->options->committed) {
         layers = (struct file_layers){.base = transacting_executor(mounting)};
     } else {

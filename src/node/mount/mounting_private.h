@@ -39,6 +39,7 @@
 #include "node/mount/as_of.h"
 #include "node/mount/caching.h"
 #include "node/mount/copy_host.h"
+#include "node/mount/edition_files.h"
 #include "node/mount/mounting.h"
 #include "node/mount/other_volumes.h"
 #include "node/mount/restarts.h"
@@ -67,6 +68,7 @@ struct mounting {
     struct entry entry;
     struct restarts restarts;
     struct unsent_file journal;
+    struct edition_files edition_files;
     struct transacting *transacting; /* or NULL */
     struct other_volumes *others;    /* likewise */
     struct as_of *as_of;             /* or NULL */

@@ -126,6 +126,7 @@ static void resume(struct mounting *mounting)
         .expect = expect,
         .lose = lose,
         .ctx = remote};
+    edition_files_inherit(&mounting->edition_files, mounting->connection.stack.editions);
     remote_each_lock(remote, mount_inherit_lock, mounting->mount);
     mount_resume(mounting->mount, &how);
 }

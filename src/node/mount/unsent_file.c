@@ -93,6 +93,19 @@ static bool leaves_free(const struct unsent_file *file, uint64_t bytes)
     return (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
 }
 
+bool unsent_file_may_grow(const struct unsent_file *file)
+{
+    return leaves_free(file, 2 * SPARED_TO_GROW);
+}
+
+void unsent_file_keep(const struct unsent_file *file, const char *name)
+{
+    char kept[sizeof file->name];
+    snprintf(kept, sizeof kept, "%s.%08x.kept", file->volume, random_number());
+    if (renameat(file->folder, name, file->folder, kept) == 0)
+        journal_error("unpublished changes to a file are kept in the home; see: pactfs unsent");
+}
+
 /* --- the region --- */
 
 static struct unsent_file *file_of(struct unsent_region *region)

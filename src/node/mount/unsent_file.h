@@ -45,6 +45,10 @@ void unsent_file_open(struct unsent_file *file, const char *home, const char *vo
 /* The mount's key for PBFT, made at the first call; the caller's, by signer_free. NULL: there is no
  * journal, or no room for the key. */
 struct signer *unsent_file_key(const struct unsent_file *file);
+/* Has the disk room for more than the journal? False with errno. */
+bool unsent_file_may_grow(const struct unsent_file *file);
+/* Makes this file of the folder one of kept changes. */
+void unsent_file_keep(const struct unsent_file *file, const char *name);
 /* `ends`: no process will go on with this mount. */
 void unsent_file_close(struct unsent_file *file, bool ends);
 

@@ -6,6 +6,7 @@ agent_locks_sources = files('locks_test.c', 'managers.c')
 test('agent locks', executable('agent_locks_test', agent_locks_sources, dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 agent_locks_instrumented = executable('agent_locks_instrumented', agent_locks_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+test('edition log', executable('edition_log_test', 'edition_log_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent jury', executable('agent_jury_test', 'jury_test.c', dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent remote', executable('agent_remote_test', 'remote_test.c', 'managers.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])

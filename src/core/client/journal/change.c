@@ -48,7 +48,10 @@ void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, st
     change->ino2 = op->ino2;
     change->new_ino = op->new_ino;
     change->offset = op->offset;
-    change->rdev = op->rdev;
+    if (op->code == FS_FALLOCATE)
+        change->length = op->length;
+    else
+        change->rdev = op->rdev;
     change->version_time = op->version.time;
     change->version_node = op->version.node;
     change->attr = op->attr;
@@ -107,6 +110,10 @@ bool unsent_change_unpack(const struct unsent_change *change, struct bytes data,
                          .set = change->set,
                          .attr = change->attr,
                          .life = change->life};
+    if (op->code == FS_FALLOCATE) {
+        op->length = change->length;
+        op->rdev = 0;
+    }
     return true;
 }
 

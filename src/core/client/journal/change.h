@@ -17,11 +17,20 @@ struct unsent_err {
 
 struct unsent_change {
     uint64_t sum; /* of all that follows, and the data */
-    uint64_t sequence, precondition;
+    uint64_t sequence;
+    union {
+        uint64_t precondition;
+        uint64_t token; /* of the call, in an edition's log */
+    };
     uint64_t touched[UNSENT_TOUCHED]; /* the inodes that it writes; then zeros */
     uint64_t subject, size_after;     /* the inode of its result, and that one's size */
     int64_t now;
-    uint64_t ino, ino2, new_ino, offset, rdev, version_time;
+    uint64_t ino, ino2, new_ino, offset;
+    union {
+        uint64_t rdev;
+        uint64_t length; /* of FS_FALLOCATE */
+    };
+    uint64_t version_time;
     struct fs_attr attr;
     uint32_t version_node, code, uid, gid, powers, mode, umask, flags, set, life;
     uint32_t group_count, name_len, name2_len, value_len;

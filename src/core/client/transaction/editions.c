@@ -37,8 +37,6 @@
 #include "core/base/assert.h"
 #include "core/client/transaction/editions_private.h"
 
-#define REDO_BYTES ((size_t)64 << 20) /* of all editions */
-
 static int edition_order(const struct edition *a, const struct edition *b)
 {
     if (a->ino != b->ino)
@@ -60,6 +58,11 @@ struct edition *edition_next_of(struct edition *e)
 {
     struct edition *next = RB_NEXT(edition_tree, &e->all->tree, e);
     return next && next->ino == e->ino ? next : NULL;
+}
+
+struct edition *edition_after(struct editions *all, struct edition *e)
+{
+    return e ? RB_NEXT(edition_tree, &all->tree, e) : RB_MIN(edition_tree, &all->tree);
 }
 
 static struct edition *newest_of(struct editions *all, uint64_t ino)
@@ -100,9 +103,10 @@ static void forget_redo(struct edition *e)
     redo_clear(&e->redo);
 }
 
-static void forget(struct edition *e)
+void edition_forget(struct edition *e)
 {
     struct editions *all = e->all;
+    edition_log_end(e);
     forget_redo(e);
     RB_REMOVE(edition_tree, &all->tree, e);
     request_free(&e->own);
@@ -141,6 +145,7 @@ void edition_lose(struct edition *e, enum err err)
     if (in_transaction(e))
         edition_end_transaction(e, e->writes && err != ERR_ABORTED);
     forget_redo(e);
+    edition_log_end(e);
     e->state = EDITION_LOST;
     e->err = err;
     e->dropped |= e->writes;
@@ -150,7 +155,8 @@ void edition_released(struct edition *e)
 {
     forget_redo(e);
     e->state = EDITION_NEW;
-    e->writes = e->read = e->anew = false;
+    e->writes = e->read = e->anew = e->redoes = false;
+    edition_log_release(e);
 }
 
 /* E2, E6: is it the version that was opened? */
@@ -190,15 +196,15 @@ static void looked(struct request *request)
 {
     struct edition *e = request->ctx;
     enum err err = request->err;
-    bool same = err == OK && take_version(e, &request->result.attr);
+    const struct fs_attr attr = request->result.attr;
     request_end(request);
     e->base = e->attr;
-    if (same) {
-        revive_redo(e);
+    if (err == OK) {
+        revive_found(e, &attr);
         return;
     }
-    if (err == OK || !edition_revives(e, err))
-        edition_lose(e, err == OK ? ERR_SNAPSHOT_GONE : err);
+    if (!edition_revives(e, err))
+        edition_lose(e, err);
     edition_go_on(e);
 }
 
@@ -216,7 +222,7 @@ static void begun(void *ctx, enum err err)
     /* There are too many, or no answer: whoever waits is told, and the next one tries again. */
     edition_end_transaction(e, e->writes);
     e->state = EDITION_NEW;
-    if (e->writes)
+    if (e->writes || e->redo.first)
         edition_lose(e, err);
     refuse(e, err);
 }
@@ -244,9 +250,13 @@ void edition_hold(struct edition *e)
 {
     INVARIANT(!in_transaction(e) || e->state == EDITION_GONE);
     const struct edition_observer *observer = &e->all->options.observer;
+    const uint64_t txn = editions_txn(e->all);
+    if (e->state != EDITION_GONE || !e->origin)
+        e->origin = txn;
     const struct edition_transaction transaction = {
-        .txn = editions_txn(e->all),
+        .txn = txn,
         .ino = e->ino,
+        .origin = e->origin,
         .replaces = e->state == EDITION_GONE ? e->isolated.txn : 0,
         .name = {e->name, e->name_length}};
     if (observer->began)
@@ -302,19 +312,16 @@ static void finished(struct edition *e, struct request *request)
     e->busy--;
     e->outer -= outer;
     e->live -= !outer && !isolated;
+    if (request->err == OK && isolated && !fs_only_reads(&request->op))
+        revive_note(e, request);
     if (request->err != OK || attr->ino != e->ino)
         return;
     e->shown = true;
-    if (isolated && !fs_only_reads(&request->op)) {
-        size_t before = e->redo.bytes;
-        e->revivals = 0;
-        redo_note(&e->redo, &request->op, REDO_BYTES - e->all->redo_bytes);
-        e->all->redo_bytes += e->redo.bytes - before;
-    }
     if (outer) {
         if (!in_transaction(e) || e->current)
             e->attr = *attr; /* this machine's own */
         e->stays_behind = in_transaction(e) && e->current;
+        edition_log_state(e);
     } else if (isolated && attr->ctime >= e->attr.ctime) {
         e->attr = *attr;
     } else if (!isolated && !take_version(e, attr)) {
@@ -359,11 +366,22 @@ static bool empties(const struct fs_op *op)
     return op->code == FS_SETATTR && (op->set & FS_SET_SIZE) && op->attr.size == 0;
 }
 
+static void begin_change(struct edition *e, const struct fs_op *op)
+{
+    const bool anew = !e->anew && !e->read && empties(op), news = anew || !e->writes;
+    e->writes = true;
+    e->anew |= anew;
+    if (news)
+        edition_log_open(e);
+}
+
 /* True: it has been carried out. */
 static bool pass(struct edition *e, struct request *request)
 {
     struct executor *executor = e->all->options.inner;
-    bool outer = changes_volume(e, request), isolated = !outer && e->state == EDITION_HELD;
+    const bool repeats = edition_log_repeats(e, request);
+    const bool outer = !repeats && changes_volume(e, request);
+    const bool isolated = !repeats && !outer && e->state == EDITION_HELD;
     request->outer = outer;
     e->compared = false;
     e->read |= !e->anew && request->op.code == FS_READ;
@@ -374,12 +392,16 @@ static bool pass(struct edition *e, struct request *request)
         request->err = e->err == ERR_ABORTED ? ERR_SNAPSHOT_GONE : e->err;
         return true;
     }
-    INVARIANT(outer || isolated || fs_only_reads(&request->op)); /* E3 */
-    if (isolated) {
-        e->writes |= !fs_only_reads(&request->op);
-        e->anew |= !e->read && empties(&request->op);
-        executor = &e->isolated.executor;
+    if (repeats) {
+        request->err = OK;
+        request->result = (struct fs_result){.attr = e->attr, .length = request->op.value.len};
+        return true;
     }
+    INVARIANT(outer || isolated || fs_only_reads(&request->op)); /* E3 */
+    if (isolated && !fs_only_reads(&request->op))
+        begin_change(e, &request->op);
+    if (isolated)
+        executor = &e->isolated.executor;
     return executor->ops->execute(executor, request);
 }
 
@@ -455,7 +477,7 @@ static void rolled_back(void *ctx, enum err err)
 static void end(struct edition *e)
 {
     if (e->state != EDITION_HELD) {
-        forget(e);
+        edition_forget(e);
         return;
     }
     e->state = EDITION_ENDING;
@@ -595,15 +617,15 @@ static struct edition *join(struct edition *e)
     return e;
 }
 
-static struct edition *add(struct editions *all, const struct fs_attr *attr,
-                           enum edition_state state)
+struct edition *edition_add(struct editions *all, const struct fs_attr *attr, uint64_t number)
 {
     struct edition *e = zalloc(sizeof *e);
     e->all = all;
     e->ino = attr->ino;
-    e->number = ++all->numbers;
+    e->number = number;
     e->attr = *attr;
-    e->state = state;
+    e->state = EDITION_NEW;
+    all->numbers = number > all->numbers ? number : all->numbers;
     RB_INSERT(edition_tree, &all->tree, e);
     wake(all);
     return e;
@@ -612,16 +634,21 @@ static struct edition *add(struct editions *all, const struct fs_attr *attr,
 struct edition *edition_open(struct editions *all, const struct fs_attr *now, bool promised)
 {
     struct edition *e = newest_of(all, now->ino);
-    return join(may_join(e, now) ? e : add(all, now, promised ? EDITION_LIVE : EDITION_NEW));
+    if (may_join(e, now))
+        return join(e);
+    e = edition_add(all, now, all->numbers + 1);
+    e->state = promised ? EDITION_LIVE : EDITION_NEW;
+    return join(e);
 }
 
-struct edition *edition_reopen(struct editions *all, const struct fs_attr *shown, bool changed)
+struct edition *edition_reopen(struct editions *all, uint64_t number, const struct fs_attr *shown,
+                               bool changed)
 {
-    struct edition *e = edition_first_of(all, shown->ino);
-    while (e && (changed || !may_join(e, shown)))
-        e = edition_next_of(e);
-    if (!e)
-        e = add(all, shown, EDITION_NEW);
+    struct edition key = {.ino = shown->ino, .number = number};
+    struct edition *e = RB_FIND(edition_tree, &all->tree, &key);
+    if (e)
+        return join(e);
+    e = edition_add(all, shown, number);
     e->shown = true; /* E1 */
     e->read = true;
     e->dropped = changed;
@@ -630,14 +657,14 @@ struct edition *edition_reopen(struct editions *all, const struct fs_attr *shown
     return join(e);
 }
 
+uint64_t edition_number(const struct edition *e)
+{
+    return e->number;
+}
+
 const struct fs_attr *edition_version(const struct edition *e)
 {
     return &e->attr;
-}
-
-bool edition_survives(const struct edition *e)
-{
-    return e->state == EDITION_LOST || (!e->writes && !in_transaction(e));
 }
 
 void edition_close(struct edition *e)
@@ -667,13 +694,17 @@ void edition_publish(struct edition *e, struct publishing *publishing)
         at = &(*at)->next;
     publishing->next = NULL;
     *at = publishing;
+    if (e->writes)
+        edition_log_state(e);
     edition_go_on(e);
 }
 
 void editions_removed(struct editions *all, uint64_t ino)
 {
-    for (struct edition *e = edition_first_of(all, ino); e; e = edition_next_of(e))
+    for (struct edition *e = edition_first_of(all, ino); e; e = edition_next_of(e)) {
         e->removed = true;
+        edition_log_state(e);
+    }
 }
 
 bool edition_shows(const struct edition *e, int64_t ctime)
@@ -694,7 +725,7 @@ bool editions_attributes(struct editions *all, struct fs_attr *attr)
         return false;
     uint32_t nlink = attr->nlink;
     if (e->writes) {
-        *attr = e->attr;
+        *attr = e->redoes ? e->reached : e->attr;
         attr->nlink = nlink;
     } else {
         attr->size = e->attr.size;

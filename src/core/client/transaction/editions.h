@@ -17,11 +17,13 @@
 
 struct editions;
 struct edition;
+struct edition_store;
 
 /* The transaction in which an edition is held. */
 struct edition_transaction {
     uint64_t txn, ino;
     uint64_t replaces; /* one that was lost in a failover, and so has no end of its own; or 0 */
+    uint64_t origin;   /* the first one that had these changes, perhaps in a dead process */
     struct bytes name; /* as edition_place was told, or empty; valid during the call */
 };
 
@@ -43,6 +45,7 @@ struct editions_options {
     bool versions;        /* what is published is a version: fs/closed.h */
     uint64_t failover_ns; /* timing.failover */
     struct edition_observer observer;
+    struct edition_store *store; /* edition_log.h; NULL: unpublished changes end with the process */
 };
 
 /* Env and inner stay the caller's and must outlive it. */
@@ -61,10 +64,13 @@ void editions_drain(struct editions *editions, void (*done)(void *ctx), void *ct
  * first request (GETATTR); when that is SNAPSHOT_GONE, the edition was about to end, and the file
  * is to be opened again. */
 struct edition *edition_open(struct editions *editions, const struct fs_attr *now, bool promised);
-/* As edition_open, for a file that a dead process had open. `shown` was its edition_version. Its
- * requests fail if the volume has another by now (SNAPSHOT_GONE), or if it was `changed` (IO). */
-struct edition *edition_reopen(struct editions *editions, const struct fs_attr *shown,
-                               bool changed);
+/* As edition_open, for a file that a dead process had open. `number` and `shown` were its
+ * edition_number and edition_version. Its requests fail if the volume has another version by now
+ * (SNAPSHOT_GONE), or if it was `changed` and has no log (IO). */
+struct edition *edition_reopen(struct editions *editions, uint64_t number,
+                               const struct fs_attr *shown, bool changed);
+/* No other edition has it. It stays the same across restarts. */
+uint64_t edition_number(const struct edition *edition);
 /* Of these attributes, the inode, the modification time and the size name the version. */
 const struct fs_attr *edition_version(const struct edition *edition);
 /* False: edition_reopen in another process may not get it back. */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
- * editions_private.h: what editions.c, recalls.c, publish.c and revive.c share.
+ * editions_private.h: what editions.c, recalls.c, publish.c, revive.c and edition_log.c share.
  */
 #ifndef PACTFS_AGENT_EDITIONS_PRIVATE_H
 #define PACTFS_AGENT_EDITIONS_PRIVATE_H
 
 #include <bsd/sys/tree.h>
 
-#include "core/client/transaction/editions.h"
+#include "core/client/transaction/edition_log.h"
 #include "core/client/transaction/isolated.h"
 #include "core/client/transaction/redo.h"
 #include "core/client/transaction/rewrite.h"
@@ -21,6 +21,28 @@ enum edition_state {
     EDITION_ENDING,  /* that is being committed, or judged */
     EDITION_GONE,    /* its transaction is, with its primary: it will be in another */
     EDITION_LOST,    /* for `err` */
+};
+
+enum edition_log_phase {
+    LOG_NONE,
+    LOG_OPEN,     /* it has all changes of the transaction */
+    LOG_RELEASED, /* these are published, which a process that dies now has yet to report */
+    LOG_FAILED,   /* the transaction has changes, and there is no log */
+};
+
+struct edition_log {
+    enum edition_log_phase phase;
+    uint64_t size, sequence;
+    uint64_t last_token;     /* EL2; marks carry it into a log that starts anew */
+    struct fs_handle handle; /* of the last change */
+    bool commits;            /* EL3: the volume may have `committed` */
+    struct fs_attr committed;
+    /* from a dead process */
+    bool inherited; /* EL5: until its changes have been made again */
+    bool wanted;    /* EL4, by `publishing` */
+    struct publishing publishing;
+    uint64_t *tokens, newest_token; /* EL2 */
+    uint32_t token_count, token_room;
 };
 
 struct edition {
@@ -51,7 +73,11 @@ struct edition {
     struct rewriting rewriting;
     struct redo redo; /* what was changed in the transaction */
     const struct redo_entry *redone;
-    uint32_t revivals; /* in succession */
+    bool redoes;            /* `attr` is on its way from `base` to `reached` again */
+    struct fs_attr reached; /* which programs have seen */
+    uint32_t revivals;      /* in succession */
+    uint64_t origin;        /* as in edition_transaction */
+    struct edition_log log;
     uint64_t parent;
     uint8_t name[FS_NAME_MAX];
     uint32_t name_length;
@@ -78,6 +104,10 @@ struct editions {
 };
 
 uint64_t editions_txn(struct editions *all); /* a number never used before */
+/* In EDITION_NEW, and not open. */
+struct edition *edition_add(struct editions *all, const struct fs_attr *attr, uint64_t number);
+/* Nothing is under way, and nobody has it open. */
+void edition_forget(struct edition *e);
 /* Have the contents stayed the same? */
 bool edition_same(const struct fs_attr *a, const struct fs_attr *b);
 /* Asks one thing, of `executor`; own.op is filled in but for its code and inode. */
@@ -102,17 +132,34 @@ void edition_go_on(struct edition *e);
 /* Those of a file, oldest first; NULL: no more. */
 struct edition *edition_first_of(struct editions *all, uint64_t ino);
 struct edition *edition_next_of(struct edition *e);
+/* Each of all files; NULL: the first, or there is no other. */
+struct edition *edition_after(struct editions *all, struct edition *e);
 
 /* recalls.c: those that wait for nothing any more are answered. */
 void recalls_answer(struct editions *all);
 
-/* revive.c: nothing is under way in the transaction that is gone. */
+/* revive.c: the request has changed something in the transaction. */
+void revive_note(struct edition *e, const struct request *request);
+/* Nothing is under way in the transaction that is gone. */
 void revive_begin(struct edition *e);
+/* The transaction has begun, and shows the file as `attr`. */
+void revive_found(struct edition *e, const struct fs_attr *attr);
 /* Does the next thing again that was changed, if there is any left. */
 void revive_redo(struct edition *e);
 
 /* publish.c: nothing is under way, and somebody waits for it to be published. */
 void publish_begin(struct edition *e);
 void publish_answer(struct edition *e, enum err err);
+/* The volume has what it shows: its transaction is not needed any more. */
+void publish_end(struct edition *e);
+
+/* edition_log.c. Without a store these do nothing. */
+void edition_log_open(struct edition *e);  /* it is about to be changed */
+void edition_log_state(struct edition *e); /* after a change of what marks record */
+void edition_log_change(struct edition *e, const struct request *request);
+void edition_log_commit(struct edition *e);
+void edition_log_release(struct edition *e); /* it shows what the volume has */
+void edition_log_end(struct edition *e);     /* it is lost, or closed */
+bool edition_log_repeats(const struct edition *e, const struct request *request);
 
 #endif

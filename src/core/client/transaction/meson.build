@@ -1,4 +1,5 @@
 core_sources += files(
+  'edition_log.c',
   'editions.c',
   'isolated.c',
   'joint.c',

@@ -102,11 +102,18 @@ static void let_go(void *ctx, enum err err)
     published(ctx);
 }
 
+void publish_end(struct edition *e)
+{
+    e->state = EDITION_ENDING;
+    isolated_roll_back(&e->isolated, let_go, e);
+}
+
 /* It stays as it is, for whoever has it open. */
 static void goes_on(struct edition *e)
 {
     e->state = EDITION_HELD;
     e->writes = e->isolated.changed = false;
+    edition_log_state(e);
     publish_answer(e, OK);
 }
 
@@ -122,7 +129,7 @@ static void rewritten(void *ctx, enum err err)
         e->beside = e->rewriting.ino;
         goes_on(e);
     } else {
-        isolated_roll_back(&e->isolated, let_go, e);
+        publish_end(e);
     }
 }
 
@@ -236,6 +243,7 @@ void publish_begin(struct edition *e)
 {
     e->state = EDITION_ENDING;
     e->isolated.commit_flags = FS_COMMIT_KEEP;
+    edition_log_commit(e);
     if (e->all->options.versions)
         number(e);
     else

@@ -4,7 +4,17 @@
  */
 #include "core/client/transaction/editions_private.h"
 
-#define REVIVALS_MOST 8u /* in succession */
+#define REVIVALS_MOST 8u                 /* in succession */
+#define REDO_BYTES    ((size_t)64 << 20) /* of all editions */
+
+void revive_note(struct edition *e, const struct request *request)
+{
+    const size_t before = e->redo.bytes, used = e->all->redo_bytes;
+    e->revivals = 0;
+    redo_note(&e->redo, &request->op, used < REDO_BYTES ? REDO_BYTES - used : 0);
+    e->all->redo_bytes += e->redo.bytes - before;
+    edition_log_change(e, request);
+}
 
 static void redone(struct request *request)
 {
@@ -28,6 +38,8 @@ void revive_redo(struct edition *e)
     e->redone = redo_next(&e->redo, e->redone);
     if (!e->redone) {
         e->state = EDITION_HELD;
+        e->redoes = false;
+        e->log.inherited &= e->log.wanted;
         edition_go_on(e);
         return;
     }
@@ -38,6 +50,23 @@ void revive_redo(struct edition *e)
     e->own.ctx = e;
     if (executor->ops->execute(executor, &e->own))
         redone(&e->own);
+}
+
+/* E2, E7; EL3 of edition_log.h */
+void revive_found(struct edition *e, const struct fs_attr *attr)
+{
+    const bool replaced =
+        e->log.inherited && e->writes && e->attr.nlink && !attr->nlink && !e->removed;
+    if (!replaced && (!e->shown || edition_same(&e->attr, attr))) {
+        e->base = e->attr = *attr;
+        revive_redo(e);
+    } else if (e->log.inherited && e->log.commits && edition_same(&e->log.committed, attr)) {
+        e->attr = *attr;
+        publish_end(e);
+    } else {
+        edition_lose(e, ERR_SNAPSHOT_GONE);
+        edition_go_on(e);
+    }
 }
 
 bool edition_revives(struct edition *e, enum err err)
@@ -55,6 +84,9 @@ bool edition_revives(struct edition *e, enum err err)
 void revive_begin(struct edition *e)
 {
     isolated_free(&e->isolated);
+    if (!e->redoes)
+        e->reached = e->attr;
+    e->redoes = true;
     e->attr = e->base;
     e->redone = NULL;
     edition_hold(e);
