@@ -24,6 +24,8 @@ struct ref_note {
     bool finished : 1;         /* its contents never change again, as it was told */
     bool shm : 1, wal : 1;     /* it had a name with that suffix: see io/fuse/shm.c */
     bool mixed : 1, paged : 1; /* it was told several versions; it was cached: kernel/pages.c */
+    bool name_leased : 1;      /* the kernel has cached a name of it under a lease, ever */
+    bool name_inherited : 1;   /* an earlier process had let it: kernel/recalls.c, RE5 */
     uint8_t number;            /* of a directory: how often it got another */
     uint32_t named;   /* until when its name, or one in it, is kept: milliseconds; 0: it is not */
     uint32_t growing; /* when it was told last of a file that was not finished, likewise */

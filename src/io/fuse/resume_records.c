@@ -62,7 +62,8 @@ static void record_inode(struct mount *mount, uint64_t ino)
                                         .count = ref->count,
                                         .number = ref->note.number,
                                         .shm = ref->note.shm,
-                                        .wal = ref->note.wal};
+                                        .wal = ref->note.wal,
+                                        .name_leased = ref->note.name_leased};
     ref->record =
         ledger_put(mount->resumable.ledger, LEDGER_INODES, ref->record, &record, sizeof record);
 }
@@ -82,6 +83,7 @@ void resume_restore_inodes(struct mount *mount)
         ref->note.number = record->number;
         ref->note.shm = record->shm;
         ref->note.wal = record->wal;
+        ref->note.name_leased = record->name_leased;
     }
 }
 

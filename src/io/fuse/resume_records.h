@@ -21,7 +21,7 @@ struct inode_record {
     uint64_t ino, place;
     uint32_t count;
     uint8_t number;
-    bool shm, wal;
+    bool shm, wal, name_leased;
 };
 
 /* An open file or directory, and its `struct opened` if it is `described`. */

@@ -48,7 +48,7 @@ struct model_thread {
     uint32_t name, name2;
     struct fs_attr least[INODES];
     uint32_t may_find; /* a bit for each inode that the name has had meanwhile */
-    bool cached, shares_lock;
+    bool cached, shares_lock, opened;
     /* Its request */
     struct request request;
     struct kernel_call call;

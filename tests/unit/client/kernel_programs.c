@@ -10,7 +10,9 @@ typedef void step(struct model_thread *thread);
 
 static void end(struct model_thread *thread)
 {
-    thread->busy = false;
+    if (thread->opened)
+        kernel_release_cached(&world.cache, thread->ino);
+    thread->busy = thread->opened = false;
     model_yield(thread, program_start);
 }
 
@@ -62,7 +64,6 @@ static void stat_file(struct model_thread *thread)
         end(thread);
 }
 
-/* An open file keeps its name before Linux 6.6, and so does any file after a restart. */
 static void found(struct model_thread *thread, uint64_t ino)
 {
     const struct model_inode *inode = &world.inodes[ino];
@@ -71,9 +72,11 @@ static void found(struct model_thread *thread, uint64_t ino)
         end(thread);
         return;
     }
-    if (!inode->overtaken && world.now >= world.cache.inherited_until &&
-        (world.cache.options.direct || ino != CACHED_FILE))
+    if (!inode->overtaken) /* docs/reference/limits.md */
         model_require(inode->attr.uid >= thread->least[ino].uid, "a path leads to a stale owner");
+    /* Before Linux 6.6 its name cannot be dropped while it is open. */
+    thread->opened = ino == OTHER_FILE && !world.cache.options.direct &&
+                     kernel_open_readable(&world.cache, ino) != KERNEL_OPEN_DIRECT;
     revalidate(thread, ino, stat_file);
 }
 
@@ -148,9 +151,15 @@ static void exchanged(struct model_thread *thread)
 {
     struct model_inode *from = &world.inodes[thread->dir], *to = &world.inodes[thread->dir2];
     const struct model_dentry moved = from->names[thread->name];
+    if (thread->request.err != OK) {
+        from->locked = to->locked = false;
+        end(thread);
+        return;
+    }
     from->names[thread->name] = to->names[thread->name2];
     to->names[thread->name2] = moved;
-    /* Linux moves even an outdated entry, and no gate stops a walk that is under way. */
+    /* Linux moves even an outdated entry, and no gate stops a walk that is under way: see
+     * docs/reference/limits.md. */
     for (struct model_thread *other = world.threads; other < world.threads + THREADS; other++)
         if ((other->dir == thread->dir && other->name == thread->name) ||
             (other->dir == thread->dir2 && other->name == thread->name2))

@@ -139,7 +139,8 @@ static void recalled(void *ctx, const uint64_t *used, uint32_t count)
     (void)ctx;
     (void)used;
     (void)count;
-    model_require(world.now - other.since < RECALL_NS, "a recall waits for the notifier");
+    model_require(world.now < later(other.since, world.cache.inherited_until) + RECALL_NS,
+                  "a recall waits for the notifier");
     model_after(&other.timer, model_below(MS), commit);
 }
 

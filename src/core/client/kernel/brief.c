@@ -143,7 +143,7 @@ static void go_on(struct env_timer *timer)
     struct env *env = call->cache->env;
     env->ops->timer_stop(env, timer);
     free(pause);
-    call->cache->ops->admit(call, OK);
+    call->cache->ops->admit(call, dentries_verdict(call));
 }
 
 static uint64_t leaves(struct kernel_cache *cache, uint64_t dir, struct bytes text)

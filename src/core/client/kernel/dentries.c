@@ -32,6 +32,9 @@
  *        So a file's name is cached only if it has no other, and is revoked with the file's lease.
  *   DE10 The names of an earlier process have no records, and cannot be expired. Until they have
  *        timed out, a recall closes the gate, and every own change counts as one of a cached name.
+ *   DE11 An entry behind a closed gate may be outdated, and the gate of another directory stops no
+ *        walk that has passed it. So a rename that would move it there fails with ESTALE. That
+ *        frees the lock for the expiry, and the kernel repeats the call with fresh names.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -222,6 +225,8 @@ uint64_t dentries_timeout(struct kernel_call *call, struct bytes text, const str
         return 0;
     INVARIANT(call->nodeid == call->ino);
     record(find_or_add(cache, call->ino), text, attr ? attr->ino : 0, now_ns(cache) + keep);
+    if (attr)
+        agent_note(cache->agent, attr->ino)->name_leased = true; /* recalls.c, RE5 */
     if (attr && op->code == FS_LOOKUP) /* DE3; the other replies are applied under the lock */
         receipt_expect(call);
     return keep - KERNEL_MARGIN_NS;
@@ -343,10 +348,10 @@ bool dentries_revoke(struct kernel_cache *cache, uint64_t ino)
     return dir->revoking;
 }
 
-/* The name itself is still right, so one that must stay does not close the gate. */
 bool dentries_revoke_name(struct kernel_cache *cache, struct known_name *name)
 {
-    if (now_ns(cache) >= name->leased_until || must_stay(cache, name))
+    if (now_ns(cache) >= name->leased_until ||
+        (KERNEL_MUTANT(open_file_keeps_name) && must_stay(cache, name)))
         return false;
     struct directory *dir = find(cache, name->dir);
     INVARIANT(dir != NULL && name->lease != NAME_UNLEASED); /* DE1 */
@@ -446,6 +451,28 @@ static uint32_t links_of(const struct fs_op *op, struct link links[2])
     default:
         return 0;
     }
+}
+
+/* DE11. All names go, so that the repetition meets none. */
+static bool keeps_behind_gate(struct kernel_cache *cache, uint64_t ino, struct bytes text)
+{
+    const struct known_name *name = cached_name(cache, ino, text);
+    struct directory *dir = find(cache, ino);
+    if (!name || name->lease == NAME_LEASED || !dir->gated)
+        return false;
+    revoke_names(dir, true);
+    return true;
+}
+
+enum err dentries_verdict(struct kernel_call *call)
+{
+    const struct fs_op *op = &call->request->op;
+    if (op->code != FS_RENAME || op->ino == op->ino2 || KERNEL_MUTANT(rename_passes_gate))
+        return OK;
+    const bool source = keeps_behind_gate(call->cache, op->ino, op->name);
+    const bool target =
+        (op->flags & FS_RENAME_EXCHANGE) && keeps_behind_gate(call->cache, op->ino2, op->name2);
+    return source || target ? ERR_STALE : OK;
 }
 
 /* DE6. */

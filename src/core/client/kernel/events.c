@@ -5,6 +5,8 @@
  * Invariants
  *   EV1  No timeout outlasts the promise of its request, unless options.expire_ns replaces that.
  *   EV2  A call ends only after the agent has answered it, and leaves no gate closed for itself.
+ *   EV3  A lookup without a promise may be older than the name that the kernel caches, which then
+ *        stays. So does its record, by which the recall of its inode finds it.
  */
 #include "core/client/kernel/kernel_private.h"
 
@@ -16,7 +18,12 @@
 
 bool kernel_delay(struct kernel_call *call)
 {
-    return brief_delay(call) || owners_delay(call);
+    if (brief_delay(call) || owners_delay(call))
+        return true;
+    const enum err err = dentries_verdict(call);
+    if (err != OK)
+        call->cache->ops->admit(call, err);
+    return err != OK;
 }
 
 void kernel_begin(struct kernel_call *call)
@@ -85,10 +92,21 @@ uint64_t kernel_attributes(struct kernel_call *call, const struct fs_attr *attr)
     return timeout;
 }
 
+/* EV3. */
+static bool is_overtaken(const struct kernel_call *call, struct bytes text, uint64_t ino)
+{
+    const struct request *request = call->request;
+    if ((request->op.code != FS_LOOKUP && request->op.code != FS_READDIR) ||
+        (request->keep_ns && kernel_unchanged(call->cache, call->ino, call->began)))
+        return false;
+    const uint64_t cached = known_name_cached(call->cache, call->nodeid, text);
+    return cached && cached != ino && !KERNEL_MUTANT(late_lookup_recorded);
+}
+
 uint64_t kernel_name(struct kernel_call *call, struct bytes name, const struct fs_attr *attr)
 {
     struct kernel_cache *cache = call->cache;
-    if (name.len == 0 || name.len > FS_NAME_MAX)
+    if (name.len == 0 || name.len > FS_NAME_MAX || is_overtaken(call, name, attr ? attr->ino : 0))
         return 0;
     if (!attr) {
         known_name_missing(cache, call->nodeid, name);

@@ -157,6 +157,8 @@ bool dentries_revoke_name(struct kernel_cache *cache, struct known_name *name);
 bool dentries_delay_recall(const struct kernel_cache *cache, uint64_t ino);
 /* True: the directory's attributes get no timeout. */
 bool dentries_are_changing(const struct kernel_cache *cache, uint64_t ino);
+/* The last step of kernel_delay: OK, or the error with which the call fails. */
+enum err dentries_verdict(struct kernel_call *call);
 void dentries_begin(struct kernel_call *call);
 void dentries_end(struct kernel_call *call, bool delivered);
 void dentries_sever(struct kernel_cache *cache);

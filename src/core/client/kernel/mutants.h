@@ -16,6 +16,10 @@
     X(recall_without_receipt) /* recalls.c, RE1 */                                        \
     X(recall_skips_unknown)   /* RE2: the kernel is asked only once */                    \
     X(recall_keeps_name)      /* RE3: the inode's own names stay */                       \
+    X(recall_keeps_inherited) /* RE5 */                                                   \
+    X(open_file_keeps_name)   /* dentries.c, DE8: without the gate */                     \
+    X(rename_passes_gate)     /* DE11 */                                                  \
+    X(late_lookup_recorded)   /* events.c, EV3 */                                         \
     X(change_trusts_recall)   /* attributes.c, K3: a recall under way has dropped them */ \
     X(owner_unverified)       /* owners.c, OW1 */                                         \
     X(direct_unwatched)       /* watches.c: there is no refresh */

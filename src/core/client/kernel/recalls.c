@@ -11,6 +11,8 @@
  *        it: Linux checks ownership without revalidating attributes, so it needs the LOOKUP.
  *   RE4  It never waits for a file's pages: one that is being written may wait for the machine
  *        that waits for the recall.
+ *   RE5  A name that an earlier process has leased has no record, and may be in any directory. So
+ *        the recall of its inode waits until it has timed out.
  */
 #include <stdlib.h>
 
@@ -33,7 +35,7 @@ struct recall {
     struct hash_table items;    /* RE2 */
     struct kernel_batch batch;
     struct hash_table revoked; /* RE3: directories */
-    uint64_t brief_until;      /* RE3 */
+    uint64_t names_until;      /* RE3, RE5: those that are left to time out */
     struct hash_table used;
     kernel_recall_done *done;
     void *ctx;
@@ -92,8 +94,8 @@ static void go_on(struct env_timer *timer)
         recall->batch.items = recall->items.entries;
         recall->batch.count = recall->items.count;
         cache->ops->start_batch(cache, &recall->batch);
-    } else if (now < recall->brief_until) {
-        wake(recall, recall->brief_until - now);
+    } else if (now < recall->names_until) {
+        wake(recall, recall->names_until - now);
     } else {
         finish(recall);
     }
@@ -150,7 +152,7 @@ static void add_inode(struct recall *recall, uint64_t ino)
 {
     struct kernel_cache *cache = recall->cache;
     struct ref_note *note = note_of(cache, ino);
-    recall->brief_until = later(recall->brief_until, brief_recall(cache, ino));
+    recall->names_until = later(recall->names_until, brief_recall(cache, ino));
     if (dentries_revoke(cache, ino))
         hash_add(&recall->revoked, set_shape, &ino, NULL);
     if (listings_recall(cache, ino))
@@ -170,6 +172,9 @@ static void add_names(struct recall *recall, uint64_t ino)
 {
     struct kernel_cache *cache = recall->cache;
     const struct known_inode *inode = known_inode(cache, ino);
+    const struct ref_note *note = agent_note(cache->agent, ino);
+    if (note && note->name_inherited && !KERNEL_MUTANT(recall_keeps_inherited)) /* RE5 */
+        recall->names_until = later(recall->names_until, cache->inherited_until);
     if (!inode || KERNEL_MUTANT(recall_keeps_name))
         return;
     const bool may_fork = cache->options.forks && !inode->is_dir; /* dentries.c, DE9 */
@@ -230,6 +235,7 @@ void kernel_inherit(struct kernel_cache *cache, uint64_t until)
         struct ref_note *note = agent_note(cache->agent, recall->batch.items[i].ino);
         INVARIANT(note != NULL);
         note->attributes = note->mixed = note->paged = true;
+        note->name_inherited = note->name_leased;
     }
     cache->ops->busy(cache, true);
     cache->ops->start_batch(cache, &recall->batch);
