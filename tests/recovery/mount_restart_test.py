@@ -264,6 +264,55 @@ class Restart(site.Case):
         self.up(*self.nodes)
         self.assertEqual(maker.wait(PATIENCE_S), 0)
 
+    def paused(self, before, after):
+        """It has run `before`, and runs `after` when it is told to go on."""
+        child = subprocess.Popen([sys.executable, '-c', f'import fcntl, os\n{before}\nprint(flush=True)\ninput()\n{after}'],
+                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self.enterContext(child.stdin)
+        self.enterContext(child.stdout)
+        self.addCleanup(child.kill)
+        self.assertEqual(child.stdout.readline(), b'\n')
+        return child
+
+    def go_on(self, *children):
+        for child in children:
+            child.stdin.write(b'\n')
+        until('they wait', lambda: all('request_wait' in text_of(f'/proc/{one.pid}/wchan') for one in children))
+
+    def test_programs_can_be_killed_after_a_restart_in_an_outage(self):
+        self.begin()
+        self.volume('v', 'replicas=2')
+        for name in ('locked', 'wanted', 'read', 'log'):
+            site.write(f'{self.there}/{name}', b'old')
+
+        def opens(name, mode='r+b'):
+            return f'file = open("{self.here}/{name}", "{mode}", buffering=0)'
+        with open(f'{self.there}/wanted', 'rb') as wanted:
+            fcntl.flock(wanted, fcntl.LOCK_EX)
+            holder = self.paused(opens('locked') + '; fcntl.lockf(file, fcntl.LOCK_EX)', '')
+            waiter = self.paused(opens('wanted'), 'fcntl.flock(file, fcntl.LOCK_EX)')
+            closer = self.paused(opens('read'), '')
+            reader, late_reader = (self.paused(opens('read'), 'file.read(3)') for _ in range(2))
+            appender, late_appender = (self.paused(opens('log', 'ab'), 'file.write(b"new")') for _ in range(2))
+            self.go_on(waiter)
+            self.kill(*self.nodes)
+            self.go_on(reader, appender)
+            signal_all(self.node.release_mount(self.here), signal.SIGKILL)
+            until('the next process waits', lambda: self.node.mount_status(self.here).get('state') == 'starting')
+            self.go_on(late_reader)
+            late_appender.stdin.write(b'\n')
+            victims = (holder, waiter, closer, reader, late_reader)
+            for victim in victims:
+                victim.kill()
+            try:
+                self.assertEqual([victim.wait(PATIENCE_S) for victim in victims], [-signal.SIGKILL] * len(victims))
+            finally:
+                self.up(*self.nodes)
+            self.assertEqual((appender.wait(PATIENCE_S), late_appender.wait(PATIENCE_S)), (0, 0))
+        self.assertEqual(site.read(f'{self.there}/log'), b'oldnewnew')
+        until('the holder has no lock', lambda: succeeds(sys.executable, '-c', LOCK, f'{self.there}/locked'))
+        until('the waiter has no lock', lambda: succeeds('flock', '-n', f'{self.there}/wanted', 'true'))
+
     def test_trouble(self):
         self.begin()
         self.volume('v', 'replicas=2')

@@ -77,9 +77,8 @@ static void cancel(struct mount *mount, struct parked *parked)
 {
     INVARIANT(parked->interrupted_ns != 0);
     const struct fuse_in_header *in = header_of(parked->buffer);
-    const int number = in->opcode == FUSE_FSYNC
-                           ? interrupt_verdict(mount, in->pid, parked->interrupted_ns)
-                           : EINTR;
+    const int number =
+        in->opcode == FUSE_FSYNC ? interrupt_verdict(in->pid, parked->interrupted_ns) : EINTR;
     if (!number)
         return;
     struct fuse_out_header out = {.len = sizeof out, .error = -number, .unique = in->unique};

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
@@ -69,16 +70,38 @@ static void released(struct shared *shared)
         free(pool);
 }
 
+uint8_t *buffer_map_slot(struct ledger *ledger, uint32_t slot)
+{
+    const uint64_t at = LEDGER_BUFFERS_AT + slot * SLOT_BYTES;
+    void *data = mmap(NULL, BUFFER_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED,
+                      ledger_descriptor(ledger), (off_t)at);
+    INVARIANT(data != MAP_FAILED && at < LEDGER_BYTES);
+    return data;
+}
+
+void buffer_populate(uint8_t *data)
+{
+    if (madvise(data, BUFFER_SIZE, MADV_POPULATE_WRITE) != 0) /* before Linux 5.14 */
+        for (size_t at = 0; at < BUFFER_SIZE; at += BUFFER_HEADER)
+            data[at] = 0;
+}
+
+void buffer_unmap_slot(uint8_t *data, size_t kept)
+{
+    const size_t page = (size_t)getpagesize(), from = (kept + page - 1) / page * page;
+    if (from < BUFFER_SIZE)
+        madvise(data + from, BUFFER_SIZE - from, MADV_REMOVE);
+    munmap(data, BUFFER_SIZE);
+}
+
 static struct buffer *map(struct pool *pool, uint32_t slot)
 {
     const int access = PROT_READ | PROT_WRITE;
     struct buffer *buffer = zalloc(sizeof *buffer);
-    const uint64_t at = LEDGER_BUFFERS_AT + slot * SLOT_BYTES;
     buffer->data = pool->ledger
-                       ? mmap(NULL, BUFFER_SIZE, access, MAP_SHARED,
-                              ledger_descriptor(pool->ledger), (off_t)at)
+                       ? buffer_map_slot(pool->ledger, slot)
                        : mmap(NULL, BUFFER_SIZE, access, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    INVARIANT(buffer->data != MAP_FAILED && at < LEDGER_BYTES);
+    INVARIANT(buffer->data != MAP_FAILED);
     buffer->pool = pool;
     buffer->slot = slot;
     return buffer;
@@ -119,9 +142,7 @@ struct buffer *buffer_get_resident(struct pool *pool)
         return hand_out(pop(&pool->resident));
     struct buffer *buffer = make(pool);
     buffer->resident = true;
-    if (madvise(buffer->data, BUFFER_SIZE, MADV_POPULATE_WRITE) != 0) /* before Linux 5.14 */
-        for (size_t at = 0; at < BUFFER_SIZE; at += BUFFER_HEADER)
-            buffer->data[at] = 0;
+    buffer_populate(buffer->data);
     return hand_out(buffer);
 }
 

@@ -41,4 +41,10 @@ struct buffer *buffer_inherit(struct pool *pool, uint32_t slot);
 void pool_trim(struct pool *pool);
 uint32_t pool_in_use(const struct pool *pool);
 
+/* Without a pool: the BUFFER_SIZE bytes of a slot in the ledger. */
+uint8_t *buffer_map_slot(struct ledger *ledger, uint32_t slot);
+void buffer_populate(uint8_t *data);
+/* The slot keeps its first `kept` bytes. */
+void buffer_unmap_slot(uint8_t *data, size_t kept);
+
 #endif

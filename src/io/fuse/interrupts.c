@@ -29,9 +29,8 @@ bool call_only_reads(const struct call *call)
     return fs_only_reads(op) && !call->syncs && call->opcode != FUSE_FSYNC;
 }
 
-int interrupt_verdict(const struct mount *mount, uint32_t who, uint64_t interrupted_ns)
+int interrupt_verdict(uint32_t who, uint64_t interrupted_ns)
 {
-    INVARIANT(mount->options.stalled != NULL);
     const enum caller_fate fate = caller_fate(who);
     if (fate == CALLER_KILLED)
         return EINTR; /* IN2 */
@@ -66,7 +65,7 @@ static void examine(struct call *call)
     } else if (call->interrupted && call_only_reads(call)) {
         answer_early(call, EINTR);      /* IN1 */
     } else if (mount->options.shared) { /* else the kernel would cache the old state for ever */
-        const int number = interrupt_verdict(mount, call->who, call->interrupted_ns);
+        const int number = interrupt_verdict(call->who, call->interrupted_ns);
         if (number)
             answer_early(call, number);
     }

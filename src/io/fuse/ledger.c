@@ -260,8 +260,10 @@ void ledger_recover(struct ledger *ledger, bool ended)
         memcpy(record_at(ledger, log[i].table, log[i].number), log[i].bytes,
                record_size(log[i].table));
     ledger_commit(ledger);
-    for (enum ledger_table table = 0; table < LEDGER_TABLES; table++)
+    for (enum ledger_table table = 0; table < LEDGER_TABLES; table++) {
+        ledger->vacant[table].count = 0;
         for (uint32_t number = header->records[table]; number > 0; number--)
             if (!is_used(ledger, table, number))
                 vacate(&ledger->vacant[table], number);
+    }
 }

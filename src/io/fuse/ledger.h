@@ -73,7 +73,7 @@ void ledger_prepare(struct ledger *ledger, uint64_t unique);
 void ledger_commit(struct ledger *ledger);
 /* The request of the transaction that was prepared and not committed, or 0. */
 uint64_t ledger_in_doubt(const struct ledger *ledger);
-/* Keeps the last transaction if that request has `ended`, and else undoes it. */
+/* Keeps the last transaction if that request has `ended`, and else undoes it. May be repeated. */
 void ledger_recover(struct ledger *ledger, bool ended);
 
 #endif

@@ -134,19 +134,24 @@ void resume_note_init(struct mount *mount, const struct fuse_init_out *out)
 
 /* The reply to an INTERRUPT leaves its request alone, and fails if there is none. With EAGAIN the
  * kernel sends the INTERRUPT again, if there was one. */
-static bool answer_interrupt(const struct mount *mount, uint64_t unique, int error)
+static bool answer_interrupt(int device, uint64_t unique, int error)
 {
     const struct fuse_out_header out = {
         .len = sizeof out, .error = -error, .unique = unique | INTERRUPT_BIT};
-    return write(mount->fd, &out, sizeof out) >= 0;
+    return write(device, &out, sizeof out) >= 0;
+}
+
+void resume_repeat_interrupt(int device, uint64_t unique)
+{
+    (void)answer_interrupt(device, unique, EAGAIN);
 }
 
 /* RS3 */
-static bool is_unanswered(const struct mount *mount, const struct fuse_in_header *in)
+bool resume_is_unanswered(int device, const struct fuse_in_header *in)
 {
     if (!in->unique || in->opcode == FUSE_INTERRUPT || in->opcode == FUSE_NOTIFY_REPLY)
         return false;
-    return is_forget(in) || answer_interrupt(mount, in->unique, 0);
+    return is_forget(in) || answer_interrupt(device, in->unique, 0);
 }
 
 /* Where the request is among the inherited ones, or belongs. */
@@ -170,7 +175,8 @@ static void collect_requests(struct mount *mount)
     for (uint32_t slot = 0; slot < ledger_facts(mount->resumable.ledger)->buffers; slot++) {
         struct buffer *buffer = buffer_inherit(mount->pool, slot);
         const struct fuse_in_header *in = header_of(buffer);
-        if (!is_unanswered(mount, in) || is_inherited(mount, in->unique)) {
+        const bool owed = interim_is_owed(mount->options.keeping->interim, in->unique);
+        if (!(owed || resume_is_unanswered(mount->fd, in)) || is_inherited(mount, in->unique)) {
             shared_unref(&buffer->shared);
             continue;
         }
@@ -231,6 +237,8 @@ static uint64_t weigh_suspects(struct mount *mount, bool faulted)
     struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);
     uint64_t first = 0, last = 0;
     for (const struct buffer *one = mount->resumable.inherited; one; one = one->next) {
+        if (interim_is_fresh(mount->options.keeping->interim, header_of(one)->unique))
+            continue;
         last = header_of(one)->unique;
         if (!first && header_of(one)->opcode != FUSE_SETLKW)
             first = last;
@@ -278,13 +286,17 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how)
         const struct fuse_in_header *in = header_of(buffer);
         mount->resumable.inherited = buffer->next;
         make_current(mount, buffer);
-        (void)answer_interrupt(mount, in->unique, EAGAIN);
-        if (in->unique <= given_up && in->opcode != FUSE_SETLKW)
+        const uint64_t unique = in->unique;
+        const bool begun = !interim_is_fresh(mount->options.keeping->interim, unique);
+        resume_repeat_interrupt(mount->fd, unique);
+        if (begun && unique <= given_up && in->opcode != FUSE_SETLKW)
             refuse(mount, "the mount's process has died during it several times");
-        else if (!how->same_session && is_change(in))
+        else if (begun && !how->same_session && is_change(in))
             refuse(mount, "it may or may not have taken effect before the restart"); /* RS4 */
         else
             wire_dispatch(mount, in->len);
+        if (interim_is_owed(mount->options.keeping->interim, unique)) /* nobody waits for a lock */
+            interrupt_request(mount, unique);
     }
 }
 

@@ -7,6 +7,7 @@
 #define PACTFS_IO_FUSE_RESUME_H
 
 #include "core/lock/lock.h"
+#include "io/fuse/interim.h"
 #include "io/fuse/ledger.h"
 
 struct mount;
@@ -14,6 +15,7 @@ struct mount;
 /* For mount_options. All of it stays the owner's. */
 struct mount_keeping {
     struct ledger *ledger;
+    struct interim *interim; /* that has served `device` so far, or NULL; until mount_resume */
     int device;   /* of a dead process's mount, which mount_open takes over; -1: it mounts */
     int lifeline; /* a pipe that hangs up when no process will serve the mount any more */
     void (*severed)(void *ctx); /* the owner has to close the device everywhere, now */

@@ -14,6 +14,7 @@
 
 struct buffer;
 struct call;
+struct fuse_in_header;
 struct fuse_init_out;
 
 /* An inode that the kernel references: core/client/refs.h. */
@@ -86,6 +87,10 @@ void resume_dispatched(struct mount *mount);
 /* writev(2) of a reply. */
 ssize_t resume_reply(struct mount *mount, const struct iovec *iov, int count);
 void resume_note_init(struct mount *mount, const struct fuse_init_out *out);
+/* Of a request in a dead process's buffer: has it yet to be executed? */
+bool resume_is_unanswered(int device, const struct fuse_in_header *in);
+/* Makes the kernel send the request's INTERRUPT again, if there was one. */
+void resume_repeat_interrupt(int device, uint64_t unique);
 /* Takes over the state of the dead process, instead of reading INIT. */
 void resume_inherit(struct mount *mount);
 

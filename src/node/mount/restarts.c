@@ -19,9 +19,10 @@
 #include "io/json.h"
 #include "node/mount/mounting_private.h"
 
-#define TRIM_NS  UINT64_C(1000000000)
-#define LOOK_NS  UINT64_C(2000000)
-#define DRAIN_NS UINT64_C(300000000)
+#define TRIM_NS    UINT64_C(1000000000)
+#define LOOK_NS    UINT64_C(2000000)
+#define INTERIM_NS UINT64_C(1000000000) /* a restart that takes longer waits for the volume */
+#define DRAIN_NS   UINT64_C(300000000)
 
 struct handover {
     struct env_timer timer;
@@ -129,6 +130,8 @@ static void resume(struct mounting *mounting)
     edition_files_inherit(&mounting->edition_files, mounting->connection.stack.editions);
     remote_each_lock(remote, mount_inherit_lock, mounting->mount);
     mount_resume(mounting->mount, &how);
+    interim_free(mounting->restarts.keeping.interim);
+    mounting->restarts.keeping.interim = NULL;
 }
 
 void restarts_mounted(struct mounting *mounting)
@@ -152,6 +155,13 @@ bool restarts_pending(const struct mounting *mounting)
     return mounting->options->inherited && !mounting->ready;
 }
 
+static void serve_interim(struct mount_keeping *keeping)
+{
+    if (!keeping->interim)
+        keeping->interim = interim_new(keeping->device, keeping->ledger);
+    interim_serve(keeping->interim);
+}
+
 void restarts_tick(struct mounting *mounting, uint64_t now)
 {
     struct restarts *restarts = &mounting->restarts;
@@ -159,6 +169,8 @@ void restarts_tick(struct mounting *mounting, uint64_t now)
     if (restarts_pending(mounting) && mounting->waits_for[0] && poll(&device, 1, 0) > 0) {
         journal("%s was unmounted from outside", mounting->options->dir);
         mounting_stop(mounting);
+    } else if (restarts_pending(mounting) && now - mounting->started_ns > INTERIM_NS) {
+        serve_interim(&restarts->keeping);
     }
     if (!restarts->keeper || !mounting->mount)
         return;
@@ -310,5 +322,6 @@ void restarts_stop(struct mounting *mounting)
 void restarts_free(struct mounting *mounting)
 {
     keeper_free(mounting->restarts.keeper);
+    interim_free(mounting->restarts.keeping.interim);
     ledger_free(mounting->restarts.keeping.ledger);
 }
