@@ -15,6 +15,7 @@
 #include "core/base/line.h"
 #include "core/fs/snapshots.h"
 #include "core/wire/listings.h"
+#include "core/wire/notices.h"
 #include "core/wire/private.h"
 #include "samples.h"
 
@@ -225,6 +226,35 @@ static void listings_keep_their_released_encoding(void **state)
     assert_true(op.flags == 0 && op.offset == 3 && dismissal_decode(&op).conflict_key == 3);
 }
 
+static void expect_notice(struct fs_op op, uint32_t flags, struct bytes value)
+{
+    assert_true(op.code == FS_UNLINK && op.ino == FS_TOLD_INO && op.cred.checked && !op.offset);
+    assert_true(op.flags == flags && op.length == 7);
+    assert_true(op.value.data == value.data && op.value.len == value.len);
+}
+
+static void notices_keep_their_released_encoding(void **state)
+{
+    (void)state;
+    struct fs_op op = {
+        .code = FS_UNLINK, .ino = FS_TOLD_INO, .length = 7, .value = bytes_from("x")};
+    struct snapshot_notice snapshot;
+    struct expiry_notice expiry;
+    assert_false(snapshot_notice_decode(&op, &snapshot) || expiry_notice_decode(&op, &expiry));
+    op.flags = 2;
+    assert_true(expiry_notice_decode(&op, &expiry) && !snapshot_notice_decode(&op, &snapshot));
+    assert_int_equal(expiry.until, 7);
+    expect_notice(expiry_notice_encode(&expiry), 2, op.value);
+    for (op.flags = 0x100; op.flags <= 0x200; op.flags += 0x100) {
+        assert_true(snapshot_notice_decode(&op, &snapshot) && !expiry_notice_decode(&op, &expiry));
+        assert_true(snapshot.number == 7 && snapshot.deletes == (op.flags == 0x200));
+        expect_notice(snapshot_notice_encode(&snapshot), op.flags, op.value);
+    }
+    op.flags = 0x102;
+    op.ino = FS_ROOT_INO; /* the removal of a file */
+    assert_false(snapshot_notice_decode(&op, &snapshot) || expiry_notice_decode(&op, &expiry));
+}
+
 /* The file has messages of release 0.3: a line of bytes, and a line with their meaning. */
 static void released_messages_keep_their_meaning(void **state)
 {
@@ -350,6 +380,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(names_and_leaves),
         cmocka_unit_test(a_kept_reply),
         cmocka_unit_test(listings_keep_their_released_encoding),
+        cmocka_unit_test(notices_keep_their_released_encoding),
         cmocka_unit_test(numbers_stay),
         cmocka_unit_test(a_scheme_speaks),
         cmocka_unit_test(parameters_without_a_field_of_their_own),

@@ -180,7 +180,7 @@ struct whole {
 enum err whole_contents(struct journal *j, struct workspace *ws, const struct whole *about,
                         struct apart_change *out);
 
-/* Somebody asks that a conflict is not listed any more. */
+/* The dismissal of a conflict, or a notice (core/wire/notices.h). */
 static inline bool is_forgetting(const struct fs_op *op)
 {
     return op->code == FS_UNLINK && op->ino == FS_TOLD_INO;

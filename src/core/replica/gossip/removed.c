@@ -9,14 +9,8 @@
 #include "core/replica/reconcile/log.h"
 #include "core/replica/reconcile/trace.h"
 
-#define FORGETS_LEFT 2u /* flag of what is_forgetting knows; 1 is for machines: take.c */
-#define ENTRY_BYTES  24u
-#define PARTS_MOST   64u /* traces of one inode that go at once */
-
-bool removed_is(const struct fs_op *op)
-{
-    return op->flags & FORGETS_LEFT;
-}
+#define ENTRY_BYTES 24u
+#define PARTS_MOST  64u /* traces of one inode that go at once */
 
 /* --- what it is about --- */
 
@@ -65,13 +59,8 @@ struct apart_change removed_change(const struct removed *removed, uint64_t until
         put_u64(&c, removed->names[i].ino);
     }
     INVARIANT(!c.bad);
-    return (struct apart_change){.subject = FS_TOLD_INO,
-                                 .op = {.code = FS_UNLINK,
-                                        .ino = FS_TOLD_INO,
-                                        .flags = FORGETS_LEFT,
-                                        .length = until,
-                                        .value = list,
-                                        .cred.checked = true}};
+    const struct expiry_notice notice = {.until = until, .names = list};
+    return (struct apart_change){.subject = FS_TOLD_INO, .op = expiry_notice_encode(&notice)};
 }
 
 /* --- taking effect --- */
@@ -116,16 +105,16 @@ static enum err forget_file(struct workspace *ws, uint64_t ino, uint64_t until)
     return err;
 }
 
-enum err removed_forget(struct workspace *ws, const struct fs_op *op)
+enum err removed_forget(struct workspace *ws, const struct expiry_notice *notice)
 {
-    struct cursor c = cursor_over(op->value.data, op->value.len);
+    struct cursor c = cursor_over(notice->names.data, notice->names.len);
     enum err missing = OK;
     while (cursor_left(&c) >= ENTRY_BYTES) {
         uint64_t dir = get_u64(&c), part = get_u64(&c), ino = get_u64(&c);
         if ((dir | ino) >> 62 || part >> 60 != TRACE_LEFT >> 60)
             continue; /* nobody has made that */
-        enum err name = forget_name(ws, trace_key(dir, part), op->length);
-        enum err file = forget_file(ws, ino, op->length);
+        enum err name = forget_name(ws, trace_key(dir, part), notice->until);
+        enum err file = forget_file(ws, ino, notice->until);
         if ((name != OK && name != ERR_NEED) || (file != OK && file != ERR_NEED))
             return name != OK && name != ERR_NEED ? name : file;
         missing = name || file ? ERR_NEED : missing; /* all is fetched at once */

@@ -13,6 +13,7 @@
 #define PACTFS_REPLICA_LAZY_REMOVED_H
 
 #include "core/replica/gossip/private.h"
+#include "core/wire/notices.h"
 
 #define REMOVED_MOST 64u /* updates */
 struct removed {
@@ -27,8 +28,7 @@ enum err removed_note(struct journal *j, struct workspace *ws, const struct reco
 /* That everybody has all up to this time, and that nothing is left of those names. */
 struct apart_change removed_change(const struct removed *removed, uint64_t until,
                                    struct arena *arena);
-/* Is it such a change? It takes effect in `ws`. */
-bool removed_is(const struct fs_op *op);
-enum err removed_forget(struct workspace *ws, const struct fs_op *op);
+/* Such a change takes effect in `ws`. */
+enum err removed_forget(struct workspace *ws, const struct expiry_notice *notice);
 
 #endif

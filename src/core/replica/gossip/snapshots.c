@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
  * snapshots.c: see snapshots.h.
- *
- * The update has the form of one that resolves a conflict which does not exist, so that release 0.2
- * accepts it and passes it on.
  */
 #include "core/replica/gossip/snapshots.h"
 
@@ -18,9 +15,8 @@
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/private.h"
 #include "core/replica/gossip/stored.h"
+#include "core/wire/notices.h"
 
-#define TAKES        0x100u /* flags of the update's operation; `length` is the number */
-#define DELETES      0x200u
 #define LIST_MAX     (GROUP_MAX * FS_SNAPSHOTS_MAX)
 #define SUFFIX_BYTES 12u
 #define PATIENCE     5u /* times `failover`: for updates on the way, which may delete it */
@@ -113,15 +109,12 @@ static enum err try_mkdir(struct journal *j, struct request *request, struct byt
 }
 
 static enum err announce(struct journal *j, struct request *request, const struct update_call *call,
-                         const struct fs_op *order)
+                         const struct snapshot_notice *notice)
 {
     struct workspace *ws = &request->ws;
-    struct apart_change change = {.subject = FS_TOLD_INO, .op = *order};
+    struct apart_change change = {.subject = FS_TOLD_INO, .op = snapshot_notice_encode(notice)};
     struct blob blob;
     bool all = false;
-    change.op.code = FS_UNLINK;
-    change.op.ino = FS_TOLD_INO;
-    change.op.cred.checked = true;
     change.when = (struct stamp){journal_when(j), j->author};
     enum err err = make_update(j, ws, &change, call, &request->result);
     if (err == OK)
@@ -138,12 +131,12 @@ static enum err announce(struct journal *j, struct request *request, const struc
 static enum err take(struct journal *j, struct request *request, const struct update_call *call,
                      const struct fs_entry *there)
 {
-    struct fs_op order = {.flags = TAKES, .length = journal_when(j) + j->options.node};
-    enum err err = try_mkdir(j, request, &order.value);
+    struct snapshot_notice notice = {.number = journal_when(j) + j->options.node};
+    enum err err = try_mkdir(j, request, &notice.object);
     if (err != OK || there)
         return err ? err : ERR_EXIST;
-    ws_put(&request->ws, snapshot_key(order.length), order.value);
-    return announce(j, request, call, &order);
+    ws_put(&request->ws, snapshot_key(notice.number), notice.object);
+    return announce(j, request, call, &notice);
 }
 
 static enum err drop(struct journal *j, struct request *request, const struct update_call *call,
@@ -155,7 +148,8 @@ static enum err drop(struct journal *j, struct request *request, const struct up
         return err;
     request->result.attr = there->attr;
     ws_delete(&request->ws, snapshot_key(there->cookie));
-    return announce(j, request, call, &(struct fs_op){.flags = DELETES, .length = there->cookie});
+    return announce(j, request, call,
+                    &(struct snapshot_notice){.number = there->cookie, .deletes = true});
 }
 
 /* LZ6 of journal.h */
@@ -234,20 +228,21 @@ enum err lazy_snapshots_allowed(const struct lazy *l)
 
 struct order_read {
     struct update update;
-    struct apart_change change;
+    struct snapshot_notice notice;
 };
 
 /* False: the record is about something else. */
 static bool read_order(struct journal *j, struct workspace *ws, uint64_t seq,
                        struct order_read *out)
 {
+    struct apart_change change;
     struct blob blob;
     ws_reset(ws);
     return blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), 0, &blob) == OK && blob.body.data &&
            update_unpack(blob.body, &ws->arena, &out->update) == OK &&
            !update_only_orders(&out->update) && !bundle_is(out->update.change) &&
-           ruled_decode(out->update.change, &ws->arena, &out->change) == OK &&
-           is_forgetting(&out->change.op) && (out->change.op.flags & (TAKES | DELETES));
+           ruled_decode(out->update.change, &ws->arena, &change) == OK &&
+           snapshot_notice_decode(&change.op, &out->notice);
 }
 
 static void remove_order(struct lazy_snapshots *s, uint32_t at)
@@ -256,19 +251,19 @@ static void remove_order(struct lazy_snapshots *s, uint32_t at)
     s->awaited &= s->count > 0;
 }
 
-static void add_order(struct lazy *l, uint64_t seq, const struct fs_op *op)
+static void add_order(struct lazy *l, uint64_t seq, const struct snapshot_notice *notice)
 {
     struct lazy_snapshots *s = &l->snapshots;
     struct object_version version;
-    bool deletes = op->flags & DELETES;
     for (uint32_t i = s->count; i-- > 0;)
-        if (s->orders[i].number == op->length)
+        if (s->orders[i].number == notice->number)
             remove_order(s, i);
-    if (store_get(l->store, snapshot_key(op->length), STAMP_MAX, &version) != OK ||
-        version.present != deletes)
+    if (store_get(l->store, snapshot_key(notice->number), STAMP_MAX, &version) != OK ||
+        version.present != notice->deletes)
         return;
     s->orders = grow(s->orders, s->count, &s->room, sizeof *s->orders);
-    s->orders[s->count++] = (struct snapshot_order){op->length, seq, now_ns(l), deletes};
+    s->orders[s->count++] =
+        (struct snapshot_order){notice->number, seq, now_ns(l), notice->deletes};
 }
 
 static void examine(struct lazy *l)
@@ -283,7 +278,7 @@ static void examine(struct lazy *l)
         const struct record *record = j->records[i];
         if (record->seq > l->snapshots.examined && !record->plan.fresh &&
             record->id.node != j->author && read_order(j, &ws, record->seq, &read))
-            add_order(l, record->seq, &read.change.op);
+            add_order(l, record->seq, &read.notice);
     }
     ws_free(&ws);
     l->snapshots.examined = j->state.next;
@@ -304,12 +299,12 @@ static void end_order(struct lazy *l, enum err err)
 }
 
 /* LS3: the number of another scheduled snapshot with the name of this scheduled one, or 0. */
-static enum err find_twin(struct journal *j, struct workspace *ws, const struct fs_op *op,
-                          uint64_t *out)
+static enum err find_twin(struct journal *j, struct workspace *ws,
+                          const struct snapshot_notice *notice, uint64_t *out)
 {
     struct fs_entry entry;
     struct list list;
-    enum err err = decode(ws, op->length, op->value, &entry);
+    enum err err = decode(ws, notice->number, notice->object, &entry);
     if (err == OK)
         err = read_list(j, ws, &list);
     if (err != OK)
@@ -335,11 +330,11 @@ static void keep(struct lazy *l, void *ctx, enum err err)
     if (err == OK && !read_order(l->journal, &ws, l->snapshots.orders[0].seq, &read))
         err = ERR_CORRUPT;
     if (err == OK)
-        err = find_twin(l->journal, &ws, &read.change.op, &twin);
-    if (err == OK && (!twin || twin > read.change.op.length)) {
+        err = find_twin(l->journal, &ws, &read.notice, &twin);
+    if (err == OK && (!twin || twin > read.notice.number)) {
         if (twin)
             ws_delete(&ws, snapshot_key(twin));
-        ws_put(&ws, snapshot_key(read.change.op.length), read.change.op.value);
+        ws_put(&ws, snapshot_key(read.notice.number), read.notice.object);
         err = commit(l, &ws);
     }
     ws_free(&ws);

@@ -323,10 +323,11 @@ static enum err try_forgetting(struct journal *j, struct workspace *ws, const st
                                struct apart_outcome *out)
 {
     struct object_version version;
+    struct expiry_notice expiry;
     enum err err;
     *out = (struct apart_outcome){.fate = APART_DONE};
-    while (removed_is(op)) {
-        err = removed_forget(&j->lab, op);
+    while (expiry_notice_decode(op, &expiry)) {
+        err = removed_forget(&j->lab, &expiry);
         if (err != ERR_NEED)
             return err;
         err = trial_supply(j, ws, &j->lab);
