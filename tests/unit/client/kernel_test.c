@@ -18,6 +18,9 @@
 
 enum kernel_mutant kernel_mutant_on;
 
+/* These have found races that the first SEEDS do not reach. */
+static const uint32_t rare_seeds[] = {720, 984, 1435, 14428};
+
 /* The change that another machine is making. */
 static struct {
     struct env_timer timer;
@@ -327,6 +330,11 @@ int main(int argc, char **argv)
         answers += world.answers;
         hits += world.hits;
     }
+    for (size_t i = 0; i < sizeof rare_seeds / sizeof *rare_seeds; i++)
+        if (run(rare_seeds[i], KERNEL_MUTANT_NONE)) {
+            printf("seed %u: %s\n", rare_seeds[i], world.wrong);
+            failures++;
+        }
     printf("%llu answers checked, %llu cache hits\n", answers, hits);
     failures += hits < answers / 4; /* a cache that keeps nothing is never stale */
 #define X(name) failures += !is_caught(KERNEL_MUTANT_##name, #name);
