@@ -46,6 +46,7 @@ struct model_thread {
     /* The system call */
     uint64_t dir, dir2, ino;
     uint32_t name, name2;
+    struct model_dentry *dentry; /* that it looks up; a rename takes it elsewhere */
     struct fs_attr least[INODES];
     uint32_t may_find; /* a bit for each inode that the name has had meanwhile */
     bool cached, shares_lock, opened;

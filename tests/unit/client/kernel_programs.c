@@ -85,7 +85,7 @@ static void walk(struct model_thread *thread);
 static void looked_up(struct model_thread *thread)
 {
     struct model_inode *dir = &world.inodes[thread->dir];
-    struct model_dentry *dentry = &dir->names[thread->name];
+    struct model_dentry *dentry = thread->dentry;
     const uint64_t ino = thread->request.err == OK ? thread->request.result.attr.ino : 0;
     if (!thread->shares_lock && (ino != thread->ino || dentry->ino != ino)) {
         if (ino)
@@ -124,6 +124,7 @@ static void walk(struct model_thread *thread)
     } else if (!dentry->ino && (dir->locked || is_being_looked_up(thread))) {
         model_yield(thread, walk);
     } else {
+        thread->dentry = &dir->names[thread->name];
         thread->ino = dentry->ino;
         thread->shares_lock = !dentry->ino;
         dir->sharers += thread->shares_lock;
@@ -158,6 +159,11 @@ static void exchanged(struct model_thread *thread)
     }
     from->names[thread->name] = to->names[thread->name2];
     to->names[thread->name2] = moved;
+    for (struct model_thread *other = world.threads; other < world.threads + THREADS; other++)
+        if (other->dentry == &from->names[thread->name])
+            other->dentry = &to->names[thread->name2];
+        else if (other->dentry == &to->names[thread->name2])
+            other->dentry = &from->names[thread->name];
     /* Linux moves even an outdated entry, and no gate stops a walk that is under way: see
      * docs/reference/limits.md. */
     for (struct model_thread *other = world.threads; other < world.threads + THREADS; other++)

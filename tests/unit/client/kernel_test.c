@@ -20,6 +20,7 @@ enum kernel_mutant kernel_mutant_on;
 
 /* These have found races that the first SEEDS do not reach. */
 static const uint32_t rare_seeds[] = {720, 984, 1435, 14428};
+#define RARE_SEEDS ((uint32_t)(sizeof rare_seeds / sizeof *rare_seeds))
 
 /* The change that another machine is making. */
 static struct {
@@ -306,13 +307,20 @@ static const char *run(uint32_t seed, enum kernel_mutant mutant)
     return world.wrong;
 }
 
+static uint32_t seed_at(uint32_t index)
+{
+    return index < RARE_SEEDS ? rare_seeds[index] : index - RARE_SEEDS + 1;
+}
+
 static bool is_caught(enum kernel_mutant mutant, const char *name)
 {
-    for (uint32_t seed = 1; seed <= MUTANT_SEEDS; seed++)
+    for (uint32_t i = 0; i < RARE_SEEDS + MUTANT_SEEDS; i++) {
+        const uint32_t seed = seed_at(i);
         if (run(seed, mutant)) {
             printf("%s: seed %u: %s\n", name, seed, world.wrong);
             return true;
         }
+    }
     printf("%s: survives\n", name);
     return false;
 }
@@ -322,7 +330,8 @@ int main(int argc, char **argv)
     const unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : SEEDS;
     unsigned long long answers = 0, hits = 0;
     uint32_t failures = 0;
-    for (uint32_t seed = 1; seed <= seeds; seed++) {
+    for (uint32_t i = 0; i < RARE_SEEDS + seeds; i++) {
+        const uint32_t seed = seed_at(i);
         if (run(seed, KERNEL_MUTANT_NONE)) {
             printf("seed %u: %s\n", seed, world.wrong);
             failures++;
@@ -330,11 +339,6 @@ int main(int argc, char **argv)
         answers += world.answers;
         hits += world.hits;
     }
-    for (size_t i = 0; i < sizeof rare_seeds / sizeof *rare_seeds; i++)
-        if (run(rare_seeds[i], KERNEL_MUTANT_NONE)) {
-            printf("seed %u: %s\n", rare_seeds[i], world.wrong);
-            failures++;
-        }
     printf("%llu answers checked, %llu cache hits\n", answers, hits);
     failures += hits < answers / 4; /* a cache that keeps nothing is never stale */
 #define X(name) failures += !is_caught(KERNEL_MUTANT_##name, #name);

@@ -292,7 +292,8 @@ static void go_on_revoking(struct directory *dir, uint64_t now)
                          now >= dir->cache->inherited_until; /* DE10 */
     if (!expired && KERNEL_MUTANT(recall_without_bound))
         return;
-    const bool changing = dir->changes || !receipt_given(dir->cache, dir->changer); /* DE6 */
+    const bool changing = dir->changes || (!receipt_given(dir->cache, dir->changer) &&
+                                           !KERNEL_MUTANT(expiry_opens_gate)); /* DE6 */
     if (now >= dir->until || (expired && LIST_EMPTY(&dir->names[NAME_LEASED]) && !changing)) {
         forget_names(dir); /* DE5 */
     } else if (expired) {

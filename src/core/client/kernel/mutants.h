@@ -19,6 +19,7 @@
     X(recall_keeps_inherited) /* RE5 */                                                   \
     X(open_file_keeps_name)   /* dentries.c, DE8: without the gate */                     \
     X(rename_passes_gate)     /* DE11 */                                                  \
+    X(expiry_opens_gate)      /* DE6: before the receipt */                               \
     X(late_lookup_recorded)   /* events.c, EV3 */                                         \
     X(change_trusts_recall)   /* attributes.c, K3: a recall under way has dropped them */ \
     X(owner_unverified)       /* owners.c, OW1 */                                         \
