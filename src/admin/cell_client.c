@@ -290,6 +290,24 @@ json_t *cell_request(const char *name, const char *key, const char *value)
                : json_pack("{s:s}", "request", name);
 }
 
+json_t *cell_ignored(const struct cell_home *home, enum wire_feature feature)
+{
+    json_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    struct store_error why;
+    enum err err = OK;
+    if (!answer_ok(answer))
+        return answer;
+    for (size_t i = 0; i < json_array_size(nodes) && err == OK; i++) {
+        const json_t *node = json_array_get(nodes, i);
+        err = wire_require((uint32_t)answer_number(node, "wire_version"), feature,
+                           answer_text(node, "name"), &why);
+    }
+    json_decref(answer);
+    return err ? json_refusal(err, why.text)
+               : json_refusal(ERR_IO, "a node has ignored a part of the request; try again.");
+}
+
 /* A node of the first release gives all of them, wherever it is asked to begin: "NAME UUID". */
 static void add_volumes(json_t *all, const json_t *part, const char *after)
 {

@@ -459,6 +459,8 @@ int command_invite(const struct arguments *arguments)
     if (option_given(arguments, "--volume"))
         json_object_set_new(request, "volume", json_true());
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
+    if (option_given(arguments, "--volume"))
+        answer = volume_checked_code(home, answer);
     free(home);
     if (option_given(arguments, "--volume"))
         return volume_print_code(arguments, answer);
@@ -589,7 +591,8 @@ static int list_nodes(const struct arguments *arguments, const struct text *sele
         return EXIT_FAILED;
     }
     json_t *request = cell_request("nodes", selector->len ? "where" : NULL, selector->data);
-    json_t *answer = labels_selected(cell_ask(home, request, CELL_ASK_MS), text_string(selector));
+    json_t *answer =
+        labels_selected(home, cell_ask(home, request, CELL_ASK_MS), text_string(selector));
     if (option_given(arguments, "--zone") && answer_ok(answer)) {
         int code = print_zone(home, answer);
         free(home);

@@ -12,6 +12,7 @@
 #include "admin/group.h"
 #include "admin/mounts.h"
 #include "cli/cli.h"
+#include "core/wire/features.h"
 #include "io/fuse/ledger.h"
 #include "io/json.h"
 #include "io/os/clock.h"
@@ -75,7 +76,7 @@ static int replace(const struct handing *handing, const char *home, const struct
     if (!before)
         return complain("%s: the mount's process does not answer; pactfs status says more",
                         entry->dir);
-    if (!json_object_get(before, "restarts"))
+    if (!wire_has((uint32_t)answer_number(before, "wire_version"), WIRE_FEATURE_HANDOVER))
         return complain("%s was mounted by release 0.3 or earlier, which cannot hand it over. "
                         "Unmount it, and mount it again",
                         entry->dir);

@@ -172,8 +172,8 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
     if (json_is_false(json_object_get(chunks, "complete")))
         complain("not all copies of chunks were verified: a disk or the primary does not answer");
     else if (json_array_size(undone) == 0)
-        complain("the primary changed during the scrub, or a node of an older version could not "
-                 "compare its replica");
+        complain("not all replicas were compared, as when the primary or the replicas change "
+                 "during a scrub");
     complain(
         "the scrub is not complete; run it again when pactfs volume show calls the volume healthy");
 }

@@ -53,7 +53,6 @@ static int refused(const struct errand *errand, const char *volume, const char *
         return complain("the volume '%s' has %u snapshots, and can have no more; delete one with: "
                         "pactfs snapshot delete %s NAME",
                         volume, FS_SNAPSHOTS_MAX, volume);
-    case ERR_STALE:
     case ERR_NOTSUP:
         return complain(
             "'%s' takes no snapshots: a replica is on a node with an earlier version of "

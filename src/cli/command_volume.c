@@ -295,7 +295,7 @@ static int do_create(const struct arguments *arguments, const struct cell_home *
 static int list(const struct arguments *arguments, const struct cell_home *home,
                 const struct text *selector)
 {
-    json_t *answer = labels_selected(cell_volumes_where(home, selector->data, CELL_ASK_MS),
+    json_t *answer = labels_selected(home, cell_volumes_where(home, selector->data, CELL_ASK_MS),
                                      text_string(selector));
     if (answer_ok(answer) && option_given(arguments, "--ldif")) {
         int code = json_is_false(json_object_get(answer, "current"))

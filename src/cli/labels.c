@@ -14,8 +14,6 @@
 #include "io/whole_file.h"
 #include "node/discovery/homes.h"
 
-#define TOO_OLD "the node that answered runs an older version, which has no labels. Upgrade it."
-
 /* --- changing and showing --- */
 
 /* The words behind the name, checked. NULL after saying what is wrong. */
@@ -131,12 +129,12 @@ bool labels_where(const struct arguments *arguments, struct text *selector)
     return true;
 }
 
-json_t *labels_selected(json_t *answer, const char *selector)
+json_t *labels_selected(const struct cell_home *home, json_t *answer, const char *selector)
 {
     if (!selector[0] || !answer_ok(answer) || json_get_true(answer, "selected"))
         return answer;
     json_decref(answer);
-    return json_refusal(ERR_NOTSUP, TOO_OLD);
+    return cell_ignored(home, WIRE_FEATURE_LABELS);
 }
 
 bool labels_is_selector(const char *on)
@@ -150,7 +148,7 @@ json_t *labels_on(const struct cell_home *home, const char *selector)
     if (!check_selector("--on", selector))
         return NULL;
     json_t *nodes = labels_selected(
-        cell_ask(home, cell_request("nodes", "where", selector), CELL_ASK_MS), selector);
+        home, cell_ask(home, cell_request("nodes", "where", selector), CELL_ASK_MS), selector);
     json_t *on = answer_ok(nodes) ? json_pack("[s]", selector) : NULL;
     if (!on)
         complain_answer(nodes);

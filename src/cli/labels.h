@@ -22,8 +22,8 @@ int labels_set_rack(const struct arguments *arguments, const char *path);
  * what is wrong. */
 bool labels_where(const struct arguments *arguments, struct text *selector);
 /* Consumes the answer to a request with this selector, and returns it, or a refusal if the node
- * is too old to select. */
-json_t *labels_selected(json_t *answer, const char *selector);
+ * has not selected. */
+json_t *labels_selected(const struct cell_home *home, json_t *answer, const char *selector);
 
 /* Does the value of --on select nodes by labels, rather than name them? */
 bool labels_is_selector(const char *on);

@@ -47,18 +47,16 @@ bool volume_is_code(const char *code)
                        sizeof MIGRATION_CODE_PREFIX - 1) == 0;
 }
 
-static json_t *too_old(void)
+json_t *volume_checked_code(const struct cell_home *home, json_t *answer)
 {
-    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
-                                    "cells need this version to move a volume.");
+    if (!answer_ok(answer) || volume_is_code(answer_text(answer, "code")))
+        return answer;
+    json_decref(answer);
+    return cell_ignored(home, WIRE_FEATURE_MIGRATION);
 }
 
 int volume_print_code(const struct arguments *arguments, json_t *answer)
 {
-    if (answer_ok(answer) && !volume_is_code(answer_text(answer, "code"))) {
-        json_decref(answer);
-        answer = too_old();
-    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("%s\n", answer_text(answer, "code"));
@@ -88,7 +86,8 @@ static json_t *known(json_t *answer)
     if (!refusal_is_unknown(answer))
         return answer;
     json_decref(answer);
-    return too_old();
+    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
+                                    "cells need this version to move a volume.");
 }
 
 static json_t *ask_source(const struct moving *moving, const char *name, json_t *request)

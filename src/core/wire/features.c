@@ -57,6 +57,9 @@ enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err)
     bool lists = op->ino == FS_TRASH_INO || op->ino == FS_TOLD_INO || op->ino == FS_VERSIONS_INO;
     if (err == ERR_STALE && lists && !wire_has(version, WIRE_FEATURE_SCHEMES))
         return ERR_NOTSUP;
+    if (err == ERR_STALE && op->ino == FS_SNAPSHOTS_INO &&
+        !wire_has(version, WIRE_FEATURE_SNAPSHOTS))
+        return ERR_NOTSUP;
     if (err == OK || op->code != FS_SEEK)
         return err;
     bool unknown =

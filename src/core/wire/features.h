@@ -43,10 +43,13 @@ enum wire_scope {
     X(OPEN_VERSIONS, 3, PEER, "cannot keep an open file with its version")             \
     X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
     X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
+    X(LABELS, 3, PEER, "has no labels")                                                \
+    X(FILE_DIGESTS, 3, REPLICAS, "cannot compare replicas by their files")             \
     X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
     X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
     X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
     X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \
+    X(HANDOVER, 4, PEER, "cannot hand a mount over to another process")                \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

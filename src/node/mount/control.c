@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "core/wire/features.h"
 #include "io/control/schema.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
@@ -89,6 +90,7 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
     json_object_set_new(json, "direct_bytes_read", json_number(remote.direct_read));
     json_object_set_new(json, "direct_bytes_written", json_number(remote.direct_written));
     json_object_set_new(json, "direct_fallbacks", json_number(remote.direct_fallbacks));
+    json_object_set_new(json, "wire_version", json_number(wire_version()));
     restarts_report(mounting, json);
     json_t *copy = copy_host_json(mounting);
     if (copy)

@@ -340,6 +340,9 @@ static void old_peers_are_refused_by_their_version(void **state)
     const struct fs_op trash = {.code = FS_READDIR, .ino = FS_TRASH_INO};
     assert_int_equal(wire_op_error(1, &trash, ERR_STALE), ERR_NOTSUP);
     assert_int_equal(wire_op_error(2, &trash, ERR_STALE), ERR_STALE);
+    const struct fs_op snapshot = {.code = FS_MKDIR, .ino = FS_SNAPSHOTS_INO};
+    assert_int_equal(wire_op_error(1, &snapshot, ERR_STALE), ERR_NOTSUP);
+    assert_int_equal(wire_op_error(2, &snapshot, ERR_STALE), ERR_STALE);
 }
 
 /* Numbers that are on the wire or in logs: they stay what they are. */

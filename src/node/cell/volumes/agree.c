@@ -13,6 +13,7 @@
 
 #include "core/agreement/oral.h"
 #include "core/contract/traits.h"
+#include "core/wire/features.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
@@ -48,7 +49,7 @@ struct meeting {
     enum agree_step step;
     uint32_t count, waiting;
     bool lazy;
-    bool by_files;  /* every replica has offered that digest; release 0.2 lacks it */
+    bool by_files;  /* the scheme needs that digest, and every replica has it */
     uint32_t first; /* the first node that has answered */
     struct part parts[ORAL_MOST];
 };
@@ -175,6 +176,11 @@ static void take_report(struct part *part, const json_t *answer)
         give_up(part, "it reports nonsense");
 }
 
+static bool has(const struct part *part, enum wire_feature feature)
+{
+    return wire_has(versions_of(&part->meeting->ask->cell->versions, part->node), feature);
+}
+
 static void part_answered(void *ctx, enum err err, json_t *answer)
 {
     struct part *part = ctx;
@@ -193,11 +199,11 @@ static void part_answered(void *ctx, enum err err, json_t *answer)
         give_up(part, why ? why : "it refused");
         return;
     }
-    if (m->lazy && !json_get_true(answer, "lazy")) {
+    if (m->lazy && !has(part, WIRE_FEATURE_GOSSIP_REPAIR)) {
         give_up(part, "it runs an earlier release");
         return;
     }
-    if (m->step == AGREE_HOLD && !json_get_true(answer, "by_files"))
+    if (m->step == AGREE_HOLD && !has(part, WIRE_FEATURE_FILE_DIGESTS))
         m->by_files = false;
     m->first = m->first ? m->first : part->node;
     part->ready = json_get_true(answer, "ready");
@@ -316,7 +322,7 @@ void request_agree(struct ask *ask)
     struct meeting *m = zalloc(sizeof *m);
     m->ask = ask;
     m->lazy = volume->sound && contract_is_lazy(&volume->contract);
-    m->by_files = true;
+    m->by_files = volume->sound && contract_traits(&volume->contract)->byzantine;
     find_members(m, volume);
     if (m->count < 2 || m->count > ORAL_MOST) {
         uint32_t count = m->count;

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/contract/traits.h"
+#include "core/wire/features.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/cell/calls.h"
@@ -402,6 +403,15 @@ static uint32_t count_of(const struct scrubbing *scrubbing, const char *flag)
     return count;
 }
 
+static bool all_have(const struct scrubbing *scrubbing, enum wire_feature feature)
+{
+    const struct versions *versions = &scrubbing->ask->cell->versions;
+    for (uint32_t i = 0; i < scrubbing->count; i++)
+        if (!wire_has(versions_of(versions, scrubbing->parts[i].node), feature))
+            return false;
+    return true;
+}
+
 /* Why there is nothing to compare; NULL: there is. */
 static const char *incomparable(const struct scrubbing *scrubbing, bool done)
 {
@@ -409,7 +419,8 @@ static const char *incomparable(const struct scrubbing *scrubbing, bool done)
         return "only one node was asked for";
     if (scrubbing->count - count_of(scrubbing, "witness") < 2)
         return "there is only one";
-    return scrubbing->lazy && done ? "a node runs an earlier release" : NULL;
+    const bool too_old = scrubbing->lazy && !all_have(scrubbing, WIRE_FEATURE_GOSSIP_REPAIR);
+    return too_old && done ? "a node runs an earlier release" : NULL;
 }
 
 static json_t *undone_list(const struct scrubbing *scrubbing)
