@@ -313,6 +313,29 @@ class Restart(site.Case):
         until('the holder has no lock', lambda: succeeds(sys.executable, '-c', LOCK, f'{self.there}/locked'))
         until('the waiter has no lock', lambda: succeeds('flock', '-n', f'{self.there}/wanted', 'true'))
 
+    def unmount_after(self, accident):
+        self.begin()
+        self.volume('v', 'replicas=2')
+        os.chmod(self.here, 0o751)
+        self.assertEqual(os.stat(self.here).st_mode & 0o777, 0o751)
+        blocks = os.statvfs(self.here).f_blocks
+        accident()
+        self.assertEqual(site.finish(['stat', '-c', '%a', self.here], b'', PATIENCE_S).stdout, b'751\n')
+        self.assertEqual(int(site.finish(['stat', '-f', '-c', '%b', self.here], b'', PATIENCE_S).stdout), blocks)
+        pids = self.node.release_mount(self.here)
+        self.assertTrue(succeeds('umount', self.here))
+        self.assertTrue(all(map(wait_gone, pids)))
+        self.up(*self.nodes)
+
+    def test_umount_works_after_a_restart_in_an_outage(self):
+        self.unmount_after(self.restart_in_outage)
+
+    def test_umount_works_in_an_outage_after_a_restart(self):
+        def accident():
+            self.node.crash_mount(self.here)
+            self.kill(*self.nodes)
+        self.unmount_after(accident)
+
     def test_trouble(self):
         self.begin()
         self.volume('v', 'replicas=2')

@@ -9,6 +9,7 @@
  *        other is answered by the rules of interrupts.c, IN2 and IN3.
  *   IM4  A request that may have taken a lock, or that releases something, is *owed* after its
  *        reply: mount_resume still executes it.
+ *   IM5  The root shows its last attributes and free space, as in any outage: umount(8) asks first.
  */
 #include "io/fuse/interim.h"
 
@@ -100,6 +101,8 @@ static bool read_one(struct interim *interim, uint8_t **data, uint32_t *slot)
         note_interrupt(interim, in);
         return true;
     }
+    if (wire_show_root(interim->device, in, ledger_facts(interim->ledger))) /* IM5 */
+        return true;
     add(interim, in, *slot, true);
     buffer_unmap_slot(*data, (size_t)got);
     *data = NULL;

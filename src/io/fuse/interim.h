@@ -3,8 +3,8 @@
  * interim.h: an inherited mount whose new process still waits for the volume.
  *
  * A killed program waits for the replies to requests that the dead process had read, and to the
- * FLUSH of each file that it closes. So the new process reads on, and gives these replies. Other
- * requests wait in the ledger for mount_resume. The invariants are in interim.c.
+ * FLUSH of each file that it closes. So the new process reads on, gives these replies, and shows
+ * the root. Other requests wait in the ledger for mount_resume. The invariants are in interim.c.
  */
 #ifndef PACTFS_IO_FUSE_INTERIM_H
 #define PACTFS_IO_FUSE_INTERIM_H

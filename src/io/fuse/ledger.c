@@ -25,6 +25,8 @@
 #define AREA_BYTES  (UINT64_C(1) << 33)
 #define FIRST_BYTES ((size_t)1 << 16)
 
+STATIC_ASSERT(sizeof(struct ledger_facts) == 408, "a change needs a new LEDGER_LAYOUT");
+
 struct header {
     uint32_t layout;
     uint32_t undos;

@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/fs/fs.h"
+
 /* Another release can take over a mount only if it has the same number. Raise it with any change
  * of this memory, of the records (resume_records.h), of file handles, or of node/mount/keeper.c's
  * state. */
@@ -34,7 +36,7 @@ enum ledger_table {
     LEDGER_TABLES
 };
 
-/* Facts outside of transactions: each is set once, or only grows. */
+/* Facts outside of transactions: each is set once, only grows, or may be out of date. */
 struct ledger_facts {
     uint64_t init[32];     /* the kernel's INIT request, with only the flags that were accepted */
     uint32_t major, minor; /* of the mounted device */
@@ -46,6 +48,8 @@ struct ledger_facts {
         uint64_t first, last;
         uint32_t weight;
     } suspects;
+    struct fs_attr root; /* as last shown; ino 0: never */
+    struct env_space space;
 };
 
 /* An empty one; NULL with errno. */

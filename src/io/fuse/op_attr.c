@@ -161,9 +161,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 /* `report`: of the directory's limit, or NULL. */
 static void reply_space(struct mount *mount, fuse_req_t req, const struct quota_report *report)
 {
-    struct env_space space = {0};
-    if (mount->options.space)
-        mount->options.space(mount->options.ctx, &space);
+    struct env_space space = resume_space(mount);
     if (report && report->limit_bytes) {
         uint64_t left = report->left_bytes;
         space.total = report->limit_bytes;

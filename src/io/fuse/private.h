@@ -242,6 +242,8 @@ void wire_attributes_changed(struct mount *mount, uint64_t ino);
  * it. */
 void wire_answer_error(struct call *call, int number);
 void wire_answer_attr(struct call *call, const struct fs_attr *attr);
+/* Without a mount: answers stat and statfs of the root from the ledger. False: it has not. */
+bool wire_show_root(int device, const struct fuse_in_header *in, const struct ledger_facts *facts);
 /* The same of the call's inode, on another thread, for one that nobody may hold. Ends the call,
  * which has been answered. */
 void wire_attributes_changed_later(struct call *call);

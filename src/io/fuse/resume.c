@@ -130,6 +130,27 @@ void resume_note_init(struct mount *mount, const struct fuse_init_out *out)
     facts->minor = mount->minor;
 }
 
+struct env_space resume_space(struct mount *mount)
+{
+    struct env_space space = {0};
+    if (mount->options.space)
+        mount->options.space(mount->options.ctx, &space);
+    if (!mount->resumable.ledger)
+        return space;
+    struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);
+    if (space.total)
+        facts->space = space;
+    return facts->space;
+}
+
+void resume_note_root(struct mount *mount)
+{
+    if (!mount->resumable.ledger)
+        return;
+    ledger_facts(mount->resumable.ledger)->root = mount->root;
+    (void)resume_space(mount);
+}
+
 /* --- in the next process --- */
 
 /* The reply to an INTERRUPT leaves its request alone, and fails if there is none. With EAGAIN the
@@ -278,6 +299,7 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how)
 {
     const uint64_t given_up = weigh_suspects(mount, how->faulted);
     INVARIANT(mount->calls == 0);
+    mount->root = ledger_facts(mount->resumable.ledger)->root;
     resume_restore_handles(mount, how->leases_end_ns);
     databases_restore(mount);
     lock_users_restore(mount, how);

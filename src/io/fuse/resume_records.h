@@ -87,6 +87,10 @@ void resume_dispatched(struct mount *mount);
 /* writev(2) of a reply. */
 ssize_t resume_reply(struct mount *mount, const struct iovec *iov, int count);
 void resume_note_init(struct mount *mount, const struct fuse_init_out *out);
+/* The volume's space as last heard, by this process or an earlier one. */
+struct env_space resume_space(struct mount *mount);
+/* The next process shows the root in an outage, too. */
+void resume_note_root(struct mount *mount);
 /* Of a request in a dead process's buffer: has it yet to be executed? */
 bool resume_is_unanswered(int device, const struct fuse_in_header *in);
 /* Makes the kernel send the request's INTERRUPT again, if there was one. */

@@ -167,8 +167,10 @@ void shared_ended(struct call *call)
 
 void shared_looked(struct call *call)
 {
-    if (call->mount->options.shared && call->request.result.attr.ino == FS_ROOT_INO)
-        call->mount->root = call->request.result.attr;
+    if (!call->mount->options.shared || call->request.result.attr.ino != FS_ROOT_INO)
+        return;
+    call->mount->root = call->request.result.attr;
+    resume_note_root(call->mount);
 }
 
 /* The kernel places an append at the end that it knows; pages of a mapping have their place. */

@@ -201,6 +201,41 @@ void wire_answer_attr(struct call *call, const struct fs_attr *attr)
     }
 }
 
+static bool write_reply(int device, uint64_t unique, void *body, size_t size)
+{
+    struct fuse_out_header out = {.len = (uint32_t)(sizeof out + size), .unique = unique};
+    return writev(device, (struct iovec[]){{&out, sizeof out}, {body, size}}, 2) >= 0;
+}
+
+bool wire_show_root(int device, const struct fuse_in_header *in, const struct ledger_facts *facts)
+{
+    if (in->nodeid != FUSE_ROOT_ID || !facts->root.ino)
+        return false;
+    const uint64_t total = facts->space.total / PAGE_BYTES;
+    const uint64_t available = facts->space.available / PAGE_BYTES;
+    struct wire_statx_out statx = statx_of(&facts->root, 0);
+    struct fuse_attr_out attr = {0};
+    struct fuse_statfs_out space = {{.blocks = total,
+                                     .bfree = available,
+                                     .bavail = available,
+                                     .files = total,
+                                     .ffree = available,
+                                     .bsize = PAGE_BYTES,
+                                     .namelen = FS_NAME_MAX,
+                                     .frsize = PAGE_BYTES}};
+    attr_to_wire(&facts->root, &attr.attr);
+    switch (in->opcode) {
+    case FUSE_GETATTR:
+        return write_reply(device, in->unique, &attr, sizeof attr);
+    case OPCODE_STATX:
+        return write_reply(device, in->unique, &statx, sizeof statx);
+    case FUSE_STATFS:
+        return write_reply(device, in->unique, &space, sizeof space);
+    default:
+        return false;
+    }
+}
+
 static void run_statx(struct call *call)
 {
     call_run(call, reply_statx);
