@@ -273,13 +273,11 @@ static void fill_volume(struct agent *agent)
     }
 }
 
-/* What went wrong, or NULL. */
-static const char *run(uint32_t seed, enum kernel_mutant mutant)
+static struct agent *begin_world(uint32_t seed, enum kernel_mutant mutant)
 {
     static const struct executor_ops ops = {.execute = execute};
     static struct executor executor = {.ops = &ops, .reclaims = true};
     const struct agent_limits limits = agent_limits_default();
-    const bool direct = seed % 4 != 0;
     struct agent *agent = NULL;
     world = (struct world){.env.ops = &model_env_ops, .now = 10 * LEASE_NS};
     kernel_mutant_on = mutant;
@@ -287,7 +285,24 @@ static const char *run(uint32_t seed, enum kernel_mutant mutant)
     const enum err err = agent_new(&world.env, &executor, &limits, &agent);
     INVARIANT(err == OK);
     fill_volume(agent);
-    start_cache(agent, direct);
+    start_cache(agent, seed % 4 != 0);
+    return agent;
+}
+
+static void end_world(struct agent *agent)
+{
+    stop_cache();
+    for (uint32_t i = 0; i < THREADS; i++)
+        request_free(&world.threads[i].request);
+    agent_forget_all(agent);
+    agent_free(agent);
+}
+
+/* What went wrong, or NULL. */
+static const char *run(uint32_t seed, enum kernel_mutant mutant)
+{
+    struct agent *agent = begin_world(seed, mutant);
+    const bool direct = world.cache.options.direct;
     for (uint32_t i = 0; i < BURSTS && !world.wrong; i++) {
         if (model_below(6)) {
             model_run(3 * LEASE_NS);
@@ -299,13 +314,59 @@ static const char *run(uint32_t seed, enum kernel_mutant mutant)
         burst();
     }
     check_open_file();
-    stop_cache();
-    for (uint32_t i = 0; i < THREADS; i++)
-        request_free(&world.threads[i].request);
-    agent_forget_all(agent);
-    agent_free(agent);
+    end_world(agent);
     return world.wrong;
 }
+
+/* --- a schedule by hand --- */
+
+static void replied(struct model_thread *thread)
+{
+    (void)thread;
+}
+
+static enum err ask_as(uint32_t uid, struct fs_op op)
+{
+    op.cred.uid = uid;
+    model_ask(&world.threads[0], op, replied);
+    model_run(LEASE_NS);
+    return world.threads[0].request.err;
+}
+
+/* The kernel has ignored the new owner of a file, and lets `uid` do `op` with it. */
+static enum err after_ignored_chown(uint32_t dir_mode, uint32_t uid, struct fs_op op)
+{
+    const struct fs_op lookup = {.code = FS_LOOKUP, .ino = 1, .name = bytes_from("a")};
+    struct agent *agent = begin_world(1, KERNEL_MUTANT_NONE);
+    world.names[1][0] = CLOSED_FILE;
+    world.attrs[1].mode |= dir_mode;
+    world.attrs[1].uid = 3;
+    ask_as(uid, lookup);
+    world.attrs[CLOSED_FILE].uid = 2;
+    ask_as(uid, lookup);
+    const enum err err = ask_as(uid, op);
+    end_world(agent);
+    return err;
+}
+
+static uint32_t check_sticky_directories(void)
+{
+    const struct bytes a = bytes_from("a"), b = bytes_from("b");
+    const struct fs_op ops[] = {{.code = FS_UNLINK, .ino = 1, .name = a},
+                                {.code = FS_RENAME, .ino = 1, .name = a, .ino2 = 2, .name2 = b},
+                                {.code = FS_RENAME, .ino = 2, .name = b, .ino2 = 1, .name2 = a}};
+    uint32_t failures = 0;
+    for (size_t i = 0; i < sizeof ops / sizeof *ops; i++) {
+        failures += after_ignored_chown(0, 1, ops[i]) != OK;
+        for (uint32_t uid = 0; uid <= 3; uid++) /* root; the former, new and directory's owner */
+            failures += after_ignored_chown(S_ISVTX, uid, ops[i]) != (uid == 1 ? ERR_PERM : OK);
+    }
+    if (failures)
+        printf("%u wrong verdicts in sticky directories\n", failures);
+    return failures;
+}
+
+/* --- all runs --- */
 
 static uint32_t seed_at(uint32_t index)
 {
@@ -329,7 +390,7 @@ int main(int argc, char **argv)
 {
     const unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : SEEDS;
     unsigned long long answers = 0, hits = 0;
-    uint32_t failures = 0;
+    uint32_t failures = check_sticky_directories();
     for (uint32_t i = 0; i < RARE_SEEDS + seeds; i++) {
         const uint32_t seed = seed_at(i);
         if (run(seed, KERNEL_MUTANT_NONE)) {

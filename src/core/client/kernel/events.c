@@ -16,14 +16,19 @@
 
 /* --- calls --- */
 
-bool kernel_delay(struct kernel_call *call)
+bool delay_for_names(struct kernel_call *call)
 {
-    if (brief_delay(call) || owners_delay(call))
+    if (brief_delay(call))
         return true;
     const enum err err = dentries_verdict(call);
     if (err != OK)
         call->cache->ops->admit(call, err);
     return err != OK;
+}
+
+bool kernel_delay(struct kernel_call *call)
+{
+    return owners_delay(call) || sticky_delay(call) || delay_for_names(call);
 }
 
 void kernel_begin(struct kernel_call *call)

@@ -89,6 +89,8 @@ static inline uint64_t later(uint64_t a, uint64_t b)
 
 /* --- events.c --- */
 
+/* The part of kernel_delay that follows the verification of owners. */
+bool delay_for_names(struct kernel_call *call);
 /* Runs a GETATTR of the cache's own; `done` may run at once. */
 void fetch_attributes(struct kernel_cache *cache, struct request *request, uint64_t ino,
                       void (*done)(struct request *request));
@@ -189,6 +191,10 @@ bool pages_is_open(const struct kernel_cache *cache, uint64_t ino);
 bool pages_hold(struct kernel_call *call);
 void pages_told(struct kernel_cache *cache, const struct fs_attr *attr);
 void pages_free(struct kernel_cache *cache);
+
+/* --- sticky.c --- */
+
+bool sticky_delay(struct kernel_call *call);
 
 /* --- watches.c --- */
 

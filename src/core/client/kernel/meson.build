@@ -9,6 +9,7 @@ kernel_cache_sources = files(
   'recalls.c',
   'records.c',
   'rounds.c',
+  'sticky.c',
   'threads.c',
   'watches.c',
 )
