@@ -149,10 +149,17 @@ bool suspension_begin(struct clients *c, struct session *session, enum revocatio
     INVARIANT(session->suspension.state != SUSPENSION_IMPOSSIBLE);
     if (!serves(c) || !record_suspension(c, session, what))
         return false;
-    tell(c->group,
-         "the session of a client that was silent for %" PRIu64
-         " ms is suspended: it loses its leases%s",
-         (now_ns(c) - session->heard) / 1000000, what == REVOKE_LEASES ? "" : " and locks");
+    const char *locks = what == REVOKE_LEASES ? "" : " and locks";
+    if (session->write_back.away)
+        tell(c->group,
+             "the session of a client that has not returned since the failover is suspended: it "
+             "loses its leases%s",
+             locks);
+    else
+        tell(c->group,
+             "the session of a client that was silent for %" PRIu64
+             " ms is suspended: it loses its leases%s",
+             (now_ns(c) - session->heard) / 1000000, locks);
     revoke_leases(c, session);
     transactions_end(c, session->id); /* SN5 */
     if (what == REVOKE_LOCKS_TOO)
