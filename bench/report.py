@@ -26,6 +26,9 @@ HEADLINES = {THROUGHPUT: ('unpack', 'write, fsync', 'write a large', 'read it', 
 COMMANDS = (
     ('Failover latency', 'Seconds from a fault to the first acknowledged write that began after it, on `strong` with two writing mounts.',
      ['bench/failover.py', '--trials', '6', '--fault', 'kill primary', '--fault', 'cut primary']),
+    ('Pause of a move between cells', 'Ten moves of a small `strong` volume between two cells of three nodes on loopback, under eight writers and a program '
+     'that asks for a\nheld lock. The figure is the longest call during each move.',
+     'env PACTFS_SOAK=1 PACTFS=build/pactfs CELL_TOOL=build/tests/cell/cell_tool tests/cell/migration_test.py Soak.test_pauses'.split()),
     ('Transactions', 'Transactions a second of sixteen clients, each of which reads and rewrites ten small files, by the share of files that '
      'all use.\n\n![Transactions a second against contention](../pictures/contention.svg)',
      ['bench/contention.py', '--seconds', '1', '--rounds', '1', '--svg', 'docs/pictures/contention.svg']),
