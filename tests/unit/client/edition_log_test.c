@@ -40,6 +40,7 @@ struct world {
     uint32_t moment_count;
     struct file in_transaction;
     bool full;
+    uint32_t refusals; /* of the next beginnings */
     struct editions *editions;
     struct edition *edition;
     struct publishing publishing;
@@ -71,6 +72,11 @@ static bool execute(struct executor *executor, struct request *request)
     struct world *w = OWNER(executor, struct world, volume);
     const struct fs_op *op = &request->op;
     struct file *file = op->txn ? &w->in_transaction : &w->now.file;
+    if (op->code == FS_BEGIN && w->refusals) {
+        w->refusals--;
+        request->err = ERR_ABORTED;
+        return true;
+    }
     if (op->code == FS_BEGIN) {
         *file = w->now.file;
     } else if (op->code == FS_WRITE) {
@@ -270,6 +276,42 @@ static void changes_are_kept_if_another_machine_has_published(void **state)
     world_free(first);
 }
 
+/* EL4, EL5 */
+static void a_publication_that_was_asked_for_can_lose(void **state)
+{
+    struct world *first = undisturbed();
+    uint32_t lost = 0;
+    (void)state;
+    for (uint32_t i = 0; i < first->moment_count; i++) {
+        struct moment moment = first->moments[i];
+        if (moment.answered != 2 || moment.file.mtime != start.file.mtime)
+            continue;
+        moment.file = (struct file){"theirs", 99};
+        struct world *w = world_new(&moment);
+        assert_int_equal(finish(w), ERR_SNAPSHOT_GONE);
+        assert_true(w->now.kept);
+        lost++;
+        world_free(w);
+    }
+    assert_true(lost > 0);
+    world_free(first);
+}
+
+/* E8 of editions.c */
+static void a_write_waits_while_a_large_commit_is_carried_out(void **state)
+{
+    struct world *w = world_new(&start);
+    (void)state;
+    w->refusals = 20;
+    assert_int_equal(finish(w), OK);
+    assert_string_equal(w->now.file.text, "oldonetwo");
+    world_free(w);
+    w = world_new(&start);
+    w->refusals = UINT32_MAX;
+    assert_int_equal(finish(w), ERR_TIMEOUT);
+    world_free(w);
+}
+
 /* EL1 */
 static void a_log_that_lacks_a_change_is_deleted(void **state)
 {
@@ -297,6 +339,8 @@ int main(void)
         cmocka_unit_test(two_crashes_at_any_moments_lose_and_double_nothing),
         cmocka_unit_test(a_file_that_nobody_has_open_is_published_or_kept),
         cmocka_unit_test(changes_are_kept_if_another_machine_has_published),
+        cmocka_unit_test(a_publication_that_was_asked_for_can_lose),
+        cmocka_unit_test(a_write_waits_while_a_large_commit_is_carried_out),
         cmocka_unit_test(a_log_that_lacks_a_change_is_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

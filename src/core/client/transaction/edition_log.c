@@ -296,8 +296,8 @@ static bool has_answered_changes(const struct edition *e)
 static void resume(struct edition *e)
 {
     if (e->log.wanted) { /* EL4 */
-        e->log.publishing = (struct publishing){.done = published_alone};
-        edition_publish(e, &e->log.publishing);
+        e->inherited_close = (struct publishing){.done = published_alone};
+        edition_publish(e, &e->inherited_close);
     } else if (e->opens) {
         edition_log_state(e);
         edition_go_on(e);

@@ -24,6 +24,8 @@
  *
  *   E7  When a transaction is gone with its primary, what was changed in it is done again in
  *       another, if the file is as it was then. Else the edition is lost, and programs are told.
+ *   E8  The primary refuses to begin a transaction after `failover` of waiting for a prepared one,
+ *       such as a large file's. Nothing has happened then, so the edition asks again.
  *
  * A snapshot for each file that is opened would need no leases, but a transaction at the primary
  * for each; most files are closed before anybody changes them.
@@ -36,6 +38,8 @@
 
 #include "core/base/assert.h"
 #include "core/client/transaction/editions_private.h"
+
+#define REFUSALS_MOST 300u /* ten minutes by default, as in any outage */
 
 static int edition_order(const struct edition *a, const struct edition *b)
 {
@@ -215,6 +219,11 @@ static void begun(void *ctx, enum err err)
         edition_ask(e, &e->isolated.executor, FS_GETATTR, looked);
         return;
     }
+    if (err == ERR_ABORTED && ++e->refusals < REFUSALS_MOST) { /* E8 */
+        isolated_begin(&e->isolated, false, begun, e);
+        return;
+    }
+    err = err == ERR_ABORTED ? ERR_TIMEOUT : err;
     if (edition_revives(e, err)) {
         edition_go_on(e);
         return;
@@ -262,6 +271,7 @@ void edition_hold(struct edition *e)
     if (observer->began)
         observer->began(observer->ctx, &transaction);
     e->state = EDITION_HOLDING;
+    e->refusals = 0;
     isolated_init(&e->isolated, e->all->options.inner, transaction.txn);
     isolated_begin(&e->isolated, false, begun, e);
 }

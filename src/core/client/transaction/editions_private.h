@@ -38,9 +38,8 @@ struct edition_log {
     bool commits;            /* EL3: the volume may have `committed` */
     struct fs_attr committed;
     /* from a dead process */
-    bool inherited; /* EL5: until its changes have been made again */
-    bool wanted;    /* EL4, by `publishing` */
-    struct publishing publishing;
+    bool inherited;                 /* EL5: until its changes have been made again */
+    bool wanted;                    /* EL4, by the edition's `inherited_close` */
     uint64_t *tokens, newest_token; /* EL2 */
     uint32_t token_count, token_room;
 };
@@ -70,12 +69,14 @@ struct edition {
     struct request own;           /* a question of ours */
     struct request *first, *last; /* that wait, linked by `next` */
     struct publishing *publishing;
+    struct publishing inherited_close; /* in that list: it outlasts the log */
     struct rewriting rewriting;
     struct redo redo; /* what was changed in the transaction */
     const struct redo_entry *redone;
     bool redoes;            /* `attr` is on its way from `base` to `reached` again */
     struct fs_attr reached; /* which programs have seen */
     uint32_t revivals;      /* in succession */
+    uint32_t refusals;      /* of this transaction's beginning: E8 */
     uint64_t origin;        /* as in edition_transaction */
     struct edition_log log;
     uint64_t parent;
