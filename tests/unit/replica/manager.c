@@ -297,7 +297,7 @@ static void start(struct manager *m)
         .record_bytes = m->record_bytes,
         .answers = m->answers,
         .leases = m->leases,
-        .transaction_bytes = 5u << 19,
+        .transaction_bytes = m->record_bytes ? 32u << 20 : 5u << 19,
         .say = said,
         .ctx = m,
     };

@@ -318,6 +318,51 @@ static void one_that_writes_ahead(void **state)
     assert_false(inode.present);
 }
 
+static void renew_as(struct manager *m, uint64_t incarnation)
+{
+    struct message renew = {
+        .kind = MESSAGE_RENEW, .session = m->session, .renew.resume.incarnation = incarnation};
+    manager_give(m, AGENT, &renew);
+}
+
+/* The end of the other transaction makes the primary look at both. */
+static void restart_after_records(struct manager *m, uint32_t records)
+{
+    static char much[50001];
+    struct message reply;
+    const uint64_t file = make(m, 0, "file"), writes = 160;
+    memset(much, 'x', sizeof much - 1);
+    renew_as(m, 1);
+    assert_int_equal(begin(m), OK);
+    make_much(m, "other");
+    assert_int_equal(with(m, TXN + 1, (struct fs_op){.code = FS_BEGIN}), OK);
+    for (uint64_t i = 0; i < writes; i++)
+        assert_int_equal(with(m, TXN + 1, written(file, much, FS_WRITE_APPEND)), OK);
+    const struct asked large = ask_for(TXN + 1, (struct fs_op){.code = FS_COMMIT});
+    manager_ask(m, &large);
+    for (struct stamp last = store_last_stamp(m->store); records > 0;) {
+        assert_true(sim_step(m->sim));
+        records -= stamp_compare(last, store_last_stamp(m->store)) != 0;
+        last = store_last_stamp(m->store);
+    }
+    renew_as(m, 2);
+    manager_pass(m, FAILOVER);
+    const struct asked stat = ask_for(0, (struct fs_op){.code = FS_GETATTR, .ino = file});
+    assert_int_equal(manager_do(m, &stat, &reply), OK);
+    assert_int_equal(reply.reply.result.attr.size, writes * (sizeof much - 1));
+    assert_int_equal(with(m, TXN + 2, (struct fs_op){.code = FS_BEGIN}), OK);
+}
+
+/* Q8 of prepared.c */
+static void restart_of_the_client_during_a_large_commit(void **state)
+{
+    for (uint32_t records = 1; records < 160; records += 52) {
+        set_up_writing_ahead(state);
+        restart_after_records(*state, records);
+        tear_down(state);
+    }
+}
+
 /* What it made and removed is gone with the commit; what it removed of others', when nobody has it
  * open. */
 static void leaves_nothing_behind(void **state)
@@ -504,6 +549,7 @@ int transactions_run(void)
         T(others_wait_for_one_that_is_alone),
         T(one_that_is_too_large),
         cmocka_unit_test_setup_teardown(one_that_writes_ahead, set_up_writing_ahead, tear_down),
+        cmocka_unit_test(restart_of_the_client_during_a_large_commit),
         T(leaves_nothing_behind),
         T(session_that_ends_in_the_middle),
         T(sees_what_was_answered_behind),

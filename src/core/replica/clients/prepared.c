@@ -23,6 +23,8 @@
  *   Q6  Who is asked, and has not prepared, has promised nothing; when the client is not heard of
  *       any more, the transaction ends here, and then the answer is that it is gone: for ever.
  *   Q7  That answer is a read: it leaves when no later primary can have prepared the transaction.
+ *   Q8  Nothing is taken back while the steps of its PREPARE are executed, even if its transaction
+ *       has ended: they would go on, and commit what is left.
  */
 #include "core/replica/clients/prepared.h"
 
@@ -136,6 +138,7 @@ enum err prepared_lock(struct call *call)
     struct transaction *t = call->transaction;
     struct clients *c = t->clients;
     struct locking l = {.t = t, .one = need(c, t->id)};
+    l.one->preparer = call;
     if (l.one->owner.hold_count || l.one->staged.state)
         return OK; /* it has, before it was parked */
     if (!MUTANT(prepared_unlocked) && ws_each_object(&t->ws, true, lock_written, &l) &&
@@ -152,6 +155,13 @@ enum err prepared_lock(struct call *call)
     two_phase_each_held(&l.one->owner, list_lock, t);
     t->work.locks = t->locks;
     return OK;
+}
+
+void prepared_leave(const struct call *call)
+{
+    struct prepared *one = find(call->clients, call->transaction->id);
+    if (one && one->preparer == call)
+        one->preparer = NULL;
 }
 
 bool prepared_bars(const struct clients *c, uint64_t ino, bool writes)
@@ -469,7 +479,8 @@ static void ask_others(struct prepared *one)
 
 static bool is_preparing(struct clients *c, const struct prepared *one)
 {
-    return one->staged.state <= PARTICIPANT_WORKING && transaction_lives(c, one->txn);
+    const bool executes = one->preparer && one->preparer->phase == CALL_EXECUTING; /* Q8 */
+    return one->staged.state <= PARTICIPANT_WORKING && (transaction_lives(c, one->txn) || executes);
 }
 
 static void go_on(struct prepared *one)

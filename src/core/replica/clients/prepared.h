@@ -24,6 +24,7 @@ struct prepared {
     struct staged staged;         /* as in the store; state SILENT: there is nothing yet */
     struct participants others;   /* as far as they have been heard of */
     uint64_t since, asked;        /* when it became so; when the others were asked last */
+    const struct call *preparer;  /* its PREPARE, until that call ends */
     bool deciding;                /* an operation of this node's own carries out a decision */
 };
 
@@ -38,6 +39,8 @@ struct preparations {
  * one that is prepared has some of it: to be tried again when prepared_blocks is false; ABORTED: it
  * has, and others would have to wait, too. */
 enum err prepared_lock(struct call *call);
+/* A call of a transaction ends. */
+void prepared_leave(const struct call *call);
 /* The operation PREPARE, or one that came with a decision, has ended, somehow. */
 void prepared_look(struct clients *c, uint64_t txn);
 

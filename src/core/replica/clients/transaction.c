@@ -142,6 +142,7 @@ void transaction_leave(struct call *call)
         prepared_look(c, id);
     if (!t)
         return;
+    prepared_leave(call);
     call->transaction = NULL;
     struct call **at = &t->first;
     while (*at && *at != call)
