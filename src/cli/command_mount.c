@@ -139,6 +139,10 @@ static int umount_cell(const struct arguments *arguments, const char *home,
         code = complain("unmounted, but the volume '%s' did not take everything: what programs had "
                         "written last may be lost",
                         entry->volume);
+    else if (answer_number(answer, "unsent"))
+        code = complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
+                        "changes. They stay in the home, and the next mount sends them",
+                        entry->volume);
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still used it get errors from now on\n");
     else

@@ -336,6 +336,21 @@ class Restart(site.Case):
             self.kill(*self.nodes)
         self.unmount_after(accident)
 
+    def test_a_forced_umount_reports_unsent_changes(self):
+        self.begin()
+        self.node.create('v', 'replicas=2', 'failover=10s')
+        self.here = self.node.mount('v')
+        with open(f'{self.here}/file', 'wb', buffering=0) as file:
+            os.fsync(file.fileno())
+            self.kill(*self.nodes)
+            file.write(b'unsent')
+        signal_all(self.node.release_mount(self.here), signal.SIGKILL)
+        until('the next process waits', lambda: self.node.mount_status(self.here).get('state') == 'starting')
+        self.node.release_mount(self.here)
+        self.assertIn('the next mount sends them', self.node.run('umount', '--force', self.here, code=1).stderr)
+        self.up(*self.nodes)
+        self.assertEqual(site.read(f'{self.node.mount("v")}/file'), b'unsent')
+
     def test_trouble(self):
         self.begin()
         self.volume('v', 'replicas=2')

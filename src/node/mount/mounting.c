@@ -74,6 +74,8 @@ static void end_world(struct mounting *mounting)
         control_stop_listening(mounting->control);
     if (mounting->exit_code && !mounting->ready)
         service_failed(mounting->options->ready_fd, ERR_MOUNT, mounting->connection.error.text);
+    const uint32_t unsent =
+        restarts_pending(mounting) ? unsent_file_changes(&mounting->journal) : 0;
     unsent_file_close(&mounting->journal, mounting->ready || !mounting->journal.region.restarts);
     entry_remove(&mounting->entry);
     json_t *answer = json_pack("{s:b}", "ok", 1);
@@ -81,6 +83,8 @@ static void end_world(struct mounting *mounting)
         json_object_set_new(answer, "was_busy", json_true());
     if (mounting->lost)
         json_object_set_new(answer, "lost", json_true());
+    if (unsent)
+        json_object_set_new(answer, "unsent", json_integer(unsent));
     mounting_answer(mounting, answer);
     if (mounting->control)
         control_close(mounting->control, GRACE_MS, control_ended, mounting);

@@ -334,6 +334,12 @@ void unsent_file_open(struct unsent_file *file, const char *home, const char *vo
     let_go(file, true);
 }
 
+uint32_t unsent_file_changes(const struct unsent_file *file)
+{
+    const int count = file->region.size ? count_changes(file->lock) : 0;
+    return count > 0 ? (uint32_t)count : 0;
+}
+
 void unsent_file_close(struct unsent_file *file, bool ends)
 {
     if (!file->region.write)
