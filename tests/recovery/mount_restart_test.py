@@ -256,10 +256,13 @@ class Restart(site.Case):
         self.assertFalse(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=0)['ok'])
         self.assertIsNone(self.node.ask_mount(self.here, request='handover', program='/bin/true', layout=2))
 
-    def restart_in_outage(self):
+    def kill_in_outage(self):
         self.kill(*self.nodes)
         signal_all(self.node.release_mount(self.here), signal.SIGKILL)
         until('the next process waits', lambda: self.node.mount_status(self.here).get('state') == 'starting')
+
+    def restart_in_outage(self):
+        self.kill_in_outage()
         maker = self.waiting('mkdir', f'{self.here}/later')
         self.up(*self.nodes)
         self.assertEqual(maker.wait(PATIENCE_S), 0)
@@ -313,9 +316,9 @@ class Restart(site.Case):
         until('the holder has no lock', lambda: succeeds(sys.executable, '-c', LOCK, f'{self.there}/locked'))
         until('the waiter has no lock', lambda: succeeds('flock', '-n', f'{self.there}/wanted', 'true'))
 
-    def unmount_after(self, accident):
-        self.begin()
-        self.volume('v', 'replicas=2')
+    def unmount_after(self, accident, contract=('replicas=2',), nodes=2):
+        self.begin(nodes)
+        self.volume('v', *contract)
         os.chmod(self.here, 0o751)
         self.assertEqual(os.stat(self.here).st_mode & 0o777, 0o751)
         blocks = os.statvfs(self.here).f_blocks
@@ -328,7 +331,7 @@ class Restart(site.Case):
         self.up(*self.nodes)
 
     def test_umount_works_after_a_restart_in_an_outage(self):
-        self.unmount_after(self.restart_in_outage)
+        self.unmount_after(self.kill_in_outage)
 
     def test_umount_works_in_an_outage_after_a_restart(self):
         def accident():
@@ -350,6 +353,13 @@ class Restart(site.Case):
         self.assertIn('the next mount sends them', self.node.run('umount', '--force', self.here, code=1).stderr)
         self.up(*self.nodes)
         self.assertEqual(site.read(f'{self.node.mount("v")}/file'), b'unsent')
+
+    def test_umount_works_while_a_restart_asks_for_its_session(self):
+        """A mount of `edge` starts with the registry alone, so its calls wait in the client."""
+        def accident():
+            self.kill(*self.nodes[2:])
+            self.node.crash_mount(self.here)
+        self.unmount_after(accident, ('preset=edge', '--on', 'n3,n4'), nodes=4)
 
     def test_trouble(self):
         self.begin()

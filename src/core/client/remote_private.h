@@ -164,11 +164,15 @@ static inline uint64_t remote_quick(const struct remote *remote)
     return remote->timing.retry / 4;
 }
 
-/* How long nothing that was asked has been answered. */
+/* How long nothing that was asked has been answered. After a restart requests wait although no slot
+ * is busy (JS2 of journal/restart.c). */
 static inline uint64_t remote_silence(const struct remote *remote, uint64_t now)
 {
-    uint64_t since = remote->replied_ns > remote->asked_ns ? remote->replied_ns : remote->asked_ns;
-    return remote->busy && now > since ? now - since : 0;
+    const uint64_t asked = remote->busy            ? remote->asked_ns
+                           : remote->waiting_count ? remote->waiting[remote->waiting_first].at_ns
+                                                   : now;
+    const uint64_t since = remote->replied_ns > asked ? remote->replied_ns : asked;
+    return now > since ? now - since : 0;
 }
 
 /* --- remote.c --- */
