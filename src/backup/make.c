@@ -15,6 +15,7 @@
 #include "admin/dry_run.h"
 #include "admin/snapshot.h"
 #include "backup/backup.h"
+#include "backup/paths.h"
 #include "backup/save.h"
 #include "backup/settings.h"
 #include "core/base/assert.h"
@@ -25,8 +26,8 @@
 #include "io/nofollow.h"
 #include "node/mount/time_text.h"
 
-#define ATTEMPTS 3u  /* when the primary changes meanwhile */
-#define TOLD     10u /* files that could not be read, by their inodes */
+#define ATTEMPTS 3u   /* when the primary changes meanwhile */
+#define TOLD     100u /* files that could not be read, by their paths */
 #define HOUR_NS  UINT64_C(3600000000000)
 
 struct making {
@@ -51,17 +52,48 @@ struct making {
     struct text omitted; /* settings */
     uint64_t size, told_ns;
     struct save save;
+    struct sought_path unread[TOLD]; /* the first of save.troubles */
+    enum err causes[TOLD];
 };
 
 /* --- what is said --- */
 
 static void on_trouble(void *ctx, uint64_t ino, enum err err)
 {
-    const struct making *m = ctx;
+    struct making *m = ctx;
+    INVARIANT(m->save.troubles > 0);
+    if (m->save.troubles > TOLD)
+        return;
+    m->unread[m->save.troubles - 1] = (struct sought_path){.ino = ino};
+    m->causes[m->save.troubles - 1] = err;
+}
+
+static void say_one_unread(const struct making *m, const struct sought_path *file, enum err cause)
+{
+    struct text line = {0};
+    if (file->path.len)
+        text_add_shell(&line, text_string(&file->path));
+    else
+        text_add(&line, "inode %llu", (unsigned long long)file->ino);
+    if (cause == ERR_CHUNK)
+        text_add(&line, " cannot be read: a chunk has no readable copy; see pactfs volume show %s",
+                 m->place.volume);
+    else
+        text_add(&line, " cannot be read: %s", err_text(cause));
+    fprintf(stderr, "pactfs: %s\n", text_string(&line));
+    text_free(&line);
+}
+
+/* While the volume is held, so that the paths are those in the backup. */
+static void say_unread(struct making *m)
+{
+    const uint32_t count = m->save.troubles < TOLD ? (uint32_t)m->save.troubles : TOLD;
     backup_progress(NULL);
-    if (m->save.troubles <= TOLD)
-        fprintf(stderr, "pactfs: inode %llu cannot be read: %s (find MOUNT -inum %llu names it)\n",
-                (unsigned long long)ino, err_text(err), (unsigned long long)ino);
+    paths_find(&m->source, m->unread, count);
+    for (uint32_t i = 0; i < count; i++) {
+        say_one_unread(m, &m->unread[i], m->causes[i]);
+        text_free(&m->unread[i].path);
+    }
 }
 
 static void on_progress(void *ctx, const struct save *save)
@@ -123,10 +155,6 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     case ERR_TIMEOUT:
     case ERR_SESSION:
         return complain("the volume '%s' went out of reach; the backup was not made",
-                        m->place.volume);
-    case ERR_CHUNK:
-        return complain("a chunk has no readable copy; the backup was not made. To find the file, "
-                        "see pactfs volume show %s; bring its nodes back, or remove it",
                         m->place.volume);
     case ERR_NOSPC:
         return say_full(m, where);
@@ -396,6 +424,8 @@ static enum err write_once(struct making *m, struct store_error *error)
         err = save_volume(&m->save);
     if (err == OK && source_lapsed(&m->source))
         err = ERR_SNAPSHOT_GONE;
+    if (err == OK && m->save.troubles)
+        say_unread(m);
     m->size = out ? archive_size(out) : 0;
     archive_out_free(out);
     source_let_go(&m->source);

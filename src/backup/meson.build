@@ -3,6 +3,7 @@ cli_sources += files(
   'keep.c',
   'look.c',
   'make.c',
+  'paths.c',
   'place.c',
   'progress.c',
   'restore.c',

@@ -30,7 +30,7 @@ struct piece {
 static bool is_of_file(enum err err)
 {
     return err == ERR_ACCES || err == ERR_PERM || err == ERR_CORRUPT || err == ERR_IO ||
-           err == ERR_STALE || err == ERR_DAMAGED_RECORD;
+           err == ERR_STALE || err == ERR_DAMAGED_RECORD || err == ERR_CHUNK;
 }
 
 /* The next backup looks at it, whether it has changed or not. */
