@@ -16,7 +16,7 @@ ALLOWED = {
     'space that committed changes have freed; unknown chunks and objects go into quarantine': {
         'core/chunk/cold/objects.c': 2, 'core/chunk/copy_file.c': 1, 'core/store/cleaner.c': 1},
     'an index, or a segment without live records': {
-        'core/store/recovery.c': 3, 'core/store/spare.c': 2, 'io/lmdb/index_lmdb.c': 1},
+        'core/store/recovery.c': 3, 'core/store/spare.c': 2, 'io/lmdb/index_lmdb.c': 2},
     'the objects of a purged volume': {
         'node/cell/s3/purge.c': 1},
     "a client's cache or hoard": {

@@ -257,6 +257,19 @@ enum err lmdb_header_of(int fd, struct lmdb_header *out)
     return err;
 }
 
+enum err lmdb_header_at(int fd, uint32_t page_size, uint64_t txn, struct lmdb_header *out)
+{
+    struct meta meta;
+    enum err err = read_meta(fd, txn % 2 * page_size, &meta); /* H2 */
+    if (err)
+        return err;
+    if (!meta_plausible(&meta, txn % 2) || meta.txn != txn || meta.trees[0].pad != page_size)
+        return ERR_INDEX;
+    *out = (struct lmdb_header){page_size, meta.last_page, txn, tree_out(&meta.trees[0]),
+                                tree_out(&meta.trees[1])};
+    return OK;
+}
+
 enum err lmdb_header_read(const char *file, struct lmdb_header *out)
 {
     int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);

@@ -36,6 +36,8 @@ struct lmdb_header {
  */
 enum err lmdb_header_read(const char *file, struct lmdb_header *out);
 enum err lmdb_header_of(int fd, struct lmdb_header *out);
+/* The header of commit `txn`, which is one of the last two. It checks no page of the trees. */
+enum err lmdb_header_at(int fd, uint32_t page_size, uint64_t txn, struct lmdb_header *out);
 
 /* Reads all of `len` bytes: INDEX when the file ends before or has a bad sector, else what the
  * system reported. */

@@ -33,6 +33,8 @@
  *       That of the reader grows when it moves on; that of a batch has room for all it can add.
  *   L10 A cursor's search counts only if it ends between two adjacent, sound entries. A binary
  *       search that a damaged key has misled ends beside that key, or beside one out of order.
+ *   L11 The cost of opening a large index, or of a search in it, does not grow with the file: the
+ *       kernel reads no page ahead, and leaves are verified when they are first read.
  */
 #include "io/lmdb/index_lmdb.h"
 
@@ -47,6 +49,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/lmdb/deferred.h"
 #include "io/lmdb/header.h"
 #include "io/lmdb/holes.h"
 #include "io/lmdb/trap.h"
@@ -61,6 +64,7 @@
 #define BATCH_ROOM      ((size_t)4 << 30)  /* more than the pages that one can change */
 #define MARGIN          ((uint64_t)4 << 20)
 #define RESIDENT_MOST   ((size_t)64 << 20)
+#define SMALL_BYTES     ((uint64_t)64 << 20) /* L11: an index of this size is read at once */
 #define LOOK_EVERY      2048u /* calls between two looks at the memory in use, at most */
 #define LOOK_LEAST      64u   /* and at least */
 #define CALL_BYTES      ((size_t)64 << 10) /* that one maps: the kernel maps pages around it, too */
@@ -90,6 +94,8 @@ struct env_index {
     size_t resident_most;
     bool read_only;
     bool (*sound)(struct bytes key, struct bytes value); /* or NULL */
+    struct lmdb_deferred *deferred;                      /* NULL: all of it has been verified */
+    bool reads_ahead;                                    /* the kernel does, in this map */
 };
 
 struct env_cursor {
@@ -216,6 +222,26 @@ static void count_call(struct env_index *index)
         index->calls = trim(index, NULL);
 }
 
+/* L11. With the usual read-ahead, each page of a search would bring up to megabytes of others. */
+static void advise_map(struct env_index *index)
+{
+    MDB_envinfo info;
+    if (!index->reads_ahead || !index->map || index_lmdb_bytes(index) <= SMALL_BYTES ||
+        lmdb_trap(inquire, &(struct inquiry){index->env, &info}) != 0)
+        return;
+    (void)madvise((void *)(uintptr_t)index->map, info.me_mapsize, MADV_RANDOM);
+    index->reads_ahead = false;
+}
+
+/* DV3 of deferred.c. Returns `err`. */
+static enum err remember_damage(const struct env_index *index, enum err err)
+{
+    const char *path;
+    if (err == ERR_INDEX && !index->read_only && mdb_env_get_path(index->env, &path) == 0)
+        lmdb_suspect(path);
+    return err;
+}
+
 void index_lmdb_limit(struct env_index *index, size_t bytes)
 {
     index->resident_most = bytes;
@@ -299,6 +325,7 @@ static enum err guard_check(struct env_index *index, uint64_t txn_number)
     if (value.mv_size != GUARD_BYTES || memcmp(value.mv_data, want, GUARD_BYTES) != 0)
         return ERR_INDEX;
     index->map = map_of(index, &value);
+    advise_map(index);
     return OK;
 }
 
@@ -360,6 +387,7 @@ static int grow_map(struct env_index *index)
         return info.me_mapsize >= used ? 0 : ENOMEM;
     munmap(trial, size);
     index->map = NULL;
+    index->reads_ahead = true;
     return mdb_env_set_mapsize(index->env, size);
 }
 
@@ -458,6 +486,7 @@ static void close_all(struct env_index *index)
         mdb_txn_abort(index->reader);
     if (index->env)
         mdb_env_close(index->env);
+    lmdb_deferred_free(index->deferred);
     free(index);
 }
 
@@ -473,6 +502,7 @@ static enum err open_index(const char *path, bool read_only, struct env_index **
     if (!index)
         return ERR_NOMEM;
     index->read_only = read_only;
+    index->reads_ahead = true;
     index->resident_most = RESIDENT_MOST;
     err = open_checked(index, path, file);
     if (err) {
@@ -504,7 +534,7 @@ void index_lmdb_close(struct env_index *index)
 
 enum err index_lmdb_remove(struct env *env, const char *path)
 {
-    static const char *const names[] = {"data.mdb", "lock.mdb"};
+    static const char *const names[] = {"data.mdb", "lock.mdb", LMDB_SUSPECTED};
     char file[PATH_MOST];
     (void)env;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -531,6 +561,8 @@ enum err index_lmdb_get(struct env_index *index, struct bytes key, struct bytes 
 {
     MDB_val k = key_val(key), v;
     count_call(index);
+    if (index->deferred && !lmdb_deferred_finds(index->deferred, index->reader, k))
+        return remember_damage(index, ERR_INDEX);
     int rc = mdb_get(index->reader, index->dbi, &k, &v);
     if (rc)
         return from_mdb(rc);
@@ -549,6 +581,8 @@ enum err index_lmdb_refresh(struct env_index *index)
         rc = mdb_txn_renew(index->reader);
     if (!rc && !index->map && mdb_get(index->reader, index->dbi, &key, &value) == 0)
         index->map = map_of(index, &value);
+    if (!rc)
+        advise_map(index);
     return from_mdb(rc);
 }
 
@@ -603,8 +637,16 @@ static bool is_sound(const struct env_index *index, MDB_val key, MDB_val value)
 
 static int move(struct search *s, MDB_cursor_op op)
 {
+    const struct env_index *index = s->cursor->index;
+    struct lmdb_move moved = {s->cursor->mdb, index->map, op, .from = s->key};
     int rc = mdb_cursor_get(s->cursor->mdb, &s->key, &s->value, op);
-    return rc || is_sound(s->cursor->index, s->key, s->value) ? rc : MDB_CORRUPTED;
+    if (!rc && !is_sound(index, s->key, s->value))
+        return MDB_CORRUPTED;
+    if (!index->deferred || (rc && rc != MDB_NOTFOUND))
+        return rc;
+    if (!rc)
+        moved.to = s->key;
+    return lmdb_deferred_accepts(index->deferred, &moved) ? rc : MDB_CORRUPTED;
 }
 
 static int skip_pads(struct search *s, int rc, MDB_cursor_op op)
@@ -641,7 +683,11 @@ static int seek_before(void *ctx)
 
 static int step(void *ctx)
 {
-    return skip_pads(ctx, move(ctx, MDB_NEXT), MDB_NEXT);
+    struct search *s = ctx;
+    if (s->cursor->index->deferred &&
+        mdb_cursor_get(s->cursor->mdb, &s->key, NULL, MDB_GET_CURRENT))
+        s->key = (MDB_val){0, NULL};
+    return skip_pads(s, move(s, MDB_NEXT), MDB_NEXT);
 }
 
 static enum err search(int (*how)(void *ctx), struct env_cursor *cursor, struct bytes key,
@@ -652,7 +698,7 @@ static enum err search(int (*how)(void *ctx), struct env_cursor *cursor, struct 
     count_call(cursor->index);
     int rc = lmdb_trap(how, &s);
     if (rc)
-        return rc == MDB_NOTFOUND ? ERR_NOENT : ERR_INDEX;
+        return rc == MDB_NOTFOUND ? ERR_NOENT : remember_damage(cursor->index, ERR_INDEX);
     if (s.key.mv_size == GUARD_LEN)
         return ERR_NOENT;
     *found = bytes_of(s.key);
@@ -745,7 +791,7 @@ enum err index_lmdb_batch_begin(struct env_index *index, struct env_batch **out)
         if (batch->txn)
             mdb_txn_abort(batch->txn);
         batch_end(batch);
-        return err == ERR_NOENT ? ERR_INDEX : err;
+        return remember_damage(index, err == ERR_NOENT ? ERR_INDEX : err);
     }
     index->batch = batch;
     *out = batch;
@@ -765,7 +811,8 @@ enum err index_lmdb_batch_put(struct env_batch *batch, struct bytes key, struct 
     INVARIANT(value.len <= VALUE_MAX);
     count_put(batch);
     enum err err = lmdb_verify_path(batch->paths, key, false);
-    return err ? err : from_mdb(mdb_cursor_put(batch->cursor, &k, &v, 0));
+    err = err ? err : from_mdb(mdb_cursor_put(batch->cursor, &k, &v, 0));
+    return remember_damage(batch->index, err);
 }
 
 struct deletion {
@@ -786,9 +833,9 @@ enum err index_lmdb_batch_delete(struct env_batch *batch, struct bytes key)
     count_put(batch);
     enum err err = lmdb_verify_path(batch->paths, key, true);
     if (err)
-        return err;
+        return remember_damage(batch->index, err);
     int rc = lmdb_trap(delete_key, &(struct deletion){batch, k});
-    return rc == MDB_NOTFOUND ? OK : from_mdb(rc);
+    return rc == MDB_NOTFOUND ? OK : remember_damage(batch->index, from_mdb(rc));
 }
 
 /* Gives free pages back to the disk (L6). A small batch says that little is going on, and that
@@ -831,7 +878,7 @@ enum err index_lmdb_batch_commit(struct env_batch *batch)
         err = ERR_NOSPC; /* LMDB says EIO when a write was cut short */
     if (!err) /* after a batch larger than the margin; should it fail, batch_begin tries again */
         (void)lengthen(index, 0);
-    return err;
+    return remember_damage(index, err);
 }
 
 void index_lmdb_batch_abort(struct env_batch *batch)
@@ -878,5 +925,32 @@ enum err index_lmdb_verify(struct env_index *index,
     if (!index->sound)
         index->sound = sound;
     err = err ? err : verify_newest(file, fd, sound);
-    return err == ERR_NOENT ? ERR_INDEX : err;
+    if (!err && !index->read_only && file_in(path, LMDB_SUSPECTED, file) == OK)
+        (void)unlink(file);
+    return remember_damage(index, err == ERR_NOENT ? ERR_INDEX : err);
+}
+
+enum err index_lmdb_defer(struct env_index *index,
+                          bool (*sound)(struct bytes key, struct bytes value))
+{
+    struct lmdb_header header;
+    const char *path;
+    int fd;
+    INVARIANT(!index->deferred && !index->batch);
+    INVARIANT(mdb_env_get_path(index->env, &path) == 0 && mdb_env_get_fd(index->env, &fd) == 0);
+    if (lmdb_is_suspected(path))
+        return index_lmdb_verify(index, sound);
+    enum err err = lmdb_header_of(fd, &header);
+    if (err)
+        return err;
+    index->sound = sound;
+    index->deferred = lmdb_deferred_new(fd, &header);
+    return OK;
+}
+
+enum err index_lmdb_admit(struct env_index *index,
+                          bool (*sound)(struct bytes key, struct bytes value))
+{
+    const bool defers = !index->read_only && index_lmdb_bytes(index) > SMALL_BYTES; /* L11 */
+    return defers ? index_lmdb_defer(index, sound) : index_lmdb_verify(index, sound);
 }

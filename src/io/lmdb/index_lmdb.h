@@ -4,9 +4,9 @@
  *
  * LMDB keeps no checksums of its pages. index_open refuses (ERR_INDEX) a file that is too short,
  * whose headers are damaged, or whose tree is not the one last committed. Before anything else is
- * read, index_verify must have found no damage: LMDB trusts its pages, and a flipped bit deep
- * inside the tree can end the process or hide entries. Later damage is found where it is met: a
- * read or a batch then answers ERR_INDEX. Reads judge entries as the first index_verify did.
+ * read, index_admit or index_verify must have found no damage: LMDB trusts its pages, and a flipped
+ * bit deep inside the tree can end the process or hide entries. Later damage is found where it is
+ * met: a read or a batch then answers ERR_INDEX. Reads judge entries as the first of those did.
  */
 #ifndef PACTFS_IO_LMDB_INDEX_LMDB_H
 #define PACTFS_IO_LMDB_INDEX_LMDB_H
@@ -36,6 +36,11 @@ void index_lmdb_batch_abort(struct env_batch *batch);
 uint64_t index_lmdb_bytes(struct env_index *index);
 enum err index_lmdb_verify(struct env_index *index,
                            bool (*sound)(struct bytes key, struct bytes value));
+enum err index_lmdb_admit(struct env_index *index,
+                          bool (*sound)(struct bytes key, struct bytes value));
+/* What index_lmdb_admit does with an index of more than 64 MiB: see deferred.h. */
+enum err index_lmdb_defer(struct env_index *index,
+                          bool (*sound)(struct bytes key, struct bytes value));
 
 /* How much of the index may stay mapped in memory, in bytes; checked every few thousand calls
  * against the file-backed memory of the whole process. Default 64 MiB. The pages stay in the

@@ -42,7 +42,7 @@ struct verifying {
     int fd;
     const struct lmdb_header *header;
     bool (*sound)(struct bytes key, struct bytes value);
-    uint8_t *used;   /* one bit for each page */
+    uint8_t *used;   /* one bit for each page; NULL: V4 is not verified */
     uint8_t *pages;  /* one buffer for each level */
     bool free_pages; /* the tree that is being walked */
     struct lmdb_tree found;
@@ -76,7 +76,11 @@ static enum err read_at(const struct verifying *v, uint64_t page, void *buf, siz
 /* V4. */
 static bool take(struct verifying *v, uint64_t page)
 {
-    if (page < 2 || page > v->header->last_page || (v->used[page / 8] >> (page % 8) & 1))
+    if (page < 2 || page > v->header->last_page)
+        return false;
+    if (!v->used)
+        return true;
+    if (v->used[page / 8] >> (page % 8) & 1)
         return false;
     v->used[page / 8] |= (uint8_t)(1u << (page % 8));
     return true;
@@ -429,5 +433,52 @@ enum err lmdb_verify_path(struct lmdb_paths *p, struct bytes key, bool deletes)
     }
     p->has_leaf = !err;
     p->has_siblings = deletes;
+    return err;
+}
+
+/* --- the path of a read --- */
+
+static void note_siblings(const struct page *branch, uint32_t child, struct lmdb_leaf *leaf)
+{
+    leaf->place = child;
+    for (uint32_t i = 0; i < LMDB_LEAVES_BEFORE && i < child; i++)
+        leaf->before[i] = node_at(branch, child - 1 - i).child;
+    for (uint32_t i = 0; i < LMDB_LEAVES_AFTER && child + 1 + i < branch->count; i++)
+        leaf->after[i] = node_at(branch, child + 1 + i).child;
+}
+
+static enum err descend(struct verifying *v, struct bytes key, struct lmdb_leaf *leaf)
+{
+    const uint32_t size = v->header->page_size;
+    struct bounds bounds = {{NULL, 0}, {NULL, 0}};
+    *leaf = (struct lmdb_leaf){.page = v->header->entries.root};
+    for (unsigned level = v->header->entries.depth; level > 1; level--) {
+        uint8_t *data = v->pages + (size_t)(level - 1) * size;
+        struct page page;
+        if (!take(v, leaf->page) || read_at(v, leaf->page, data, size) != OK ||
+            !page_open(&page, data, size, leaf->page) || page.leaf ||
+            !check_nodes(v, &page, &bounds))
+            return ERR_INDEX;
+        const uint32_t child = child_for(v, &page, key);
+        if (level == 2)
+            note_siblings(&page, child, leaf);
+        leaf->page = node_at(&page, child).child;
+        bounds = child_bounds(&page, child, &bounds);
+    }
+    return check_page(v, leaf->page, 1, &bounds);
+}
+
+enum err lmdb_verify_leaf(int fd, const struct lmdb_header *header, struct bytes key,
+                          struct lmdb_leaf *out)
+{
+    const size_t depth = header->entries.depth;
+    if (depth == 0 || depth > DEPTH_MAX)
+        return ERR_INDEX;
+    struct verifying v = {.fd = fd,
+                          .header = header,
+                          .sound = any_entry,
+                          .pages = allocated(malloc(depth * header->page_size))};
+    const enum err err = descend(&v, key, out);
+    free(v.pages);
     return err;
 }

@@ -28,4 +28,17 @@ void lmdb_paths_free(struct lmdb_paths *paths); /* NULL is allowed */
  * may be merged. Fast when the keys come in order. */
 enum err lmdb_verify_path(struct lmdb_paths *paths, struct bytes key, bool deletes);
 
+#define LMDB_LEAVES_BEFORE 2u
+#define LMDB_LEAVES_AFTER  32u
+
+/* A leaf, and its siblings from the nearest on; 0: there is none. */
+struct lmdb_leaf {
+    uint64_t page;
+    uint32_t place; /* among the children of its branch */
+    uint64_t before[LMDB_LEAVES_BEFORE], after[LMDB_LEAVES_AFTER];
+};
+/* Verifies the pages from the root to the key's leaf, each time anew (V1 to V3). */
+enum err lmdb_verify_leaf(int fd, const struct lmdb_header *header, struct bytes key,
+                          struct lmdb_leaf *out);
+
 #endif

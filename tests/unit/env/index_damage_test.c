@@ -116,6 +116,86 @@ static void a_truncated_file(void **state)
     assert_int_equal(change_all(f->index, false, false), ERR_INDEX);
 }
 
+static enum err scan_all(struct env_index *index)
+{
+    struct env_cursor *cursor;
+    struct bytes found, value;
+    uint8_t key[KEY];
+    assert_int_equal(index_lmdb_cursor_open(index, &cursor), OK);
+    enum err err = index_lmdb_cursor_seek(cursor, key_of(0, key), &found, &value);
+    uint32_t count = 0;
+    for (; err == OK; err = index_lmdb_cursor_next(cursor, &found, &value))
+        assert_true(found.len == KEY && memcmp(found.data, key_of(count++, key).data, KEY) == 0);
+    index_lmdb_cursor_close(cursor);
+    assert_true(err != ERR_NOENT || count == ENTRIES);
+    return err == ERR_NOENT ? OK : err;
+}
+
+/* As a start with a large index. False: it has found damage already. */
+static bool reopen_deferred(struct fixture *f)
+{
+    if (f->index)
+        index_lmdb_close(f->index);
+    f->index = NULL;
+    return !is_found(index_lmdb_open(NULL, f->dir, &f->index)) &&
+           !is_found(index_lmdb_defer(f->index, sound));
+}
+
+/* Returns whether a read has met the damage. A start that follows must then refuse the index. */
+static bool read_damaged(struct fixture *f, uint64_t at, uint16_t bad, bool scans)
+{
+    uint16_t good;
+    assert_int_equal(pread(f->fd, &good, sizeof good, (off_t)at), sizeof good);
+    assert_int_equal(pwrite(f->fd, &bad, sizeof bad, (off_t)at), sizeof bad);
+    const bool met =
+        reopen_deferred(f) && is_found(scans ? scan_all(f->index) : search_all(f->index));
+    assert_false(met && reopen_deferred(f));
+    assert_int_equal(pwrite(f->fd, &good, sizeof good, (off_t)at), sizeof good);
+    assert_true(reopen_deferred(f));
+    return met;
+}
+
+static uint16_t number_at(const struct fixture *f, uint64_t at)
+{
+    uint16_t number;
+    assert_int_equal(pread(f->fd, &number, sizeof number, (off_t)at), sizeof number);
+    return number;
+}
+
+/* Such damage leaves every entry that LMDB shows sound: a page loses its last node, or a branch
+ * gets the child of another node. */
+static void entries_hidden_before_the_start(void **state)
+{
+    enum { FLAGS = 10, LOWER = 12, NODES = 16, BRANCH = 1 };
+    struct fixture *f = *state;
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE), size = index_lmdb_bytes(f->index);
+    uint32_t shortened = 0, misled = 0;
+    for (uint64_t at = 2 * page; at < size; at += page) {
+        const uint16_t lower = number_at(f, at + LOWER);
+        const uint32_t nodes = lower > NODES ? (uint32_t)(lower - NODES) / 2 : 0;
+        if (nodes > 1)
+            shortened += read_damaged(f, at + LOWER, (uint16_t)(lower - 2), at / page % 2);
+        for (uint64_t i = 0; number_at(f, at + FLAGS) == BRANCH && i < 4 * (uint64_t)nodes; i++) {
+            const uint64_t other = (i / 4 + (i % 2 ? 2 : nodes - 1)) % nodes;
+            const uint16_t child = number_at(f, at + number_at(f, at + NODES + 2 * other));
+            misled += read_damaged(f, at + number_at(f, at + NODES + i / 4 * 2), child, i & 2);
+        }
+    }
+    assert_true(shortened > size / page / 2 && misled > size / page);
+}
+
+static void a_deferred_index_follows_its_commits(void **state)
+{
+    struct fixture *f = *state;
+    assert_true(reopen_deferred(f));
+    for (int round = 0; round < 4; round++) {
+        assert_int_equal(change_all(f->index, false, true), OK);
+        assert_int_equal(scan_all(f->index), OK); /* still at the commit before */
+        assert_int_equal(index_lmdb_refresh(f->index), OK);
+        assert_int_equal(search_all(f->index), OK);
+    }
+}
+
 static int set_up(void **state)
 {
     static struct fixture f;
@@ -144,6 +224,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(every_sector_in_turn, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_truncated_file, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(entries_hidden_before_the_start, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_deferred_index_follows_its_commits, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
