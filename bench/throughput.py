@@ -180,7 +180,8 @@ def presets(options: argparse.Namespace) -> list[str]:
     commands = dict.fromkeys(('local', 'passthrough', 'edge,cache=write-back', 'mirror', 'mirror,cache=write-back'), figures(options))
     commands['glusterfs-arbiter'] = [*figures(options), '--large=0']
     return [f"The first section's workloads; {rounds(options)}. `mirror` and GlusterFS with an arbiter keep two replicas of the data, and `local` one.\n"
-            "Passthrough is libfuse's example over a local directory: the cost of FUSE alone.",
+            "Passthrough is libfuse's example over a local directory: the cost of FUSE alone. "
+            "`edge` reads the large file while it still sends it to the other replicas.",
             table(measure(options, 'presets', commands), WORKLOADS, commands)]
 
 
