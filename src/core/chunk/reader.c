@@ -12,10 +12,12 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/mark.h"
+#include "core/chunk/coalesce.h"
 #include "core/chunk/cold/read.h"
 
 #define WINDOW      8u /* parts of one read that are under way */
 #define PART_MOST   ((CHUNK_IO_PAGES - 1) * PAGE_BYTES)
+#define GAP_MOST    (128u << 10) /* costs less than another request to a disk or to S3 */
 #define CACHE_PAGES 512u
 #define DOUBLINGS   3u /* of the timeout, which begins at a quarter of `failover` */
 #define PATIENCE    15u
@@ -26,9 +28,8 @@
 struct part {
     struct chunk_call call;
     struct chunk_fetch *fetch;
-    uint64_t chunk;
-    uint32_t offset, length;
-    uint8_t *into;
+    struct chunk_span span;
+    uint8_t *buffer;         /* for the bytes of a cold span with several pieces */
     uint32_t copy;           /* the one that is asked, by its place in the record */
     uint32_t tried, refused; /* bits of copies: in this round; for good */
     uint64_t listed;         /* a digest of the copies that those places refer to */
@@ -49,6 +50,9 @@ struct chunk_fetch {
     struct store_range *ranges;
     uint32_t range_count, range_room;
     bool local_busy;
+    struct chunk_piece *pieces;
+    uint32_t piece_count, piece_room;
+    bool bridges; /* a part does */
     struct part *parts;
     uint32_t part_count, part_room, started, running;
     enum err err;
@@ -89,26 +93,42 @@ static void plan_local(struct planning *p, uint64_t to)
     p->at = to;
 }
 
-static void plan_part(struct chunk_fetch *f, struct part part)
+static void plan_piece(struct chunk_fetch *f, struct chunk_piece piece)
 {
-    struct part *last = f->part_count ? &f->parts[f->part_count - 1] : NULL;
-    if (last && last->chunk == part.chunk && last->offset + last->length == part.offset &&
-        last->into + last->length == part.into && last->length + part.length <= PART_MOST) {
-        last->length += part.length;
+    struct chunk_piece *last = f->piece_count ? &f->pieces[f->piece_count - 1] : NULL;
+    if (last && last->chunk == piece.chunk && last->offset + last->length == piece.offset &&
+        last->into + last->length == piece.into && last->length + piece.length <= PART_MOST) {
+        last->length += piece.length;
         return;
     }
-    f->parts = grow(f->parts, f->part_count, &f->part_room, sizeof part);
-    f->parts[f->part_count++] = part;
+    f->pieces = grow(f->pieces, f->piece_count, &f->piece_room, sizeof piece);
+    f->pieces[f->piece_count++] = piece;
 }
 
-static bool from_cache(const struct chunk_fetch *f, const struct part *part)
+static void plan_parts(struct chunk_fetch *f, uint32_t gap)
+{
+    const struct chunk_span_limits limits = {PART_MOST, gap};
+    INVARIANT(!f->running);
+    f->part_count = f->started = 0;
+    f->bridges = false;
+    chunk_pieces_sort(f->pieces, f->piece_count);
+    for (uint32_t at = 0; at < f->piece_count;) {
+        struct chunk_span span = chunk_span_first(f->pieces + at, f->piece_count - at, limits);
+        f->parts = grow(f->parts, f->part_count, &f->part_room, sizeof *f->parts);
+        f->parts[f->part_count++] = (struct part){.fetch = f, .span = span};
+        f->bridges |= span.bridges;
+        at += span.count;
+    }
+}
+
+static bool from_cache(const struct chunk_fetch *f, const struct chunk_piece *piece)
 {
     if (!f->keeps || !f->reader || !f->reader->cache)
         return false;
-    const struct cached_page *page = slot_of(f->reader, part->chunk, part->offset);
-    if (page->chunk != part->chunk || page->offset != part->offset)
+    const struct cached_page *page = slot_of(f->reader, piece->chunk, piece->offset);
+    if (page->chunk != piece->chunk || page->offset != piece->offset)
         return false;
-    memcpy(part->into, page->bytes, part->length);
+    memcpy(piece->into, page->bytes, piece->length);
     return true;
 }
 
@@ -122,14 +142,13 @@ static bool plan_extent(void *ctx, const struct extent *extent, struct stamp sta
     plan_local(p, first);
     while (p->at < end) {
         uint64_t to = (p->at / PAGE_BYTES + 1) * PAGE_BYTES;
-        struct part part = {.fetch = p->fetch,
-                            .chunk = extent->chunk,
-                            .offset = extent->offset + (uint32_t)(p->at - first),
-                            .length = (uint32_t)((to < end ? to : end) - p->at),
-                            .into = p->range->into + (p->at - p->start)};
-        if (!from_cache(p->fetch, &part))
-            plan_part(p->fetch, part);
-        p->at += part.length;
+        struct chunk_piece piece = {.chunk = extent->chunk,
+                                    .offset = extent->offset + (uint32_t)(p->at - first),
+                                    .length = (uint32_t)((to < end ? to : end) - p->at),
+                                    .into = p->range->into + (p->at - p->start)};
+        if (!from_cache(p->fetch, &piece))
+            plan_piece(p->fetch, piece);
+        p->at += piece.length;
     }
     return true;
 }
@@ -154,8 +173,23 @@ static enum err plan(struct chunk_fetch *f, const struct store_range *range)
 static void fetch_free(struct chunk_fetch *f)
 {
     free(f->ranges);
+    free(f->pieces);
     free(f->parts);
     free(f);
+}
+
+static void end_cold(struct part *part)
+{
+    free(part->buffer);
+    part->buffer = NULL;
+    part->cold = NULL;
+}
+
+/* For mutants. */
+static void fill_with_zeros(const struct chunk_span *span)
+{
+    for (uint32_t i = 0; i < span->count; i++)
+        memset(span->pieces[i].into, 0, span->pieces[i].length);
 }
 
 static void fail(struct chunk_fetch *f, enum err err)
@@ -166,7 +200,7 @@ static void fail(struct chunk_fetch *f, enum err err)
     for (uint32_t i = 0; i < f->started; i++) {
         chunk_call_cancel(f->reader->client, &f->parts[i].call);
         cold_read_cancel(f->parts[i].cold);
-        f->parts[i].cold = NULL;
+        end_cold(&f->parts[i]);
     }
     f->running = 0;
 }
@@ -180,7 +214,7 @@ static void say(struct chunk_reader *reader, const struct part *part, const char
     reader->said_ns = now;
     if (part->call.node)
         snprintf(place, sizeof place, "node %u", part->call.node);
-    snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from %s: %s", part->chunk,
+    snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from %s: %s", part->span.chunk,
              place, what);
     reader->say(reader->ctx, line);
 }
@@ -243,7 +277,7 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
     const struct chunk_fetch *f = part->fetch;
     const struct chunk_reader *reader = f->reader;
     bool leads = reader->leads(reader->ctx);
-    enum err err = chunk_record_get(f->store, part->chunk, record);
+    enum err err = chunk_record_get(f->store, part->span.chunk, record);
     if (err == ERR_NOENT && stamp_compare(f->read->at, STAMP_MAX) != 0)
         return ERR_SNAPSHOT_GONE;
     if (err == ERR_NOENT)
@@ -271,7 +305,7 @@ static void ask(struct part *part)
     struct chunk_record record;
     enum err err = next_copy(part, &record);
     if (err == ERR_SNAPSHOT_GONE && MUTANT(chunk_gone_is_zeros)) {
-        memset(part->into, 0, part->length);
+        fill_with_zeros(&part->span);
         part->fetch->running--;
         return;
     }
@@ -286,9 +320,9 @@ static void ask(struct part *part)
     const struct chunk_copy *copy = &record.copies[part->copy];
     struct chunk_packet request = {.op = CHUNK_READ,
                                    .disk = copy->disk,
-                                   .name = {part->chunk, copy->id},
-                                   .page = part->offset / PAGE_BYTES,
-                                   .pages = chunk_pages_over(part->offset, part->length)};
+                                   .name = {part->span.chunk, copy->id},
+                                   .page = part->span.offset / PAGE_BYTES,
+                                   .pages = chunk_pages_over(part->span.offset, part->span.length)};
     INVARIANT(request.pages <= CHUNK_IO_PAGES);
     part->tried |= 1u << part->copy;
     part->asked = *copy;
@@ -298,12 +332,22 @@ static void ask(struct part *part)
     chunk_call(reader->client, &part->call, &request);
 }
 
-/* True: nothing is under way any more. */
-static bool advance(struct chunk_fetch *f)
+static void ask_more(struct chunk_fetch *f)
 {
     while (f->err == OK && f->running < WINDOW && f->started < f->part_count) {
         f->running++;
         ask(&f->parts[f->started++]);
+    }
+}
+
+/* True: nothing is under way any more. */
+static bool advance(struct chunk_fetch *f)
+{
+    ask_more(f);
+    if (f->err == ERR_CHUNK && f->bridges && may_wait(f)) { /* D4 */
+        f->err = OK;
+        plan_parts(f, 0);
+        ask_more(f);
     }
     return !f->running && !f->local_busy;
 }
@@ -320,27 +364,26 @@ static void go_on(struct chunk_fetch *f)
     read->done(read);
 }
 
-static void keep_pages(struct chunk_reader *reader, const struct part *part)
+static void keep_pages(struct chunk_reader *reader, const struct chunk_piece *piece)
 {
     if (!reader->cache)
         reader->cache = zalloc(sizeof *reader->cache * CACHE_PAGES);
-    for (uint32_t at = 0; at + PAGE_BYTES <= part->length; at += PAGE_BYTES) {
-        struct cached_page *page = slot_of(reader, part->chunk, part->offset + at);
-        page->chunk = part->chunk;
-        page->offset = part->offset + at;
-        memcpy(page->bytes, part->into + at, PAGE_BYTES);
+    for (uint32_t at = 0; at + PAGE_BYTES <= piece->length; at += PAGE_BYTES) {
+        struct cached_page *page = slot_of(reader, piece->chunk, piece->offset + at);
+        page->chunk = piece->chunk;
+        page->offset = piece->offset + at;
+        memcpy(page->bytes, piece->into + at, PAGE_BYTES);
     }
 }
 
-/* D1 */
-static enum err take_frames(const struct part *part, struct bytes frames)
+/* Its pieces have their bytes. */
+static void arrived(const struct part *part)
 {
-    struct chunk_reader *reader = part->fetch->reader;
-    struct chunk_place place = {reader->client->volume, part->chunk, part->offset / PAGE_BYTES};
-    enum err err = chunk_frames_take(&place, frames, part->offset, part->length, part->into);
-    if (err == OK && part->fetch->keeps)
-        keep_pages(reader, part);
-    return err;
+    struct chunk_fetch *f = part->fetch;
+    f->running--;
+    f->progress_ns = chunk_client_now(f->reader->client);
+    for (uint32_t i = 0; f->keeps && i < part->span.count; i++)
+        keep_pages(f->reader, &part->span.pieces[i]);
 }
 
 static void answered(struct chunk_call *call, enum err err, const struct chunk_packet *answer)
@@ -349,21 +392,20 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
     struct chunk_fetch *f = part->fetch;
     INVARIANT(f->err == OK && f->running > 0);
     if (err == OK)
-        err = take_frames(part, answer->payload);
+        err = chunk_span_take(&part->span, f->reader->client->volume, answer->payload); /* D1 */
     if (err == ERR_NOENT && MUTANT(chunk_missing_is_zeros)) {
-        memset(part->into, 0, part->length);
+        fill_with_zeros(&part->span);
         err = OK;
     }
     if (err == OK) {
-        f->running--;
-        f->progress_ns = chunk_client_now(f->reader->client);
+        arrived(part);
     } else {
         bool passes = err == ERR_IO && part->round == 0; /* the disk gets a second chance */
         if (err != ERR_TIMEOUT && err != ERR_AGAIN && !passes) {
             part->refused |= 1u << part->copy;
             say(f->reader, part, err_text(err));
             if (answer->total) /* else the disk itself is not there */
-                f->reader->report(f->reader->ctx, part->chunk, &part->asked, err);
+                f->reader->report(f->reader->ctx, part->span.chunk, &part->asked, err);
         }
         ask(part);
     }
@@ -379,11 +421,11 @@ static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, 
     part->call.node = copy ? copy->node : 0;
     say(reader, part, why);
     if (copy)
-        reader->report(reader->ctx, part->chunk, copy, err);
+        reader->report(reader->ctx, part->span.chunk, copy, err);
     else if (err != ERR_NOENT && err != ERR_CORRUPT)
-        reader->store_failed(reader->ctx, part->chunk, why);
+        reader->store_failed(reader->ctx, part->span.chunk, why);
     else if (reader->object_failed)
-        reader->object_failed(reader->ctx, (struct chunk_name){part->chunk, part->object});
+        reader->object_failed(reader->ctx, (struct chunk_name){part->span.chunk, part->object});
 }
 
 /* D3. What was read may have been deleted because the chunk has moved. */
@@ -393,13 +435,12 @@ static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
     struct chunk_fetch *f = part->fetch;
     struct chunk_record now;
     INVARIANT(f->err == OK && f->running > 0);
-    part->cold = NULL;
+    if (err == OK && part->buffer)
+        chunk_span_scatter(&part->span, part->buffer);
+    end_cold(part);
     if (err == OK) {
-        f->running--;
-        f->progress_ns = chunk_client_now(f->reader->client);
-        if (f->keeps)
-            keep_pages(f->reader, part);
-    } else if (chunk_record_get(f->store, part->chunk, &now) != OK ||
+        arrived(part);
+    } else if (chunk_record_get(f->store, part->span.chunk, &now) != OK ||
                !chunk_same_copies(&now, used)) {
         ask(part);
     } else if (!f->reader->leads(f->reader->ctx)) {
@@ -416,19 +457,22 @@ static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
 static void ask_cold(struct part *part, const struct chunk_record *record)
 {
     const struct chunk_reader *reader = part->fetch->reader;
+    INVARIANT(!part->cold && !part->buffer && !part->call.active);
+    if (part->span.count > 1)
+        part->buffer = allocated(malloc(part->span.length));
     const struct cold_request request = {.client = reader->client,
                                          .buckets = reader->buckets,
-                                         .offset = part->offset,
-                                         .length = part->length,
-                                         .into = part->into,
+                                         .offset = part->span.offset,
+                                         .length = part->span.length,
+                                         .into =
+                                             part->buffer ? part->buffer : part->span.pieces->into,
                                          .timeout_ns = timeout_of(part),
                                          .forgives = part->round == 0,
                                          .failed = cold_failed,
                                          .done = cold_done,
                                          .ctx = part};
-    INVARIANT(!part->cold && !part->call.active);
     part->object = record->object;
-    if (part->offset + part->length > record->length)
+    if (part->span.offset + part->span.length > record->length)
         fail(part->fetch, ERR_CORRUPT);
     else
         part->cold = cold_read_begin(&request, record);
@@ -447,6 +491,7 @@ static void local_done(struct store_read *local)
 
 static void begin(struct chunk_fetch *f)
 {
+    plan_parts(f, GAP_MOST);
     f->progress_ns = chunk_client_now(f->reader->client);
     f->local = (struct store_read){
         .at = f->read->at, .ranges = f->ranges, .count = f->range_count, .done = local_done};
@@ -477,11 +522,10 @@ bool chunk_read_all(struct store *store, struct store_read *read, const struct c
     INVARIANT(f->reader && !read->count);
     for (uint32_t at = 0; at < record->length; at += PART_MOST) {
         uint32_t left = record->length - at;
-        plan_part(f, (struct part){.fetch = f,
-                                   .chunk = record->id,
-                                   .offset = at,
-                                   .length = left < PART_MOST ? left : PART_MOST,
-                                   .into = into + at});
+        plan_piece(f, (struct chunk_piece){.chunk = record->id,
+                                           .offset = at,
+                                           .length = left < PART_MOST ? left : PART_MOST,
+                                           .into = into + at});
     }
     return launch(f);
 }
@@ -521,7 +565,7 @@ bool chunk_reader_uses(const struct chunk_reader *reader, uint64_t chunk)
 {
     for (const struct chunk_fetch *f = LIST_FIRST(&reader->fetches); f; f = LIST_NEXT(f, link))
         for (uint32_t i = 0; i < f->part_count; i++)
-            if (f->parts[i].chunk == chunk)
+            if (f->parts[i].span.chunk == chunk)
                 return true;
     return false;
 }

@@ -9,6 +9,8 @@
  *   D3  A read fails only when every copy has refused, or none has answered for 30 s and for 15
  *       failover times. A replica that does not lead may know outdated records, so it answers MOVED
  *       instead, and waits less.
+ *   D4  Pieces that lie near each other in a chunk share a request (coalesce.h). Damage between
+ *       them fails no read: it is tried again without those bytes.
  */
 #ifndef PACTFS_CHUNK_READER_H
 #define PACTFS_CHUNK_READER_H

@@ -3,6 +3,9 @@ test('chunk', executable('chunk_test', chunk_sources, dependencies: [sim_dep, cm
 chunk_instrumented = executable('chunk_instrumented', chunk_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 
+test('chunk_layout', executable('chunk_layout_test', 'layout_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+
 chunk_repair_sources = files('repair_test.c', 'world.c')
 test('chunk_repair', executable('chunk_repair_test', chunk_repair_sources, dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])

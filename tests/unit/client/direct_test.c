@@ -298,6 +298,26 @@ static void a_missing_copy_gives_another(void **state)
     assert_int_equal(s->reports, 1);
 }
 
+/* The second page of the chunk is dead, and the read has the others in another order. */
+static void neighbours_share_a_request(void **state)
+{
+    const size_t page = PAGE_BYTES;
+    const struct chunk_reference references[] = {{0, 2 * PAGE_BYTES, 1, 2 * PAGE_BYTES, 2, copies},
+                                                 {2 * PAGE_BYTES, PAGE_BYTES, 1, 0, 2, copies}};
+    (void)state;
+    s->asks[0].request.into = s->got;
+    ask_op(s->all, &s->asks[0],
+           &(struct fs_op){.code = FS_READ, .cred.checked = true, .ino = INO, .length = BYTES});
+    settle();
+    reply(0, chunk_references_encode(&(struct chunk_references){3 * PAGE_BYTES, 0, 2, references},
+                                     &s->arena));
+    assert_int_equal(s->call_count, 1);
+    answer_call(0, OK, frames_of(1));
+    assert_int_equal(s->asks[0].done, 1);
+    assert_memory_equal(s->got, s->data + 2 * page, 2 * page);
+    assert_memory_equal(s->got + 2 * page, s->data, page);
+}
+
 /* DI3, DI4 */
 static void without_a_good_copy_the_primary_reads(void **state)
 {
@@ -321,6 +341,7 @@ int main(int argc, char **argv)
         TEST(busy_chunk_servers_do_not_hide_a_silent_primary),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),
+        TEST(neighbours_share_a_request),
         TEST(without_a_good_copy_the_primary_reads),
     };
     return mutant_options(argc, argv) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;

@@ -5,16 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/chunk/coalesce.h"
 #include "core/client/direct/private.h"
 
 #define PART_MOST (256u << 10) /* so that the copies share a read */
+#define GAP_MOST  (32u << 10)  /* costs the link less than another request */
 
 /* Bytes that one request brings. */
 struct part {
     struct chunk_call call;
     struct direct_read *read;
-    struct chunk_reference reference;
-    uint32_t copy, tried; /* the one that is asked; bits of those that were */
+    struct chunk_span span;
+    const struct chunk_reference *reference; /* one to its chunk, for the copies */
+    uint32_t copy, tried;                    /* the one that is asked; bits of those that were */
 };
 
 struct direct_read {
@@ -34,7 +37,7 @@ void direct_read_end(struct direct *d, struct slot *slot)
     for (struct part *part = read->parts; part < read->parts + read->started; part++)
         if (part->call.active) {
             chunk_call_cancel(&d->client, &part->call);
-            window_leave(d, &d->in, part->reference.length, NULL);
+            window_leave(d, &d->in, part->span.length, NULL);
         }
     TAILQ_REMOVE(&d->reads, read, link);
     arena_free(&read->arena);
@@ -73,8 +76,8 @@ static void complete(struct direct_read *read)
 static bool choose(struct direct *d, struct part *part)
 {
     uint64_t best = UINT64_MAX;
-    for (uint32_t i = 0; i < part->reference.copy_count; i++) {
-        const struct chunk_copy *copy = &part->reference.copies[i];
+    for (uint32_t i = 0; i < part->reference->copy_count; i++) {
+        const struct chunk_copy *copy = &part->reference->copies[i];
         const struct chunk_peer *peer = chunk_peer(&d->client, copy->node, copy->disk);
         uint64_t cost = copy->node == d->remote->options.near ? 0 : 1 + (uint64_t)peer->calls;
         if (!(part->tried >> i & 1) && direct_now(d) >= peer->avoid_ns && cost < best) {
@@ -89,21 +92,20 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
 
 static bool ask(struct direct *d, struct part *part)
 {
-    const struct chunk_reference *reference = &part->reference;
+    const struct chunk_span *span = &part->span;
     if (!choose(d, part))
         return false;
-    const struct chunk_copy *copy = &reference->copies[part->copy];
-    const struct chunk_packet request = {
-        .op = CHUNK_READ,
-        .disk = copy->disk,
-        .name = {reference->chunk, copy->id},
-        .page = reference->offset / PAGE_BYTES,
-        .pages = chunk_pages_over(reference->offset, reference->length)};
+    const struct chunk_copy *copy = &part->reference->copies[part->copy];
+    const struct chunk_packet request = {.op = CHUNK_READ,
+                                         .disk = copy->disk,
+                                         .name = {span->chunk, copy->id},
+                                         .page = span->offset / PAGE_BYTES,
+                                         .pages = chunk_pages_over(span->offset, span->length)};
     INVARIANT(request.pages <= CHUNK_IO_PAGES);
     part->tried |= 1u << part->copy;
     part->call = (struct chunk_call){
         .node = copy->node, .timeout_ns = window_timeout_ns(d, &d->in), .done = answered};
-    window_enter(d, &d->in, reference->length);
+    window_enter(d, &d->in, span->length);
     chunk_call(&d->client, &part->call, &request);
     return true;
 }
@@ -120,19 +122,10 @@ void direct_reads_go_on(struct direct *d)
     }
 }
 
-/* DI3 */
-static enum err take_frames(const struct direct *d, const struct part *part, struct bytes frames)
-{
-    const struct chunk_reference *reference = &part->reference;
-    struct chunk_place place = {d->client.volume, reference->chunk, reference->offset / PAGE_BYTES};
-    uint8_t *into = part->read->slot->asked.request->into + reference->at;
-    return chunk_frames_take(&place, frames, reference->offset, reference->length, into);
-}
-
 /* A silent disk is avoided. The primary replaces a copy that is bad. */
 static void note_outcome(struct direct *d, const struct part *part, enum err err)
 {
-    const struct chunk_copy *copy = &part->reference.copies[part->copy];
+    const struct chunk_copy *copy = &part->reference->copies[part->copy];
     struct chunk_peer *peer = chunk_peer(&d->client, copy->node, copy->disk);
     if (err == OK)
         peer->strikes = 0;
@@ -141,7 +134,7 @@ static void note_outcome(struct direct *d, const struct part *part, enum err err
     else if (err == ERR_NOENT || err == ERR_CORRUPT)
         direct_tell(d,
                     &(struct chunk_packet){
-                        .op = CHUNK_REPORT, .name = {part->reference.chunk, 0}, .source = *copy},
+                        .op = CHUNK_REPORT, .name = {part->span.chunk, 0}, .source = *copy},
                     err);
 }
 
@@ -151,15 +144,16 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
     struct direct_read *read = part->read;
     struct direct *d = read->direct;
     if (err == OK)
-        err = take_frames(d, part, answer->payload);
+        err = chunk_span_take(&part->span, d->client.volume, answer->payload); /* DI3 */
     if (err == ERR_NOENT && MUTANT(direct_missing_is_zeros)) {
-        memset(read->slot->asked.request->into + part->reference.at, 0, part->reference.length);
+        for (uint32_t i = 0; i < part->span.count; i++)
+            memset(part->span.pieces[i].into, 0, part->span.pieces[i].length);
         err = OK;
     }
-    window_leave(d, &d->in, part->reference.length, err == OK ? call : NULL);
+    window_leave(d, &d->in, part->span.length, err == OK ? call : NULL);
     note_outcome(d, part, err);
-    if (err == OK)
-        d->remote->status.direct_read += part->reference.length;
+    for (uint32_t i = 0; err == OK && i < part->span.count; i++)
+        d->remote->status.direct_read += part->span.pieces[i].length;
     if (err == OK && ++read->done == read->count)
         complete(read);
     else if (err != OK && !ask(d, part))
@@ -169,17 +163,35 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
 
 /* --- the reply --- */
 
+static const struct chunk_reference *reference_to(const struct chunk_references *all,
+                                                  uint64_t chunk)
+{
+    const struct chunk_reference *reference = all->items;
+    while (reference->chunk != chunk)
+        reference++;
+    return reference;
+}
+
 static void plan(struct direct_read *read, const struct chunk_references *all)
 {
-    read->parts = ARENA_ARRAY(&read->arena, struct part, all->count + FS_IO_MAX / PART_MOST);
+    const struct chunk_span_limits limits = {PART_MOST, GAP_MOST};
+    uint32_t count = 0, most = all->count + FS_IO_MAX / PART_MOST;
+    struct chunk_piece *pieces = ARENA_ARRAY(&read->arena, struct chunk_piece, most);
     for (const struct chunk_reference *r = all->items; r < all->items + all->count; r++)
-        for (uint32_t done = 0; done < r->length; done += PART_MOST) {
-            struct part *part = &read->parts[read->count++];
-            *part = (struct part){.read = read, .reference = *r};
-            part->reference.at += done;
-            part->reference.offset += done;
-            part->reference.length = r->length - done < PART_MOST ? r->length - done : PART_MOST;
-        }
+        for (uint32_t done = 0; done < r->length; done += PART_MOST)
+            pieces[count++] = (struct chunk_piece){
+                .chunk = r->chunk,
+                .offset = r->offset + done,
+                .length = r->length - done < PART_MOST ? r->length - done : PART_MOST,
+                .into = read->slot->asked.request->into + r->at + done};
+    chunk_pieces_sort(pieces, count);
+    read->parts = ARENA_ARRAY(&read->arena, struct part, count);
+    for (uint32_t at = 0; at < count;) {
+        struct chunk_span span = chunk_span_first(pieces + at, count - at, limits);
+        read->parts[read->count++] =
+            (struct part){.read = read, .span = span, .reference = reference_to(all, span.chunk)};
+        at += span.count;
+    }
 }
 
 /* The payload has the bytes between the references. False: not exactly those. */

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * layout_test.c: what a file costs in requests, extents and chunks.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "core/chunk/private.h"
+#include "world.h"
+
+#define PAGE  ((size_t)PAGE_BYTES)
+#define PAGES 64u /* one chunk */
+#define SIZE  (PAGES * PAGE)
+
+static const struct cold_policy coded = {.kind = COLD_RS, .data = 2, .parity = 1};
+static const struct cold_policy in_s3 = {.kind = COLD_S3, .store = "a"};
+
+static struct world world, *const w = &world;
+static uint8_t data[SIZE], got[SIZE];
+static uint64_t ino;
+
+/* A file of one chunk, still in the log. */
+static int set_up(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < SIZE; i++)
+        data[i] = (uint8_t)(1 + (i / PAGE * 31 + i) % 251);
+    world_new(w);
+    ino = world_file(w, "file");
+    world_write(w, ino, 0, (struct bytes){data, SIZE});
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    world_check(w);
+    world_free(w);
+    return 0;
+}
+
+static void reads(void)
+{
+    memset(got, 0xee, SIZE);
+    assert_int_equal(world_do(w, (struct fs_op){.code = FS_READ, .ino = ino, .length = SIZE}, got),
+                     OK);
+    assert_true(memcmp(got, data, SIZE) == 0);
+}
+
+static void overwrite(size_t page)
+{
+    memset(data + page * PAGE, data[page * PAGE] + 1, PAGE);
+    world_write(w, ino, page * PAGE, (struct bytes){data + page * PAGE, PAGE});
+}
+
+/* Every third page goes to a second chunk: 43 extents. */
+static void fragment(void)
+{
+    world_settle(w);
+    for (size_t page = 1; page < PAGES; page += 3)
+        overwrite(page);
+}
+
+/* --- merged reads --- */
+
+static void count_down(struct store_read *read)
+{
+    read->count = 0;
+}
+
+static bool is_over(void *ctx)
+{
+    return ((struct store_read *)ctx)->count == 0;
+}
+
+static uint32_t requests_under_way(void)
+{
+    uint32_t count = 0;
+    for (const struct chunk_call *call = TAILQ_FIRST(&w->keeper->client.calls); call;
+         call = TAILQ_NEXT(call, link))
+        count++;
+    return count;
+}
+
+/* The requests with which a read of the whole file begins; a long one would fill its window. */
+static uint32_t requests_to_servers(void)
+{
+    const struct store_range ranges[] = {
+        {.block = {OBJECT_BLOCK, ino, 0}, .length = BLOCK_SIZE, .into = got},
+        {.block = {OBJECT_BLOCK, ino, 1}, .length = BLOCK_SIZE, .into = got + SIZE / 2}};
+    struct store_read read = {.at = STAMP_MAX, .ranges = ranges, .count = 2, .done = count_down};
+    uint32_t before = requests_under_way();
+    assert_false(chunk_read(w->store, &read, false));
+    uint32_t requests = requests_under_way() - before;
+    assert_true(sim_run_until(w->sim, is_over, &read, FAILOVER));
+    assert_int_equal(read.err, OK);
+    reads();
+    return requests;
+}
+
+static void neighbours_share_a_request_to_a_server(void **state)
+{
+    (void)state;
+    fragment();
+    world_settle(w);
+    assert_int_equal(requests_to_servers(), 2);
+    w->cold = coded;
+    world_settle(w);
+    assert_int_equal(world_chunk(w, ino, 0).encoding, CHUNK_CODED);
+    assert_int_equal(requests_to_servers(), 2);
+}
+
+static void (*begin_call)(struct buckets *buckets, struct bucket_call *call);
+static uint32_t get_count;
+
+static void count_gets(struct buckets *buckets, struct bucket_call *call)
+{
+    get_count += call->op == BUCKET_GET;
+    begin_call(buckets, call);
+}
+
+static void neighbours_share_a_request_to_s3(void **state)
+{
+    (void)state;
+    fragment();
+    w->cold = in_s3;
+    world_settle(w);
+    assert_int_equal(world_copies(w, NULL), 0);
+    begin_call = w->buckets.buckets.begin;
+    w->buckets.buckets.begin = count_gets;
+    reads();
+    assert_int_equal(get_count, 2);
+}
+
+/* D4 */
+static void damage_to_a_dead_page_fails_no_read(void **state)
+{
+    char key[BUCKET_KEY_MAX];
+    (void)state;
+    fragment();
+    w->cold = in_s3;
+    world_settle(w);
+    struct chunk_record record = world_chunk(w, ino, 0);
+    bucket_key(w->keeper->client.volume, (struct chunk_name){record.id, record.object}, key);
+    sim_s3_find(&w->s3, "a", key)->data[(size_t)4 * CHUNK_FRAME] ^= 1;
+    reads();
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(neighbours_share_a_request_to_a_server),
+        TEST(neighbours_share_a_request_to_s3),
+        TEST(damage_to_a_dead_page_fails_no_read),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
