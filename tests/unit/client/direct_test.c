@@ -270,6 +270,21 @@ static void busy_chunk_servers_do_not_hide_a_silent_primary(void **state)
     assert_int_not_equal(s->searches, 0);
 }
 
+/* Its first part is in the log, so a direct write would give it a second chunk. */
+static void a_small_file_goes_to_the_log(void **state)
+{
+    (void)state;
+    ask_op(s->all, &s->asks[0],
+           &(struct fs_op){.code = FS_WRITE,
+                           .cred.checked = true,
+                           .ino = INO,
+                           .offset = 6 * BYTES,
+                           .value = {s->data, BYTES}});
+    settle();
+    assert_int_equal(s->loans, 0);
+    finish(0, &s->asks[0]);
+}
+
 /* DI2, DI4 */
 static void a_failed_append_ends_its_chunk(void **state)
 {
@@ -339,6 +354,7 @@ int main(int argc, char **argv)
         TEST(a_reference_waits_for_the_pages_before_it),
         TEST(a_large_write_goes_in_pieces_and_waits_for_all),
         TEST(busy_chunk_servers_do_not_hide_a_silent_primary),
+        TEST(a_small_file_goes_to_the_log),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),
         TEST(neighbours_share_a_request),

@@ -17,9 +17,9 @@
 #include "core/client/routing/locate.h"
 
 #define STREAMS_MOST 64u
-#define IDLE_FOR     2u /* failover times; then the chunk goes back */
-#define SMALL_FILE   8u /* times direct.least: writes that end below it go to the log */
-#define PIECES_MOST  8u /* of one write */
+#define IDLE_FOR     2u  /* failover times; then the chunk goes back */
+#define SMALL_FILE   16u /* times direct.least: a smaller file gets one chunk, by migration */
+#define PIECES_MOST  8u  /* of one write */
 #define MS           UINT64_C(1000000)
 
 struct stream {
@@ -72,7 +72,7 @@ bool direct_write_suits(const struct direct *d, const struct fs_op *op)
         op->value.len > FS_IO_MAX || direct_now(d) < d->paused_ns)
         return false;
     return (op->flags & FS_WRITE_APPEND) ||
-           op->offset + op->value.len > (uint64_t)SMALL_FILE * d->least;
+           op->offset + op->value.len >= (uint64_t)SMALL_FILE * d->least;
 }
 
 /* --- ending --- */
