@@ -206,6 +206,8 @@ void chunk_keeper_note(struct chunk_keeper *k, const struct write_set *writes)
     for (size_t i = 0; i < writes->count; i++)
         if (writes->items[i].key.kind == OBJECT_BLOCK && writes->items[i].action == WRITE_PAGES)
             queue_note(k, &writes->items[i]);
+        else if (object_is_snapshot(&writes->items[i].key))
+            queue_note_snapshot(&k->queue, &writes->items[i]);
     if (before < k->backlog_pages && k->queue.backlog >= k->backlog_pages)
         keeper_wake(k);
 }

@@ -27,6 +27,9 @@
  *   K9  A stray of a chunk that lacks copies is not deleted either.
  *   K10 Nothing is compacted while a replica is outside the view. A rescue may promote that one,
  *       and it could not find the unchanged pages in their new chunk.
+ *   K11 A block that this primary has found in the log stays there while a snapshot holds it, or it
+ *       would be stored twice. The backlog migrates regardless: else each snapshot would add its
+ *       share to the log for as long as any other follows it.
  */
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H

@@ -18,6 +18,7 @@
 
 #define RUNS_MOST    1024u /* bounds the record that commits them */
 #define SPAN_CHUNKS  16u   /* bounds the scan of a compaction */
+#define SKIPPED_MOST 4096u /* bounds the scan over blocks that stay */
 #define APPEND_TRIES 3u
 
 static uint64_t block_of(const struct run *run)
@@ -49,8 +50,8 @@ static void job_end(struct job *job, bool failed)
     struct chunk_keeper *k = job->keeper;
     struct candidate *file = job->source ? NULL : queue_find(&k->queue, job->record.ino);
     INVARIANT(job->run_count > 0);
-    if (file && block_of(job->runs) < file->from)
-        file->from = block_of(job->runs);
+    if (file)
+        queue_rewind(file, block_of(job->runs));
     if (file && failed) {
         file->backlog += job->backlog;
         k->queue.backlog += job->backlog;
@@ -374,6 +375,10 @@ static bool take_block(void *ctx, const struct object_key *key,
     uint32_t most = job->keeper->options.site.limits.chunk_pages;
     if (is_taken(job->keeper, key->ino, key->sub))
         return job->run_count == 0;
+    if (queue_leaves(job->keeper, version->stamp)) {
+        job->resume = ++job->skipped == SKIPPED_MOST ? key->sub + 1 : 0;
+        return !job->resume;
+    }
     if (job->run_count &&
         (job->pages + ws_count_pages(version->pages) > most || job->run_count >= RUNS_MOST ||
          (key->sub - block_of(job->runs)) * BLOCK_PAGES >= (uint64_t)SPAN_CHUNKS * most))
@@ -391,6 +396,22 @@ static bool take_block(void *ctx, const struct object_key *key,
     return true;
 }
 
+/* The search has found no block to take. */
+static void search_ended(struct chunk_keeper *k, struct candidate *file, uint64_t resume)
+{
+    uint64_t behind = file->behind;
+    file->skips = resume != 0;
+    if (resume) { /* in a later turn of the loop */
+        file->from = resume;
+        file->blocked_ns = keeper_now(k) + k->options.failover_ns / 64;
+        return;
+    }
+    file->from = behind;
+    file->behind = UINT64_MAX;
+    if (behind == UINT64_MAX && !is_taken(k, file->ino, UINT64_MAX))
+        queue_remove(&k->queue, file);
+}
+
 /* False: no other job need try now. */
 static bool migrate_file(struct job *job, struct candidate *file)
 {
@@ -399,13 +420,12 @@ static bool migrate_file(struct job *job, struct candidate *file)
     enum err err = store_scan(k->options.store, OBJECT_BLOCK, file->ino, file->from, UINT64_MAX,
                               STAMP_MAX, take_block, job);
     if (err != OK || !job->run_count) {
+        uint64_t resume = job->resume;
         job_free(job);
         if (err != OK)
             file->blocked_ns = keeper_now(k) + k->options.site.limits.rest_ns;
-        else if (is_taken(k, file->ino, UINT64_MAX))
-            file->from = UINT64_MAX;
         else
-            queue_remove(&k->queue, file);
+            search_ended(k, file, resume);
         return true;
     }
     file->from = block_of(&job->runs[job->run_count - 1]) + 1;

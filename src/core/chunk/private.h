@@ -19,6 +19,8 @@
 struct candidate {
     uint64_t ino;
     uint64_t from;       /* blocks before it are migrated, or a job has them; UINT64_MAX: all */
+    bool skips;          /* `from` is passing blocks that stay (K11), and does not go back */
+    uint64_t behind;     /* then: where it begins again afterwards; UINT64_MAX: nowhere */
     uint64_t backlog;    /* pages; without those that jobs have */
     uint64_t rested_ns;  /* from when on it has rested */
     uint64_t blocked_ns; /* a job has failed: no other begins before */
@@ -30,6 +32,8 @@ struct queue {
     uint64_t backlog;        /* the sum of theirs */
     bool sweeps, again;      /* the log is searched for files; once more after that */
     struct object_key sweep; /* where that goes on */
+    struct stamp found;      /* K11: blocks up to it were there before; ZERO: all so far */
+    bool held;               /* some of those have stayed since the last sweep began */
 };
 
 /* Pages that are contiguous in the file, and where they were when the job read them. */
@@ -62,6 +66,8 @@ struct job {
     struct run *runs;
     uint32_t run_count, run_room, pages;
     uint64_t backlog; /* pages of it that this job has */
+    uint32_t skipped; /* blocks that stay (K11) */
+    uint64_t resume;  /* the block at which the search has ended for their number; or 0 */
     struct chunk_record record;
     struct stamp allocated;
     uint64_t since_ns; /* in this state */
@@ -238,6 +244,11 @@ void placement_avoid(struct chunk_keeper *k, const struct chunk_call *call);
 /* --- queue.c --- */
 
 void queue_note(struct chunk_keeper *k, const struct write *write);
+void queue_note_snapshot(struct queue *queue, const struct write *write);
+/* K11: does the block with this stamp stay in the log? It is looked at again when it need not. */
+bool queue_leaves(struct chunk_keeper *k, struct stamp stamp);
+/* The file's blocks from this one on are looked at again. */
+void queue_rewind(struct candidate *file, uint64_t block);
 void queue_sweep(struct chunk_keeper *k); /* one step */
 void queue_sweep_again(struct queue *queue);
 /* The file to migrate next, or NULL. Valid until the queue changes. */

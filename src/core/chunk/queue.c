@@ -7,6 +7,7 @@
 
 #include "core/base/grow.h"
 #include "core/chunk/private.h"
+#include "core/store/snapshots.h"
 
 #define FILES_MAX   1024u
 #define SWEEP_FILES (FILES_MAX / 2) /* the rest is for files that are being written */
@@ -38,6 +39,28 @@ void queue_sweep_again(struct queue *queue)
     queue->again = true;
 }
 
+void queue_rewind(struct candidate *file, uint64_t block)
+{
+    uint64_t *from = file->skips ? &file->behind : &file->from;
+    if (block < *from)
+        *from = block;
+}
+
+bool queue_leaves(struct chunk_keeper *k, struct stamp stamp)
+{
+    struct queue *queue = &k->queue;
+    bool found = !queue->found.time || stamp_compare(stamp, queue->found) <= 0;
+    bool stays = found && snapshots_need(k->options.store, OBJECT_BLOCK, stamp, STAMP_MAX);
+    queue->held |= stays;
+    return stays;
+}
+
+void queue_note_snapshot(struct queue *queue, const struct write *write)
+{
+    if (write->action == WRITE_DELETE && queue->held)
+        queue_sweep_again(queue);
+}
+
 /* NULL: the file is small, or the queue is full. */
 static struct candidate *enter(struct chunk_keeper *k, const struct object_key *block)
 {
@@ -53,11 +76,9 @@ static struct candidate *enter(struct chunk_keeper *k, const struct object_key *
     if (!file) {
         queue->files = grow(queue->files, queue->count, &queue->room, sizeof *file);
         file = &queue->files[queue->count++];
-        *file = (struct candidate){.ino = block->ino, .from = UINT64_MAX};
+        *file = (struct candidate){.ino = block->ino, .from = UINT64_MAX, .behind = UINT64_MAX};
     }
-    uint64_t from = block->sub <= first_block ? 0 : block->sub;
-    if (from < file->from)
-        file->from = from;
+    queue_rewind(file, block->sub <= first_block ? 0 : block->sub);
     return file;
 }
 
@@ -88,7 +109,9 @@ static bool sweep_one(void *ctx, const struct object_key *key, const struct obje
     struct sweeping *s = ctx;
     struct chunk_keeper *k = s->keeper;
     s->ended = key->kind != OBJECT_BLOCK;
-    struct candidate *file = s->ended ? NULL : enter(k, key);
+    bool stays = !s->ended && key->sub >= k->options.site.limits.first_block &&
+                 queue_leaves(k, version->stamp);
+    struct candidate *file = s->ended || stays ? NULL : enter(k, key);
     if (file && !keeper_has_rested(k, version->stamp))
         file->rested_ns = keeper_now(k) + k->options.site.limits.rest_ns;
     return !s->ended && k->queue.count < SWEEP_FILES;
@@ -98,11 +121,17 @@ void queue_sweep(struct chunk_keeper *k)
 {
     struct queue *queue = &k->queue;
     struct sweeping s = {.keeper = k};
-    if (!k->copies || queue->count >= SWEEP_FILES || (!queue->sweeps && !queue->again))
+    if (!k->copies) {
+        queue->found = STAMP_ZERO;
+        return;
+    }
+    if (!queue->found.time)
+        queue->found = store_last_stamp(k->options.store);
+    if (queue->count >= SWEEP_FILES || (!queue->sweeps && !queue->again))
         return;
     if (!queue->sweeps) {
         queue->sweep = (struct object_key){.kind = OBJECT_BLOCK};
-        queue->again = false;
+        queue->again = queue->held = false;
     }
     struct store_walk walk = {
         .from = queue->sweep, .at = STAMP_MAX, .most = SWEEP_STEP, .brief = true};

@@ -14,6 +14,7 @@
 #include "core/chunk/server.h"
 #include "core/contract/traits.h"
 #include "core/replica/primary_backup/chunks.h"
+#include "core/store/snapshots.h"
 #include "sim/cluster/append_watch.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_appenders.h"
@@ -261,6 +262,16 @@ static bool found(void *ctx, const struct object_key *key, const struct object_v
     return false;
 }
 
+/* K11 of keeper.h */
+static bool may_stay(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct looking *l = ctx;
+    if (key->kind == OBJECT_BLOCK &&
+        !snapshots_need(l->store, key->kind, version->stamp, STAMP_MAX))
+        l->why = "data stays in the log";
+    return key->kind == OBJECT_BLOCK && !l->why;
+}
+
 static bool is_listed(void *ctx, const char *path, uint64_t size)
 {
     struct looking *l = ctx;
@@ -283,7 +294,7 @@ static const char *unrest(struct cluster *cluster)
     bool retains = scenario_option_number(cluster_run(cluster)->scenario, "look-back-ms", 0) ||
                    cluster->options.versions.keep_ns;
     struct store_walk walk = {.from = {.kind = OBJECT_BLOCK}, .at = STAMP_MAX, .most = UINT32_MAX};
-    struct object_key block = {0}, dead = {0};
+    struct object_key dead = {0};
     struct chunk_status status;
     struct chunk_overview overview;
     if (!primary)
@@ -291,8 +302,8 @@ static const char *unrest(struct cluster *cluster)
     struct looking l = verify_all(cluster, primary->store);
     const struct data_nodes *nodes = cluster->chunks->nodes;
     chunk_keeper_status(chunks_keeper(primary->manager), &status);
-    if (store_walk(l.store, &walk, found, &block) != OK || block.kind == OBJECT_BLOCK ||
-        status.files || status.jobs)
+    struct looking log = {.store = l.store};
+    if (store_walk(l.store, &walk, may_stay, &log) != OK || log.why || status.files || status.jobs)
         return "data stays in the log";
     store_scan(l.store, OBJECT_SESSION, CHUNK_TOMBSTONE_INO, 0, UINT64_MAX, STAMP_MAX, found,
                &dead);

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "core/chunk/private.h"
+#include "core/fs/snapshots.h"
 #include "world.h"
 
 #define PAGE  ((size_t)PAGE_BYTES)
@@ -64,6 +65,12 @@ static void fragment(void)
     world_settle(w);
     for (size_t page = 1; page < PAGES; page += 3)
         overwrite(page);
+}
+
+static void snapshot(enum fs_code code)
+{
+    struct fs_op op = {.code = code, .ino = FS_SNAPSHOTS_INO, .name = bytes_from("s")};
+    assert_int_equal(world_do(w, op, NULL), OK);
 }
 
 /* --- merged reads --- */
@@ -151,6 +158,71 @@ static void damage_to_a_dead_page_fails_no_read(void **state)
     reads();
 }
 
+/* --- snapshots of the log: K11 --- */
+
+static void begin_as_log(void)
+{
+    w->logs = true;
+    w->reign++;
+}
+
+static void switch_with_a_snapshot(void)
+{
+    snapshot(FS_MKDIR);
+    world_settle(w);
+    w->logs = false;
+    world_settle(w);
+}
+
+static void what_a_snapshot_holds_migrates_after_it(void **state)
+{
+    (void)state;
+    begin_as_log();
+    world_write(w, ino, SIZE, (struct bytes){data, PAGE});
+    switch_with_a_snapshot();
+    assert_int_equal(world_copies(w, NULL), 0);
+    world_write(w, ino, SIZE, (struct bytes){data, PAGE});
+    world_settle(w);
+    assert_int_equal(world_check(w), 2);
+    snapshot(FS_RMDIR);
+    world_settle(w);
+    assert_int_equal(world_check(w), 0);
+    reads();
+}
+
+static void a_snapshot_does_not_hold_the_backlog_up(void **state)
+{
+    (void)state;
+    snapshot(FS_MKDIR);
+    world_settle(w);
+    assert_int_equal(world_check(w), 0);
+}
+
+static void a_busy_block_hides_none_behind_those_that_stay(void **state)
+{
+    const uint64_t last = 4200, block = (uint64_t)BLOCK_SIZE;
+    struct object_version version;
+    (void)state;
+    begin_as_log();
+    for (uint64_t i = 2; i < last; i++) {
+        world_write(w, ino, i * block, (struct bytes){data, 1});
+        if (i % 256 == 0)
+            sim_advance(w->sim, FAILOVER);
+    }
+    switch_with_a_snapshot();
+    w->keeper->options.site.limits.rest_ns = 0;
+    world_write(w, ino, last * block, (struct bytes){data, 1});
+    for (uint32_t i = 0; i < 100; i++) {
+        world_write(w, ino, block, (struct bytes){data + block, PAGE});
+        sim_advance(w->sim, MS);
+    }
+    assert_int_equal(
+        store_get(w->store, (struct object_key){OBJECT_BLOCK, ino, last}, STAMP_MAX, &version), OK);
+    assert_false(version.present);
+    world_settle(w);
+    assert_int_equal(world_check(w), last - 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -159,6 +231,9 @@ int main(void)
         TEST(neighbours_share_a_request_to_a_server),
         TEST(neighbours_share_a_request_to_s3),
         TEST(damage_to_a_dead_page_fails_no_read),
+        TEST(what_a_snapshot_holds_migrates_after_it),
+        TEST(a_snapshot_does_not_hold_the_backlog_up),
+        TEST(a_busy_block_hides_none_behind_those_that_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
