@@ -21,6 +21,7 @@ struct chunk_limits chunk_limits_default(void)
                                  .first_block = 1,
                                  .backlog_bytes = UINT64_C(64) << 20,
                                  .rest_ns = 60 * SECOND,
+                                 .small_pages = 256,
                                  .inventory_ns = 86400 * SECOND,
                                  .scrub_ns = 86400 * SECOND * 30,
                                  .scrub_slices = 30 * 24,
@@ -116,6 +117,7 @@ void keeper_follow_reign(struct chunk_keeper *k)
     if (reign == k->reign)
         return;
     migrate_give_up(k);
+    defrag_end(k);
     loans_end(k);
     cold_end(k->cold);
     planner_end(k);
@@ -163,6 +165,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
     planner_tick(k);
     advance(&k->timer);
     collect_tick(k);
+    defrag_tick(k);
     cold_tick(k->cold);
 }
 
@@ -203,11 +206,15 @@ void chunk_keeper_note(struct chunk_keeper *k, const struct write_set *writes)
     if (!k || !k->copies)
         return;
     uint64_t before = k->queue.backlog;
-    for (size_t i = 0; i < writes->count; i++)
-        if (writes->items[i].key.kind == OBJECT_BLOCK && writes->items[i].action == WRITE_PAGES)
-            queue_note(k, &writes->items[i]);
-        else if (object_is_snapshot(&writes->items[i].key))
-            queue_note_snapshot(&k->queue, &writes->items[i]);
+    for (size_t i = 0; i < writes->count; i++) {
+        const struct write *write = &writes->items[i];
+        if (write->key.kind == OBJECT_BLOCK && write->action == WRITE_PAGES)
+            queue_note(k, write);
+        else if (write->key.kind == OBJECT_BLOCK && write->action == WRITE_PUNCH) /* or direct */
+            defrag_note(k, write->key.ino, write->key.sub * BLOCK_PAGES + write->first_page);
+        else if (object_is_snapshot(&write->key))
+            queue_note_snapshot(&k->queue, write);
+    }
     if (before < k->backlog_pages && k->queue.backlog >= k->backlog_pages)
         keeper_wake(k);
 }
@@ -318,6 +325,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     store_set_chunk_reader(k->options.store, NULL);
     chunk_reader_free(&k->reader);
     migrate_free(k);
+    defrag_end(k);
     loans_end(k);
     cold_free(k->cold);
     planner_end(k);

@@ -50,6 +50,7 @@ struct chunk_limits {
     uint64_t backlog_bytes; /* migration begins at once beyond it, and writers wait beyond twice
                                that. At most a sixteenth of the primary's disk counts */
     uint64_t rest_ns;       /* else a file is migrated when it has not been written for so long */
+    uint32_t small_pages;   /* extents of fewer are defragmented (defrag.h); 0: none */
     uint64_t inventory_ns;  /* between two listings of a disk */
     uint64_t scrub_ns;      /* every copy is verified once in this time; 0: only on request */
     uint32_t scrub_slices;  /* in so many parts */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * migrate.c: the jobs that fill chunks. A job takes pages of one file, from the log (migration) or
- * from a sparse chunk (compaction).
+ * migrate.c: the jobs that fill chunks. A job takes pages of one file, from the log (migration),
+ * from a sparse chunk (compaction), or from small extents (defragmentation, defrag.h).
  *
  *     allocate and read -> the allocation is stable -> append to each copy -> commit the extents
  *
@@ -48,7 +48,8 @@ static void job_free(struct job *job)
 static void job_end(struct job *job, bool failed)
 {
     struct chunk_keeper *k = job->keeper;
-    struct candidate *file = job->source ? NULL : queue_find(&k->queue, job->record.ino);
+    struct candidate *file =
+        job->kind == JOB_MIGRATES ? queue_find(&k->queue, job->record.ino) : NULL;
     INVARIANT(job->run_count > 0);
     if (file)
         queue_rewind(file, block_of(job->runs));
@@ -82,8 +83,8 @@ void migrate_free(struct chunk_keeper *k)
 static enum err is_unchanged(const struct job *job, const struct run *run, bool *same)
 {
     const struct extent *e = &run->extent;
-    struct object_key key =
-        job->source ? key_extent(e->ino, extent_end(e) - 1) : key_block(e->ino, block_of(run));
+    struct object_key key = job->kind == JOB_MIGRATES ? key_block(e->ino, block_of(run))
+                                                      : key_extent(e->ino, extent_end(e) - 1);
     struct object_version now;
     enum err err = store_get(job->keeper->options.store, key, STAMP_MAX, &now);
     *same = err == OK && now.present &&
@@ -123,11 +124,11 @@ static enum err replace_runs(const struct job *job, struct chunk_writes *writes,
         if (!same)
             continue;
         *live += extent.pages;
-        if (job->source) {
+        if (job->kind == JOB_COMPACTS) {
             chunk_writes_extent(writes, &extent);
             continue;
         }
-        if ((run == job->runs || block_of(run - 1) != block_of(run)) &&
+        if (job->kind == JOB_MIGRATES && (run == job->runs || block_of(run - 1) != block_of(run)) &&
             !MUTANT(chunk_keeps_log_pages))
             chunk_writes_delete(writes, key_block(extent.ino, block_of(run)));
         add_extent(writes, &open, &extent);
@@ -147,16 +148,20 @@ static enum err commit_extents(struct job *job)
     closed.open = false;
     closed.length = job->pages * PAGE_BYTES;
     enum err err = replace_runs(job, &writes, &closed.live);
+    if (err == OK && closed.live && job->kind == JOB_DEFRAGMENTS)
+        err = defrag_cut_old(k->options.store, &writes);
     if (err != OK || !closed.live)
         return err;
     chunk_writes_record(&writes, &job->record, &closed);
-    if (job->source)
+    if (job->kind == JOB_COMPACTS)
         err = chunk_writes_release(&writes, k->options.store, job->source, closed.live);
     if (err == OK)
         err = k->options.owner->commit(k->options.ctx, &writes.set);
     if (err != OK)
         return err;
-    ++*(job->source ? &k->status.compacted : &k->status.migrated);
+    ++*(job->kind == JOB_MIGRATES ? &k->status.migrated : &k->status.compacted);
+    for (uint32_t i = 0; job->kind == JOB_MIGRATES && i < job->run_count; i++)
+        defrag_note(k, closed.ino, job->runs[i].extent.first);
     census_resize(k, closed.id, closed.length);
     return OK;
 }
@@ -164,7 +169,7 @@ static enum err commit_extents(struct job *job)
 static void try_commit(struct job *job)
 {
     struct chunk_keeper *k = job->keeper;
-    if (job->source && k->replica_away) { /* K10 */
+    if (job->kind != JOB_MIGRATES && k->replica_away) { /* K10 */
         job_end(job, true);
         return;
     }
@@ -361,7 +366,8 @@ static void add_run(struct job *job, struct run run)
 static bool is_taken(const struct chunk_keeper *k, uint64_t ino, uint64_t block)
 {
     for (const struct job *job = k->jobs; job < k->jobs + JOBS; job++)
-        if (job->state != JOB_FREE && !job->source && !job->given_up && job->record.ino == ino &&
+        if (job->state != JOB_FREE && job->kind == JOB_MIGRATES && !job->given_up &&
+            job->record.ino == ino &&
             (block == UINT64_MAX ||
              (block_of(job->runs) <= block && block <= block_of(&job->runs[job->run_count - 1]))))
             return true;
@@ -468,7 +474,30 @@ bool migrate_advance(struct chunk_keeper *k)
     return waits;
 }
 
-/* --- pages of a sparse chunk --- */
+/* --- pages of other chunks --- */
+
+/* Half of the jobs stay free for migration, which writers may be waiting for. */
+static struct job *spare_job(struct chunk_keeper *k)
+{
+    return free_job(k, JOBS / 2 + 1);
+}
+
+bool migrate_has_spare_job(struct chunk_keeper *k)
+{
+    return spare_job(k) != NULL;
+}
+
+void migrate_defragment(struct chunk_keeper *k, const struct run *runs, uint32_t count)
+{
+    struct job *job = spare_job(k);
+    INVARIANT(job && count > 0);
+    job->kind = JOB_DEFRAGMENTS;
+    job->record.ino = runs->extent.ino;
+    for (uint32_t i = 0; i < count; i++)
+        add_run(job, runs[i]);
+    if (begin(job))
+        keeper_wake(k);
+}
 
 static bool take_extent(void *ctx, const struct extent *extent, struct stamp stamp)
 {
@@ -478,14 +507,14 @@ static bool take_extent(void *ctx, const struct extent *extent, struct stamp sta
     return true;
 }
 
-/* Half of the jobs stay free for migration, which writers may be waiting for. */
 bool migrate_compact(struct chunk_keeper *k, const struct chunk_record *record)
 {
     struct extent_range range = {record->ino, record->first_page, record->last_page, STAMP_MAX};
-    struct job *job = free_job(k, JOBS / 2 + 1);
+    struct job *job = spare_job(k);
     INVARIANT(chunk_is_sparse(record));
     if (!job)
         return false;
+    job->kind = JOB_COMPACTS;
     job->source = record->id;
     job->record.ino = record->ino;
     if (extents_scan(k->options.store, &range, take_extent, job) != OK || !job->run_count)

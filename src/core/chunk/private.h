@@ -9,6 +9,7 @@
 #include "core/base/mark.h"
 #include "core/chunk/account.h"
 #include "core/chunk/cold/cold.h"
+#include "core/chunk/defrag.h"
 #include "core/chunk/keeper.h"
 #include "core/chunk/reader.h"
 #include "core/chunk/repair.h"
@@ -57,12 +58,19 @@ enum job_state {
     JOB_WRITTEN, /* waits to be committed */
 };
 
+enum job_kind {
+    JOB_MIGRATES,    /* its pages are the log's */
+    JOB_COMPACTS,    /* those of one sparse chunk */
+    JOB_DEFRAGMENTS, /* small extents of any chunks */
+};
+
 /* Fills one chunk. */
 struct job {
     struct chunk_keeper *keeper;
+    enum job_kind kind;
     enum job_state state;
     bool given_up;   /* while READING */
-    uint64_t source; /* the chunk that is compacted; 0: the pages are the log's */
+    uint64_t source; /* the chunk that is compacted; or 0 */
     struct run *runs;
     uint32_t run_count, run_room, pages;
     uint64_t backlog; /* pages of it that this job has */
@@ -120,6 +128,7 @@ struct chunk_keeper {
     LIST_HEAD(, probe) probes;
     struct queue queue;
     struct job jobs[JOBS];
+    struct defrag defrag;
     struct loans loans;
     struct collector collector;
     struct chunk_repair repair;
@@ -263,6 +272,10 @@ void queue_clear(struct queue *queue);
 bool migrate_advance(struct chunk_keeper *k);
 /* Begins to copy the live pages into a new chunk. False: no job is free for that. */
 bool migrate_compact(struct chunk_keeper *k, const struct chunk_record *record);
+/* Could a compaction or a defragmentation begin now? */
+bool migrate_has_spare_job(struct chunk_keeper *k);
+/* Then this begins to copy extents of one file, which are in order, into a new chunk. */
+void migrate_defragment(struct chunk_keeper *k, const struct run *runs, uint32_t count);
 /* Is a job writing or compacting this chunk? */
 bool migrate_uses(const struct chunk_keeper *k, uint64_t chunk);
 /* Pages of the backlog that jobs have yet to write. */

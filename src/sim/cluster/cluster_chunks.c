@@ -102,6 +102,7 @@ void cluster_chunks_new(struct cluster *cluster)
                                                   .append_pages = 12,
                                                   .backlog_bytes = 96u << 10,
                                                   .rest_ns = 150 * MS,
+                                                  .small_pages = SIM_CHUNK_PAGES / 2,
                                                   .inventory_ns = 3000 * MS,
                                                   .scrub_ns = 6000 * MS,
                                                   .scrub_slices = 3,

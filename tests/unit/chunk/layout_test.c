@@ -158,6 +158,117 @@ static void damage_to_a_dead_page_fails_no_read(void **state)
     reads();
 }
 
+/* --- defragmentation --- */
+
+static bool count_extent(void *ctx, const struct extent *extent, struct stamp stamp)
+{
+    (void)extent;
+    (void)stamp;
+    ++*(uint32_t *)ctx;
+    return true;
+}
+
+static uint32_t extents(void)
+{
+    const struct extent_range all = {ino, 0, PAGES - 1, STAMP_MAX};
+    uint32_t count = 0;
+    assert_int_equal(extents_scan(w->store, &all, count_extent, &count), OK);
+    return count;
+}
+
+static void defragments(void)
+{
+    w->keeper->options.site.limits.small_pages = 20;
+}
+
+static void a_fragmented_file_becomes_one_extent(void **state)
+{
+    uint64_t bytes;
+    (void)state;
+    fragment();
+    defragments();
+    w->replica_away = true; /* K10 */
+    world_settle(w);
+    assert_int_equal(extents(), 43);
+    w->replica_away = false;
+    world_settle(w);
+    assert_int_equal(extents(), 1);
+    assert_int_equal(world_copies(w, &bytes), COPIES);
+    assert_int_equal(bytes, COPIES * (COPY_HEADER + PAGES * CHUNK_FRAME));
+    reads();
+}
+
+/* DF2 */
+static void few_writes_rewrite_no_large_extent(void **state)
+{
+    (void)state;
+    defragments();
+    world_settle(w);
+    uint64_t first = world_chunk(w, ino, 0).id;
+    overwrite(40);
+    world_settle(w);
+    overwrite(42);
+    world_settle(w);
+    assert_int_equal(extents(), 3);
+    assert_int_equal(world_copies(w, NULL), 2 * COPIES);
+    assert_int_equal(world_chunk(w, ino, 0).id, first);
+    reads();
+}
+
+/* DF3 */
+static void what_a_snapshot_holds_is_not_defragmented(void **state)
+{
+    (void)state;
+    world_settle(w);
+    snapshot(FS_MKDIR);
+    fragment();
+    defragments();
+    world_settle(w);
+    assert_int_equal(extents(), 43);
+}
+
+/* DF3. Another file gets the first page, as a clone would. */
+static void a_shared_chunk_is_not_defragmented(void **state)
+{
+    const uint64_t other = world_file(w, "other");
+    (void)state;
+    world_write(w, other, 0, (struct bytes){data, PAGE});
+    fragment();
+    struct chunk_record before = world_chunk(w, ino, 0), after = before;
+    struct chunk_writes writes = {.arena = &w->arena};
+    after.live++;
+    chunk_writes_delete(&writes, (struct object_key){OBJECT_BLOCK, other, 0});
+    chunk_writes_extent(&writes, &(struct extent){.ino = other, .pages = 1, .chunk = before.id});
+    chunk_writes_record(&writes, &before, &after);
+    assert_int_equal(replica_commit_exactly(w->replica, &writes.set), OK);
+    defragments();
+    world_settle(w);
+    assert_int_equal(extents(), 43);
+}
+
+static bool is_defragmenting(void *ctx)
+{
+    const struct job *job = ((struct world *)ctx)->keeper->jobs;
+    return job->kind == JOB_DEFRAGMENTS && job->state == JOB_APPENDING;
+}
+
+/* K4 */
+static void changes_during_defragmentation_stay(void **state)
+{
+    (void)state;
+    fragment();
+    defragments();
+    assert_true(sim_run_until(w->sim, is_defragmenting, w, 4 * FAILOVER));
+    overwrite(2);
+    overwrite(40);
+    world_truncate(w, ino, SIZE - PAGE);
+    world_truncate(w, ino, SIZE);
+    memset(data + SIZE - PAGE, 0, PAGE);
+    world_settle(w);
+    assert_in_range(extents(), 1, 7);
+    reads();
+}
+
 /* --- snapshots of the log: K11 --- */
 
 static void begin_as_log(void)
@@ -231,6 +342,11 @@ int main(void)
         TEST(neighbours_share_a_request_to_a_server),
         TEST(neighbours_share_a_request_to_s3),
         TEST(damage_to_a_dead_page_fails_no_read),
+        TEST(a_fragmented_file_becomes_one_extent),
+        TEST(few_writes_rewrite_no_large_extent),
+        TEST(what_a_snapshot_holds_is_not_defragmented),
+        TEST(a_shared_chunk_is_not_defragmented),
+        TEST(changes_during_defragmentation_stay),
         TEST(what_a_snapshot_holds_migrates_after_it),
         TEST(a_snapshot_does_not_hold_the_backlog_up),
         TEST(a_busy_block_hides_none_behind_those_that_stay),
