@@ -310,7 +310,7 @@ With *byzantine* they cannot be overwritten, and a change of the size restarts t
 
 - *log*: every replica holds all data.
 - *chunks*: the data of files above 128 KiB migrates to chunks with *replicas* copies on any nodes.
-  It is experimental, needs *replicate = primary*, and cannot be taken back.
+  It is experimental, and needs *replicate = primary*.
 
 ## cold
 

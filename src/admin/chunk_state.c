@@ -72,6 +72,26 @@ static void print_cold(const json_t *chunks)
         printf("waiting   %s\n", answer_text(chunks, "cold_obstacle"));
 }
 
+static void print_return(const json_t *state)
+{
+    uint64_t left = answer_number(state, "left_bytes");
+    char bytes[32];
+    if (!state)
+        return;
+    printf("return    to data = log: ");
+    if (!json_object_get(state, "left_bytes"))
+        printf("the primary has not counted the chunks yet");
+    else if (left)
+        printf("%s are still in chunks", print_bytes(left, bytes, sizeof bytes));
+    else if (answer_number(state, "chunks"))
+        printf("all files are in the logs; chunks remain while snapshots or versions need them");
+    else
+        printf("all files are in the logs; it ends when every disk has deleted its copies");
+    if (json_object_get(state, "obstacle"))
+        printf("; WAITING: %s", answer_text(state, "obstacle"));
+    putchar('\n');
+}
+
 void chunks_print(const json_t *volume)
 {
     const json_t *chunks = chunks_of(volume);
@@ -81,6 +101,7 @@ void chunks_print(const json_t *volume)
         say_hint(
             "rescued   no copy of a chunk is deleted until: pactfs volume rescue %s --release\n",
             answer_text(volume, "name"));
+    print_return(json_object_get(volume, "return"));
     if (!chunks)
         return;
     printf("chunks    %llu with %s, on %llu disks that are %llu to %llu %% full%s\n",

@@ -22,6 +22,7 @@
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
 #include "core/contract/pages.h"
+#include "core/contract/returning.h"
 #include "core/contract/traits.h"
 #include "core/membership/view.h"
 #include "io/json.h"
@@ -510,12 +511,15 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     json_t *volume =
         cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
     const char *text = answer_text(volume, "contract");
+    char returned[RETURNING_TEXT_MAX];
     int code = EXIT_DONE;
     if (!answer_ok(volume))
         code = complain_answer(volume);
     else if (!volume_contract(volume, &before))
         code = complain("the volume's contract was written by a newer version of PactFS; change "
                         "it with that");
+    else if (contract_text_returns(text)) /* only data=chunks ends the return */
+        text = contract_print_returned(&before, returned);
     if (code == EXIT_DONE)
         code = keeps_scheme(&before, arguments->words + 2);
     if (code == EXIT_DONE)

@@ -76,7 +76,7 @@ class Chunks(OnDisks):
 
     def refusals(self, node):
         says = ['data = chunks']
-        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT)
+        self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'apart = yes\n')
         self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\n', on=[1, 2])
         self.bad(node, 'volume-set', says, volume='v', contract=CONTRACT + 'data = chunks\napart = yes\n')
 
@@ -110,6 +110,38 @@ class Chunks(OnDisks):
         self.assertEqual(raised.exception.errno, errno.EIO)
         os.truncate(path, 0)
         self.wait_for('the space returns', lambda: not self.copies())
+
+    def volume(self, node, *words):
+        return subprocess.run([PACTFS, 'volume', *words, '--home', node.home], capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
+
+    def test_the_return_to_the_log(self):
+        self.cell_on_disks(3, 512)
+        self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT + 'data = chunks\n')
+        self.wait_for('three members', lambda: len(self.members('v')) == 3)
+        other = next(node for node in self.nodes if node is not self.primary(self.nodes[0]))
+        mount = self.mount(other)
+        path, snapshot = os.path.join(mount.where, 'file'), os.path.join(mount.where, '.snapshots', 's')
+        self.wait_for('a direct write', lambda: write(path, 0, 1) or mount.status()['direct_bytes_written'])
+        write(path, 0, 24)
+        os.mkdir(snapshot)
+
+        filler, disk = os.path.join(other.home, 'filler'), os.statvfs(other.home)
+        with open(filler, 'wb') as file:
+            os.posix_fallocate(file.fileno(), 0, disk.f_bavail * disk.f_frsize - 70 * MIB)
+        self.assertIn('MiB of free space', self.volume(other, 'set', 'v', 'data=log').stderr)
+        os.unlink(filler)
+        self.assertEqual(self.volume(other, 'set', 'v', 'data=log').returncode, 0)
+        write(path, 20, 8)
+        self.wait_for('the files return', lambda: 'chunks remain while snapshots' in self.volume(other, 'show', 'v').stdout)
+        self.assertIn('while a chunk remains', self.volume(other, 'set', 'v', 'apart=yes').stderr)
+        self.assertEqual(self.volume(other, 'set', 'v', 'size=1G').returncode, 0)  # does not cancel the return
+        self.assert_holds(os.path.join(snapshot, 'file'), 24)
+
+        os.rmdir(snapshot)
+        self.wait_for('the return ends', lambda: 'chunks' not in self.good(other, 'volume-show', volume='v')['contract'])
+        self.assertEqual(self.copies(), [])
+        self.assert_holds(os.path.join(self.mount(other).where, 'file'), 28)
+        self.assertEqual(self.volume(other, 'set', 'v', 'apart=yes').returncode, 0)
 
     @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_file_larger_than_any_disk(self):

@@ -116,6 +116,7 @@ void keeper_follow_reign(struct chunk_keeper *k)
     uint64_t reign = k->options.owner->reign(k->options.ctx);
     if (reign == k->reign)
         return;
+    returning_follow(k, false);
     migrate_give_up(k);
     defrag_end(k);
     loans_end(k);
@@ -132,6 +133,7 @@ static void advance(struct env_timer *timer)
 {
     struct chunk_keeper *k = OWNER(timer, struct chunk_keeper, timer);
     bool waits = keeper_acts(k) && migrate_advance(k);
+    waits |= keeper_acts(k) && returning_advance(k);
     waits |= keeper_acts(k) && loans_advance(k);
     waits |= keeper_acts(k) && cold_advance(k->cold);
     if ((keeper_acts(k) && planner_advance(k)) || waits)
@@ -162,6 +164,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
     if (!keeper_acts(k))
         return;
     queue_sweep(k);
+    returning_tick(k);
     planner_tick(k);
     advance(&k->timer);
     collect_tick(k);
@@ -203,7 +206,7 @@ bool chunk_keeper_busy(const struct chunk_keeper *k)
 
 void chunk_keeper_note(struct chunk_keeper *k, const struct write_set *writes)
 {
-    if (!k || !k->copies)
+    if (!k || !keeper_fills(k))
         return;
     uint64_t before = k->queue.backlog;
     for (size_t i = 0; i < writes->count; i++) {
@@ -234,7 +237,7 @@ enum store_space chunk_keeper_space(const struct chunk_keeper *k, enum store_spa
 
 void chunk_keeper_left(struct chunk_keeper *k, struct env_space *space)
 {
-    if (!k || !k->copies)
+    if (!k || !keeper_fills(k))
         return;
     struct env_space chunks = placement_space(k);
     uint64_t backlog = (k->queue.backlog + migrate_backlog(k)) * PAGE_BYTES;
@@ -324,6 +327,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     k->options.env->ops->timer_stop(k->options.env, &k->timer);
     store_set_chunk_reader(k->options.store, NULL);
     chunk_reader_free(&k->reader);
+    returning_free(k);
     migrate_free(k);
     defrag_end(k);
     loans_end(k);

@@ -68,6 +68,7 @@ struct chunk_servers {
     uint64_t replace_ns;               /* a disk that is away so long is lost; 0: never */
     bool holds;                        /* K7 */
     bool replica_away;                 /* K10 */
+    bool returns;                      /* to data = log: returning.h */
     struct cold_policy cold;
 };
 

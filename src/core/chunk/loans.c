@@ -23,7 +23,7 @@ struct loan {
 
 uint32_t chunk_direct_least(const struct chunk_keeper *k)
 {
-    return k && k->copies ? k->options.site.limits.direct_bytes : 0;
+    return k && keeper_fills(k) ? k->options.site.limits.direct_bytes : 0;
 }
 
 static int by_chunk(const void *key, const void *item)

@@ -452,7 +452,7 @@ static struct job *free_job(struct chunk_keeper *k, uint32_t least)
             found->keeper = k;
             count++;
         }
-    return k->copies && keeper_now(k) >= k->probed_ns && count >= least ? found : NULL;
+    return keeper_fills(k) && keeper_now(k) >= k->probed_ns && count >= least ? found : NULL;
 }
 
 bool migrate_advance(struct chunk_keeper *k)

@@ -107,6 +107,7 @@ void placement_tick(struct chunk_keeper *k)
     k->replace_ns = servers.replace_ns;
     k->replica_away = servers.replica_away;
     follow_hold(k, servers.holds);
+    returning_follow(k, servers.returns);
     cold_set_policy(k->cold, &servers.cold);
     for (uint32_t i = 0; i < servers.count; i++) {
         INVARIANT(i == 0 || servers.nodes[i - 1] < servers.nodes[i]);

@@ -13,6 +13,7 @@
 #include "core/chunk/keeper.h"
 #include "core/chunk/reader.h"
 #include "core/chunk/repair.h"
+#include "core/chunk/returning.h"
 
 #define JOBS 4u
 
@@ -133,9 +134,11 @@ struct chunk_keeper {
     struct collector collector;
     struct chunk_repair repair;
     struct cold *cold;
-    struct search *search; /* NULL: every chunk is readable */
-    uint64_t first_id;     /* that this reign has issued; 0: none */
-    uint64_t replace_ns;   /* of chunk_servers */
+    bool returns;                /* of chunk_servers */
+    struct returning *returning; /* NULL: it never has */
+    struct search *search;       /* NULL: every chunk is readable */
+    uint64_t first_id;           /* that this reign has issued; 0: none */
+    uint64_t replace_ns;         /* of chunk_servers */
     bool holds, replica_away;
     uint64_t backlog_pages; /* the limit, for the disk here */
     uint64_t progress_ns;   /* when migration last got on */
@@ -147,6 +150,12 @@ struct chunk_keeper {
 static inline uint64_t keeper_now(const struct chunk_keeper *k)
 {
     return chunk_client_now(&k->client);
+}
+
+/* Does new data go into chunks? */
+static inline bool keeper_fills(const struct chunk_keeper *k)
+{
+    return k->copies && !k->returns;
 }
 
 /* The disk of a copy. Valid until another becomes known. */

@@ -121,7 +121,7 @@ void queue_sweep(struct chunk_keeper *k)
 {
     struct queue *queue = &k->queue;
     struct sweeping s = {.keeper = k};
-    if (!k->copies) {
+    if (!keeper_fills(k)) {
         queue->found = STAMP_ZERO;
         return;
     }

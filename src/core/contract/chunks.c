@@ -38,7 +38,9 @@ static enum err check_cold(struct reading *r)
         return OK;
     r->number = r->where[KEY_COLD];
     return contract_refuse(
-        r, "'cold = %s' is not legal here: only chunks become cold; add 'data = chunks'",
+        r,
+        "'cold = %s' is not legal here: only chunks become cold; add 'data = chunks', or set "
+        "'cold = none'",
         cold_print(cold, text));
 }
 
@@ -56,12 +58,10 @@ enum err chunks_check(struct reading *r)
 
 const char *chunks_change_obstacle(const struct contract *before, const struct contract *after)
 {
-    if (before->data != DATA_CHUNKS)
+    if (before->data != DATA_CHUNKS || !obstacle(after))
         return NULL;
-    if (after->data != DATA_CHUNKS)
-        return "'data = chunks' cannot be taken back while the volume lives: its files may not fit "
-               "the log; make a volume with data = log and copy the files";
-    return NULL;
+    return "that is not legal beside 'data = chunks', which applies while a chunk remains; set "
+           "data=log alone first, and wait until pactfs volume show no longer mentions chunks";
 }
 
 static void explain_cold(struct speaker *s, const struct cold_policy *cold)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/cell/chunks/disks.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/health/home_disk.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
@@ -137,6 +138,7 @@ static void tick(struct env_timer *timer)
     home_disk_tick(cell);
     quarantined_tick(cell);
     disks_tick(cell);
+    cell_return_tick(cell, cell->maintenance->ticks);
     overview_tick(cell->overview);
     if (leads_cell(cell)) {
         leader_tick(cell);

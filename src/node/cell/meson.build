@@ -6,6 +6,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'machines/clock.c', 'machines/clock_file.c', 'volumes/flags.c',
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
+  'chunks/returning.c',
   'health/evidence.c', 'health/home_disk.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
   'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'registry/writeback.c', 'volumes/clone.c', 'volumes/guard.c', 'volumes/unregistered.c',

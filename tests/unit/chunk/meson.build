@@ -6,6 +6,9 @@ chunk_instrumented = executable('chunk_instrumented', chunk_sources, build_by_de
 test('chunk_layout', executable('chunk_layout_test', 'layout_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])
 
+test('chunk_returning', executable('chunk_returning_test', 'returning_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+
 chunk_repair_sources = files('repair_test.c', 'world.c')
 test('chunk_repair', executable('chunk_repair_test', chunk_repair_sources, dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])

@@ -78,6 +78,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
                                   .replace_ns = w->replace_ns,
                                   .holds = w->holds,
                                   .replica_away = w->replica_away,
+                                  .returns = w->returns,
                                   .cold = w->cold};
     for (uint32_t i = 0; i < w->count && !w->logs; i++) {
         out->nodes[out->count] = i + 1;

@@ -49,6 +49,7 @@ struct world {
     uint64_t reign;
     struct stamp stable; /* ZERO: every commit is stable at once */
     bool logs;           /* data = log */
+    bool returns;        /* to it */
     struct request request;
     struct chunk_direct *direct; /* of the next one */
 };

@@ -138,10 +138,11 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
         struct contract c;
         assert_true(compose(obstacles[i], "guests=none", &c));
+        assert_int_equal(contract_change_legal(&chunks, &c, &fault), ERR_CONTRACT);
         assert_false(compose(obstacles[i], "data=chunks", &c));
     }
     assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
-    assert_int_equal(contract_change_legal(&chunks, &log, &fault), ERR_CONTRACT);
+    assert_int_equal(contract_change_legal(&chunks, &log, &fault), OK);
     assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
     assert_true(compose("", "domain=rack", &log) && log.by_rack &&
                 wire_since(wire_contract_feature(&log)) == 3);

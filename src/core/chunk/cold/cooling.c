@@ -136,7 +136,7 @@ static bool note_chunk(void *ctx, const struct object_key *key,
 static bool may_go_on(const struct cold *cold)
 {
     const struct chunk_keeper *k = cold->k;
-    return keeper_acts(k) && k->copies && !k->holds && keeper_now(k) >= k->probed_ns &&
+    return keeper_acts(k) && keeper_fills(k) && !k->holds && keeper_now(k) >= k->probed_ns &&
            keeper_now(k) >= cold->cooling.write.until_ns;
 }
 

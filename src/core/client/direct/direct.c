@@ -77,7 +77,7 @@ void direct_tell(struct direct *d, const struct chunk_packet *packet, enum err e
 
 /* --- its life --- */
 
-/* A volume never goes back to data = log, so an offer is not withdrawn. */
+/* An offer is not withdrawn: a volume that returns to data = log refuses loans instead. */
 void direct_offered(struct remote *remote, const struct message *message)
 {
     if (remote->direct || !remote->options.direct || message->terms.direct_least < 2 * PAGE_BYTES)

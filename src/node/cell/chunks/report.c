@@ -6,6 +6,7 @@
 
 #include "core/replica/primary_backup/chunks.h"
 #include "io/json.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/volumes/chunks.h"
 
 #define AWAY_TOLD 16u
@@ -73,6 +74,7 @@ static json_t *unreadable_files(const struct chunk_counts *counts)
 void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *line)
 {
     struct chunk_overview o;
+    cell_return_report(cell, volume, line);
     if (volume->record.chunks_held)
         json_object_set_new(line, "chunks_held", json_true());
     if (!chunks_overview(volume, &o))

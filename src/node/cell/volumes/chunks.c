@@ -10,6 +10,7 @@
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
@@ -64,6 +65,7 @@ static void list_servers(void *ctx)
     struct cell_volume *volume = host->volume;
     if (!cell_has_chunks(volume))
         return;
+    out->returns = cell_returns(volume);
     out->replica_away = is_replica_away(volume);
     out->holds = hold_applies(host->cell, volume);
     if (!places_known(host->cell, &volume->contract))

@@ -596,6 +596,7 @@ static bool contract_moved(const struct contract *a, const struct contract *b)
 {
     return a->least != b->least || a->failover_ns != b->failover_ns || a->read != b->read ||
            a->isolate != b->isolate || a->apart != b->apart ||
+           (a->data == DATA_CHUNKS && b->data == DATA_LOG) ||
            memcmp(a->snapshots, b->snapshots, sizeof a->snapshots) != 0;
 }
 

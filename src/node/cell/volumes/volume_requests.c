@@ -8,11 +8,13 @@
 #include <sys/random.h>
 
 #include "core/contract/pages.h"
+#include "core/contract/returning.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/maintenance.h"
@@ -523,6 +525,11 @@ static enum err set_make(struct edit *edit)
         err = contract_change_legal(&volume->contract, &contract, &fault);
     if (err != OK)
         return refuse(order, err, "%s", fault.text);
+    if (volume->sound && volume->contract.data == DATA_CHUNKS && contract.data == DATA_LOG) {
+        char *text = arena_alloc(&edit->arena, RETURNING_TEXT_MAX);
+        record.contract = bytes_from(contract_print_returning(&contract, text));
+        contract.data = DATA_CHUNKS;
+    }
     struct store_error why;
     err = places_read(edit->cell, &contract, &record, &why);
     bool new_witness = volume->sound && strcasecmp(volume->contract.witness, contract.witness) != 0;
@@ -571,7 +578,7 @@ static void set_done(struct edit *edit, enum err err)
     order_free(order);
 }
 
-void request_volume_set(struct ask *ask)
+static void set_contract(struct ask *ask)
 {
     struct cell_volume *volume = ask_volume(ask);
     if (!volume)
@@ -587,6 +594,11 @@ void request_volume_set(struct ask *ask)
         edit_begin(&order->edit);
     else
         order_failed(order, ERR_CONTRACT);
+}
+
+void request_volume_set(struct ask *ask)
+{
+    cell_return_check(ask, set_contract);
 }
 
 /* --- delete, restore --- */
