@@ -10,7 +10,8 @@
  *        links that it had. Exceptions: the caller cannot write the file, or its contents differ
  *        and it has gained a hard link outside the tree, which keeps the newer contents.
  *   RB3  Removals come before writes, and only blocks that differ are written. So the destination
- *        needs no quota for both states.
+ *        needs no quota for both states. With `shares`, a large file that differs gets the
+ *        source's chunks instead.
  *   RB4  A run that was interrupted is completed by another one with the same arguments.
  */
 #ifndef PACTFS_BACKUP_ROLLBACK_H
@@ -28,9 +29,10 @@ struct entry_at {
     const char *name;
 };
 
-/* Zero, but for `stop`. */
+/* Zero, but for `stop` and `shares`. */
 struct rollback {
     const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
+    bool shares; /* the source is in the destination's mount, whose copies share chunks */
     /* out */
     int error;                /* errno of the failure; EXDEV: something is mounted there */
     struct text failed;       /* where it failed, below the destination: "" or "/a/b" */

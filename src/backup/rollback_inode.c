@@ -101,8 +101,25 @@ static bool match_chunk(const struct pair *p, off_t at, size_t len)
     return true;
 }
 
+static bool share_data(const struct pair *p, off_t at, off_t end)
+{
+    for (off_t into = at; at < end;) {
+        errno = EINTR;
+        if (*p->r->stop)
+            return false;
+        ssize_t n = copy_file_range(p->from, &at, p->to, &into, (size_t)(end - at), 0);
+        if (n == 0)
+            errno = EIO;
+        if (n <= 0)
+            return false;
+    }
+    return true;
+}
+
 static bool match_data(const struct pair *p, off_t at, off_t end)
 {
+    if (p->writes && p->r->shares && p->size > (off_t)BLOCK) /* a smaller file has no chunks */
+        return share_data(p, at, end);
     for (; at < end; at += (off_t)ROLLBACK_CHUNK) {
         size_t left = (size_t)(end - at);
         errno = EINTR;

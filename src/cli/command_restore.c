@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "admin/dry_run.h"
@@ -25,6 +26,7 @@
 #include "cli/cli.h"
 #include "cli/dir_path.h"
 #include "core/client/snapshots.h"
+#include "io/fuse/volume_attribute.h"
 #include "io/nofollow.h"
 
 #define PLACE_MAX   (HOME_PATH_MAX + 300)
@@ -342,6 +344,30 @@ static void follow_directory(struct restoring *r, const struct cell_home *home,
     errand_close(paths.errand);
 }
 
+static bool shares_chunks(const char *mount)
+{
+    return getxattr(mount, SHARING_ATTRIBUTE, NULL, 0) > 0;
+}
+
+/* Linux shares nothing between two mounts, so the source is what the volume's own mount shows of
+ * the snapshot. A real directory may hide `.snapshots`. */
+static void prefer_sharing(struct restoring *r, const struct mount_start *start)
+{
+    char from[PLACE_MAX];
+    struct stat st;
+    if (!start->snapshot || !shares_chunks(r->mount))
+        return;
+    int top = snprintf(from, sizeof from, "%s/" SNAPSHOTS_NAME "/%s", r->mount, start->snapshot);
+    const char *below = r->from + strlen(r->then);
+    if ((size_t)top + strlen(below) >= sizeof from || lstat(from, &st) != 0 ||
+        !(st.st_ino >> SNAPSHOTS_SHIFT))
+        return;
+    memcpy(from + top, below, strlen(below) + 1);
+    r->rollback.shares = exists(from);
+    if (r->rollback.shares)
+        memcpy(r->from, from, strlen(from) + 1);
+}
+
 static int from_cell(const struct arguments *arguments, struct restoring *r,
                      const struct mount_entry *entry)
 {
@@ -355,6 +381,7 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
     snprintf(r->from, sizeof r->from, "%s%s", r->then, r->path + strlen(entry->dir));
     if (code == EXIT_DONE) {
         follow_directory(r, home, &start);
+        prefer_sharing(r, &start);
         code = bring_back(arguments, r);
     }
     free(home);
@@ -369,6 +396,7 @@ static int from_local(const struct arguments *arguments, struct restoring *r, co
     const char *name = strrchr(r->path, '/');
     snprintf(r->from, sizeof r->from, "%s/.snapshots/%s", dir, r->at);
     r->mount = dir;
+    r->rollback.shares = shares_chunks(dir);
     if (strchr(r->at, '/') || !r->at[0] || strcmp(r->at, ".") == 0 || strcmp(r->at, "..") == 0 ||
         !exists(r->from))
         return complain("the volume at %s has no snapshot '%s'; ls %s/.snapshots lists them", dir,

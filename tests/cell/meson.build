@@ -44,6 +44,8 @@ test('cell_thread_sanitizer', python, suite: ['cell', 'heavy'], args: [files('..
   depends: cell_tool, timeout: 600, env: {'CELL_TOOL': cell_tool.full_path()})
 test('cell_chunk_direct', python, suite: 'cell', args: files('chunk_direct_test.py'), depends: [cell_tool, pactfs], timeout: 600,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
+test('cell_chunk_sharing', python, suite: 'cell', args: files('chunk_sharing_test.py'), depends: [cell_tool, pactfs], timeout: 600,
+  env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_near_cache', python, suite: 'cell', args: files('near_cache_test.py'), depends: [cell_tool, pactfs], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_chunk_programs', python, suite: 'cell', args: files('chunk_programs_test.py'), depends: [cell_tool, pactfs, fsx_exe, posix_exe],

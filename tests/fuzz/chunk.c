@@ -34,7 +34,7 @@ static void try_record(struct bytes bytes, struct arena *arena)
     struct chunk_record record;
     if (chunk_record_decode(1, bytes, &record) != OK)
         return;
-    INVARIANT(record.live <= CHUNK_PAGES_MAX && chunk_copy_pages(&record) <= CHUNK_PAGES_MAX);
+    INVARIANT((!record.live || record.length) && chunk_copy_pages(&record) <= CHUNK_PAGES_MAX);
     struct bytes once = chunk_record_encode(&record, arena);
     INVARIANT(chunk_record_decode(1, once, &record) == OK);
     INVARIANT(same(chunk_record_encode(&record, arena), once));

@@ -66,19 +66,35 @@ void chunk_writes_record(struct chunk_writes *writes, const struct chunk_record 
              chunk_is_sparse(after));
 }
 
-enum err chunk_writes_release(struct chunk_writes *writes, struct store *store, uint64_t chunk,
-                              uint32_t pages)
+/* X2: pages of one chunk that extents lose and gain. */
+struct recount {
+    uint64_t chunk;
+    uint64_t lost, gained;
+};
+
+static enum err recount(struct chunk_writes *writes, struct store *store, struct recount change)
 {
     struct chunk_record before, after;
-    enum err err = chunk_record_get(store, chunk, &before);
-    if (err == ERR_NOENT || (err == OK && before.live < pages))
+    enum err err = chunk_record_get(store, change.chunk, &before);
+    if ((err == ERR_NOENT && !change.gained) || (err == OK && before.live < change.lost))
         return ERR_CORRUPT;
     if (err != OK)
         return err;
+    uint64_t live = before.live - change.lost + change.gained;
+    if (live > UINT32_MAX)
+        return ERR_NOTSUP;
+    if (live && !before.length) /* another history has filled it */
+        return ERR_NOENT;
     after = before;
-    after.live -= pages;
+    after.live = (uint32_t)live;
     chunk_writes_record(writes, &before, &after);
     return OK;
+}
+
+enum err chunk_writes_release(struct chunk_writes *writes, struct store *store, uint64_t chunk,
+                              uint32_t pages)
+{
+    return recount(writes, store, (struct recount){.chunk = chunk, .lost = pages});
 }
 
 /* --- cutting extents --- */
@@ -87,18 +103,14 @@ struct cut {
     uint64_t ino, first, end; /* pages */
 };
 
-struct release {
-    uint64_t chunk;
-    uint32_t pages;
-};
-
 struct cutting {
     struct chunk_writes writes;
     struct cut *cuts; /* sorted; none touches another */
     size_t count, room;
     size_t at; /* the first that the next extent may overlap */
-    struct release *releases;
-    size_t release_count, release_room;
+    struct recount *recounts;
+    size_t recount_count, recount_room;
+    const struct chunk_remap *remap; /* or NULL */
 };
 
 static int by_place(const void *a, const void *b)
@@ -111,8 +123,21 @@ static int by_place(const void *a, const void *b)
 
 static int by_chunk(const void *a, const void *b)
 {
-    const struct release *x = a, *y = b;
+    const struct recount *x = a, *y = b;
     return x->chunk < y->chunk ? -1 : x->chunk > y->chunk;
+}
+
+static void add_cut(struct cutting *c, struct cut cut)
+{
+    c->cuts = extend(c->writes.arena, c->cuts, c->count, &c->room, sizeof cut);
+    c->cuts[c->count++] = cut;
+}
+
+static void add_recount(struct cutting *c, struct recount change)
+{
+    c->recounts =
+        extend(c->writes.arena, c->recounts, c->recount_count, &c->recount_room, sizeof change);
+    c->recounts[c->recount_count++] = change;
 }
 
 /* Copies the write, unless it would remove pages from a block of the log that has none of them. */
@@ -135,8 +160,7 @@ static enum err take_write(struct cutting *c, struct store *store, const struct 
     if (whole && MUTANT(chunk_cut_forgotten))
         return OK;
     uint64_t page = write->key.sub * BLOCK_PAGES + first;
-    c->cuts = extend(c->writes.arena, c->cuts, c->count, &c->room, sizeof *c->cuts);
-    c->cuts[c->count++] = (struct cut){write->key.ino, page, page + pages};
+    add_cut(c, (struct cut){write->key.ino, page, page + pages});
     return OK;
 }
 
@@ -164,6 +188,20 @@ static uint32_t keep_part(struct cutting *c, const struct extent *extent, uint64
     return part.pages;
 }
 
+static int by_end(const void *a, const void *b)
+{
+    uint64_t x = extent_end(a), y = extent_end(b);
+    return x < y ? -1 : x > y;
+}
+
+/* Does a new extent get the key of this one? */
+static bool is_remapped(const struct cutting *c, const struct extent *extent)
+{
+    const struct chunk_remap *remap = c->remap;
+    return remap && remap->count && remap->ino == extent->ino &&
+           bsearch(extent, remap->extents, remap->count, sizeof *extent, by_end);
+}
+
 /* Takes every cut out of the extent at once: a write set has one write for a key. */
 static bool cut_extent(void *ctx, const struct extent *extent, struct stamp stamp)
 {
@@ -179,53 +217,72 @@ static bool cut_extent(void *ctx, const struct extent *extent, struct stamp stam
             c->cuts[i].first = from < end ? from : end;
     }
     INVARIANT(from > extent->first); /* the scan has found it for the first of them */
-    if (from >= end)
+    if (from >= end && !is_remapped(c, extent))
         chunk_writes_delete(&c->writes, key_extent(extent->ino, end - 1));
     if (kept && from < end && MUTANT(chunk_split_counts_twice))
         kept = extent->pages - (uint32_t)(end - from);
     kept += keep_part(c, extent, from, end);
-    c->releases = extend(c->writes.arena, c->releases, c->release_count, &c->release_room,
-                         sizeof *c->releases);
-    c->releases[c->release_count++] = (struct release){extent->chunk, extent->pages - kept};
+    add_recount(c, (struct recount){.chunk = extent->chunk, .lost = extent->pages - kept});
     return true;
 }
 
-static enum err release_all(struct cutting *c, struct store *store)
+static enum err recount_all(struct cutting *c, struct store *store)
 {
     enum err err = OK;
-    if (c->release_count)
-        qsort(c->releases, c->release_count, sizeof *c->releases, by_chunk);
-    for (size_t i = 0; i < c->release_count && err == OK;) {
-        struct release sum = {.chunk = c->releases[i].chunk};
-        for (; i < c->release_count && c->releases[i].chunk == sum.chunk; i++)
-            sum.pages += c->releases[i].pages;
-        err = chunk_writes_release(&c->writes, store, sum.chunk, sum.pages);
+    if (c->recount_count)
+        qsort(c->recounts, c->recount_count, sizeof *c->recounts, by_chunk);
+    for (size_t i = 0; i < c->recount_count && err == OK;) {
+        struct recount sum = {.chunk = c->recounts[i].chunk};
+        for (; i < c->recount_count && c->recounts[i].chunk == sum.chunk; i++) {
+            sum.lost += c->recounts[i].lost;
+            sum.gained += c->recounts[i].gained;
+        }
+        err = recount(&c->writes, store, sum);
     }
     return err;
+}
+
+static enum err account(struct cutting *c, struct store *store, const struct write_set *writes)
+{
+    enum err err = OK;
+    for (size_t i = 0; i < writes->count && err == OK; i++)
+        err = take_write(c, store, &writes->items[i]);
+    if (c->count)
+        join_cuts(c);
+    for (; c->at < c->count && err == OK; c->at++) {
+        const struct cut *cut = &c->cuts[c->at];
+        struct extent_range range = {cut->ino, cut->first, cut->end - 1, STAMP_MAX};
+        if (cut->first < cut->end)
+            err = extents_scan(store, &range, cut_extent, c);
+    }
+    return err == OK ? recount_all(c, store) : err;
 }
 
 enum err chunk_account(struct store *store, const struct write_set *writes, struct arena *arena,
                        struct write_set *all)
 {
     struct cutting c = {.writes = {.arena = arena}};
-    enum err err = OK;
     if (!store_has_chunks(store)) {
         *all = *writes;
         return OK;
     }
-    for (size_t i = 0; i < writes->count && err == OK; i++)
-        err = take_write(&c, store, &writes->items[i]);
-    if (c.count)
-        join_cuts(&c);
-    for (; c.at < c.count && err == OK; c.at++) {
-        const struct cut *cut = &c.cuts[c.at];
-        struct extent_range range = {cut->ino, cut->first, cut->end - 1, STAMP_MAX};
-        if (cut->first < cut->end)
-            err = extents_scan(store, &range, cut_extent, &c);
-    }
-    if (err == OK)
-        err = release_all(&c, store);
+    enum err err = account(&c, store, writes);
     *all = c.writes.set;
+    return err;
+}
+
+enum err chunk_account_remap(struct store *store, const struct write_set *writes,
+                             const struct chunk_remap *remap, struct chunk_writes *all)
+{
+    struct cutting c = {.writes = *all, .remap = remap};
+    add_cut(&c, (struct cut){remap->ino, remap->first, remap->end});
+    for (const struct extent *e = remap->extents; e < remap->extents + remap->count; e++) {
+        INVARIANT(e->ino == remap->ino && e->first >= remap->first && extent_end(e) <= remap->end);
+        chunk_writes_extent(&c.writes, e);
+        add_recount(&c, (struct recount){.chunk = e->chunk, .gained = e->pages});
+    }
+    enum err err = account(&c, store, writes);
+    *all = c.writes;
     return err;
 }
 

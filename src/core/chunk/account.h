@@ -31,7 +31,18 @@ enum err chunk_writes_release(struct chunk_writes *writes, struct store *store, 
  * memory is the arena's. In a volume without chunks it is `writes`. */
 enum err chunk_account(struct store *store, const struct write_set *writes, struct arena *arena,
                        struct write_set *all);
-/* About how many bytes that adds to the record; 0 after an error, which the commit will report. */
+/* The pages [first, end) of a file get these extents of existing chunks in place of their own. */
+struct chunk_remap {
+    uint64_t ino, first, end;
+    struct extent *extents; /* in order */
+    uint32_t count;
+};
+/* As chunk_account, with that change besides; `all` is empty, and has its arena. `writes` remove
+ * what the log has of the new extents' pages. NOENT: a chunk has no record; NOTSUP: its record
+ * cannot count so many pages. */
+enum err chunk_account_remap(struct store *store, const struct write_set *writes,
+                             const struct chunk_remap *remap, struct chunk_writes *all);
+/* About how many bytes chunk_account adds; 0 after an error, which the commit will report. */
 uint64_t chunk_account_bytes(struct store *store, const struct write_set *writes,
                              struct arena *arena);
 

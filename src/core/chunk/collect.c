@@ -9,14 +9,16 @@
 
 #include "core/base/grow.h"
 #include "core/chunk/private.h"
+#include "core/store/replicate.h"
 #include "core/store/snapshots.h"
 #include "core/store/versions.h"
 
-#define STEP          128u  /* marks of one tick */
-#define DOOMED_AMPLE  4096u /* with so many waiting, no more are looked for */
-#define LATE_FOR      12u   /* failover times */
-#define READ_ONLY_FOR 15u   /* failover times until such a disk is listed again */
-#define DELETE_MOST   1024u /* copies of one request */
+#define STEP          128u   /* marks of one tick */
+#define DOOMED_AMPLE  4096u  /* with so many waiting, no more are looked for */
+#define LATE_FOR      12u    /* failover times */
+#define READ_ONLY_FOR 15u    /* failover times until such a disk is listed again */
+#define SHARER_SPAN   65536u /* pages of a file that one compaction scans */
+#define DELETE_MOST   1024u  /* copies of one request */
 
 static void doom(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t chunk,
                  enum chunk_op op)
@@ -190,17 +192,95 @@ static bool is_worth_compacting(struct chunk_keeper *k, uint64_t chunk, struct c
            !snapshots_need(store, key_extent(0, 0).kind, born(record), STAMP_MAX);
 }
 
+struct user {
+    uint64_t chunk;
+    bool found;
+};
+
+static bool note_user(void *ctx, const struct extent *extent, struct stamp stamp)
+{
+    struct user *user = ctx;
+    (void)stamp;
+    user->found = extent->chunk == user->chunk;
+    return !user->found;
+}
+
+/* Are all extents of the chunk elsewhere than its record says? */
+static bool is_left_to_sharers(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct extent_range range = {record->ino, record->first_page, record->last_page, STAMP_MAX};
+    struct user user = {.chunk = record->id};
+    return store_shares_chunks(k->options.store) &&
+           extents_scan(k->options.store, &range, note_user, &user) == OK && !user.found;
+}
+
 static void compact_sparse(struct chunk_keeper *k)
 {
     struct marks marks;
     next_marks(k, &k->collector.sparse, CHUNK_SPARSE_INO, &marks);
     for (uint32_t i = 0; i < marks.count && keeper_acts(k); i++) {
         struct chunk_record record;
-        if (is_worth_compacting(k, marks.list[i].chunk, &record) && !migrate_compact(k, &record)) {
+        if (!is_worth_compacting(k, marks.list[i].chunk, &record))
+            continue;
+        if (is_left_to_sharers(k, &record)) {
+            k->collector.sharers.wanted = true;
+        } else if (!migrate_compact(k, &record)) {
             k->collector.sparse = (struct pass){.from = record.id};
             return;
         }
     }
+}
+
+struct extents {
+    struct extent list[STEP];
+    uint32_t count;
+    bool ended;
+};
+
+static bool note_extent(void *ctx, const struct object_key *key,
+                        const struct object_version *version)
+{
+    struct extents *extents = ctx;
+    extents->ended = !object_is_extent(key);
+    if (!extents->ended && extent_decode(key, version->value, &extents->list[extents->count]) == OK)
+        extents->count++;
+    return !extents->ended;
+}
+
+/* False: no job is free. */
+static bool compact_sharer(struct chunk_keeper *k, const struct extent *extent)
+{
+    struct chunk_record record;
+    if (!is_worth_compacting(k, extent->chunk, &record))
+        return true;
+    record.ino = extent->ino;
+    record.first_page = extent->first;
+    record.last_page = extent->first + SHARER_SPAN;
+    return migrate_compact(k, &record);
+}
+
+/* No index leads from a chunk to the files that share it. Each of them gets its own copy of its
+ * pages; `live` counts these in full (X2), so together they are still less than half the chunk. */
+static void compact_sharers(struct chunk_keeper *k)
+{
+    struct sharer_search *s = &k->collector.sharers;
+    struct extents extents;
+    uint64_t now = keeper_now(k);
+    if (!s->runs && s->wanted && now >= s->next_ns)
+        *s = (struct sharer_search){.runs = true, .from = key_extent(0, 0), .began_ns = now};
+    struct store_walk walk = {.from = s->from, .at = STAMP_MAX, .most = STEP, .brief = true};
+    extents.count = 0;
+    extents.ended = false;
+    if (!s->runs || !k->copies || store_walk(k->options.store, &walk, note_extent, &extents) != OK)
+        return;
+    for (const struct extent *e = extents.list; e < extents.list + extents.count; e++)
+        if (!keeper_acts(k) || !compact_sharer(k, e)) {
+            s->from = key_extent(e->ino, extent_end(e) - 1);
+            return;
+        }
+    s->from = walk.next;
+    s->runs = walk.more && !extents.ended;
+    s->next_ns = now + (now - s->began_ns) + k->options.failover_ns;
 }
 
 /* --- deleting copies --- */
@@ -357,8 +437,10 @@ void collect_tick(struct chunk_keeper *k)
         list_next(k);
     }
     delete_next(k);
-    if (!k->replica_away) /* K10 */
-        compact_sparse(k);
+    if (k->replica_away) /* K10 */
+        return;
+    compact_sparse(k);
+    compact_sharers(k);
 }
 
 /* What is not deleted yet is a stray for the next primary. */

@@ -99,8 +99,16 @@ struct pass {
     uint64_t from, next_ns;
 };
 
+/* A pass over all extents, for the files that share sparse chunks. */
+struct sharer_search {
+    bool wanted, runs;
+    struct object_key from;
+    uint64_t began_ns, next_ns;
+};
+
 struct collector {
     struct pass tombstones, sparse;
+    struct sharer_search sharers;
     struct doomed *doomed; /* in the order of `after` */
     uint32_t count, room;
     struct chunk_call deletion, listing;

@@ -131,6 +131,39 @@ static bool look_back(struct snapshots_view *view, struct request *request, uint
     return true;
 }
 
+/* --- a copy out of a snapshot: FS_COPY_SHARE --- */
+
+static void show_source(struct snapshots_view *view, struct request *request)
+{
+    struct fs_op *op = &request->op;
+    op->ino = shown(take_slot(view, op->snapshot_time), op->attr.ino);
+    op->snapshot_time = op->attr.ino = 0;
+}
+
+static void copied_out(struct request *request)
+{
+    show_source(request_pop(request), request);
+    request->done(request);
+}
+
+static bool copy_out(struct snapshots_view *view, struct request *request, uint64_t slot)
+{
+    struct fs_op *op = &request->op;
+    if (!(op->flags & FS_COPY_SHARE) || slot == LIST || slot_of(view, op->ino2)) {
+        request->err = ERR_NOTSUP; /* whoever copies reads and writes then */
+        return true;
+    }
+    op->snapshot_time = view->times[slot];
+    op->attr.ino = below(op->ino);
+    op->ino = FS_SNAPSHOTS_INO;
+    request_push(request, view, copied_out);
+    if (!ask(view, request))
+        return false;
+    request_pop(request);
+    show_source(view, request);
+    return true;
+}
+
 /* --- the list, as a directory in each directory --- */
 
 static struct fs_attr list_attr(const struct snapshots_view *view, uint64_t dir)
@@ -306,10 +339,8 @@ static bool execute(struct executor *executor, struct request *request)
     const struct fs_op *op = &request->op;
     uint64_t slot = slot_of(view, op->ino);
     bool hides = op->code == FS_RENAME && is_list_name(op->name2);
-    if (slot && op->code == FS_COPY) {
-        request->err = ERR_NOTSUP; /* whoever copies reads and writes then */
-        return true;
-    }
+    if (slot && op->code == FS_COPY)
+        return copy_out(view, request, slot);
     if (slot_of(view, op->ino2) || hides) {
         request->err = hides ? ERR_EXIST : ERR_READ_ONLY;
         return true;

@@ -131,7 +131,7 @@ static bool encoding_is_sound(const Pactfs__Chunk__Record *m)
 static bool is_sound(const Pactfs__Chunk__Record *m)
 {
     return encoding_is_sound(m) && m->n_copies <= CHUNK_COPIES_MAX &&
-           m->length <= CHUNK_BYTES_MAX && (uint64_t)m->live * PAGE_BYTES <= m->length &&
+           m->length <= CHUNK_BYTES_MAX && (!m->live || m->length >= PAGE_BYTES) &&
            m->first_page <= m->last_page && m->last_page < PAGES_OF_FILE;
 }
 

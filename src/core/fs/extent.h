@@ -6,7 +6,8 @@
  * Invariants
  *   X1  Each page of a file is in one place: in a block of the log, in an extent, or nowhere. The
  *       inode counts the pages of both.
- *   X2  `live` of a record is the sum of the pages of the chunk's current extents.
+ *   X2  `live` of a record is the sum of the pages of the chunk's current extents, in all files. A
+ *       page that extents share (core/chunk/share.h) counts once for each.
  *   X3  A chunk has a tombstone exactly while `live` is 0, and a sparse mark exactly while it is
  *       sparse (core/store/chunked.h has the keys).
  *
@@ -80,8 +81,8 @@ struct chunk_copy {
 };
 
 struct chunk_record {
-    uint64_t id; /* the time of a stamp just before the commit that allocated it */
-    uint64_t ino;
+    uint64_t id;  /* the time of a stamp just before the commit that allocated it */
+    uint64_t ino; /* the file that has filled it, between first_page and last_page */
     bool open;
     uint64_t session; /* of the writer of an open chunk; 0: the primary */
     uint32_t length;  /* bytes */

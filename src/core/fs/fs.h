@@ -75,7 +75,7 @@ enum fs_code {
     FS_WRITE,     /* ino, offset, value, owner, flags FS_WRITE_* -> length, attr */
     FS_FALLOCATE, /* ino, offset, length, flags FALLOC_FL_* -> attr */
     FS_SEEK,      /* ino, offset, flags SEEK_DATA 3 or SEEK_HOLE 4 -> offset. Or FS_SEEK_* */
-    FS_COPY,      /* ino, offset, ino2, offset2, length -> length, attr2 (of ino2) */
+    FS_COPY,      /* ino, offset, ino2, offset2, length, flags -> length, attr2 (of ino2) */
     FS_READDIR,   /* ino, offset (cookie, 0 = start), length (most entries), flags
                      FS_READDIR_* -> entries */
     FS_SETXATTR,  /* ino, name, value, flags XATTR_CREATE 1, XATTR_REPLACE 2 */
@@ -124,6 +124,10 @@ enum {
     FS_WRITE_APPEND = 1,  /* at the end of the file, whatever `offset` says */
     FS_WRITE_CACHED = 2,  /* from a kernel's write-back cache: it sees to times and set-id bits */
     FS_WRITE_CHANGES = 4, /* the value is what an offline machine did: replica/reconcile/take.h */
+    /* The primary may share chunks, and then copy more than FS_COPY_MAX: core/chunk/share.h. Only
+     * then can the source be in a snapshot: ino is FS_SNAPSHOTS_INO, and snapshot_time and attr.ino
+     * name the file. Else NOTSUP */
+    FS_COPY_SHARE = 1,
     FS_READDIR_PLUS = 1,  /* with attributes */
     FS_READDIR_ATIME = 2, /* as FS_READ_ATIME */
     /* first_block -> next_block; value: of each block its number (8 bytes), which pages hold
@@ -227,7 +231,10 @@ struct fs_op {
     struct stamp version; /* the token of an open_version; time 0: none */
     struct fs_changes changes;
     struct fs_listed listed;
-    uint64_t rdev;
+    union {
+        uint64_t rdev;
+        uint64_t snapshot_time; /* FS_COPY_SHARE */
+    };
     uint32_t mode, umask, mask, flags, set;
     struct fs_attr attr;
     struct lock lock;

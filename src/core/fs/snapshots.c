@@ -203,6 +203,8 @@ enum err fs_snapshots(struct fs_call *call)
         return drop(call);
     case FS_READDIR:
         return list(call);
+    case FS_COPY: /* FS_COPY_SHARE, where nothing can be shared */
+        return ERR_NOTSUP;
     default:
         return ERR_PERM;
     }

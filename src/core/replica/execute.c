@@ -29,7 +29,9 @@
 #include "core/base/mark.h"
 #include "core/chunk/account.h"
 #include "core/chunk/direct.h"
+#include "core/chunk/keeper.h"
 #include "core/chunk/reader.h"
+#include "core/chunk/share.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
@@ -168,10 +170,24 @@ static bool in_past(const struct request *request)
     return stamp_compare(request->at, STAMP_ZERO) != 0;
 }
 
+/* The workspace that lacks something: a copy from a snapshot has two. */
+static struct workspace *needy(struct request *request)
+{
+    struct chunk_share *share = request->share;
+    return share && share->snapshot.need_count ? &share->snapshot : &request->ws;
+}
+
+static struct stamp state_of_needs(struct request *request)
+{
+    if (needy(request) != &request->ws)
+        return request->share->at;
+    return in_past(request) ? request->at : STAMP_MAX;
+}
+
 static enum fetch_outcome fetch_here(void *ctx, struct request *request)
 {
     (void)ctx;
-    return fetch_needs(&request->ws, request->replica->store, &request->read);
+    return fetch_needs(needy(request), request->replica->store, &request->read);
 }
 
 static void fetched(struct store_read *read)
@@ -179,12 +195,40 @@ static void fetched(struct store_read *read)
     struct request *request = OWNER(read, struct request, read);
     INVARIANT(request->stage == STAGE_EXECUTE);
     if (read->err == OK) {
-        fetch_pages_arrived(&request->ws, read);
+        fetch_pages_arrived(needy(request), read);
     } else {
         request->err = read->err;
         request->stage = STAGE_END;
     }
     resume(request);
+}
+
+static void end_share(struct request *request)
+{
+    chunk_share_free(request->share);
+    request->share = NULL;
+}
+
+static bool may_share(const struct request *request)
+{
+    const struct replica *replica = request->replica;
+    return chunk_share_applies(replica_chunks(replica), &request->op) && !replica->asks &&
+           !(request->bars_sharing && request->bars_sharing(request));
+}
+
+/* A copy that cannot share chunks is an ordinary one. */
+static enum err apply_or_share(struct request *request, const struct fs_volume *volume)
+{
+    struct fs_call call = {&request->ws, volume, &request->op, &request->result, false};
+    if (may_share(request)) {
+        if (!request->share)
+            request->share = chunk_share_new();
+        enum err err = chunk_share_apply(request->share, request->replica->store, &call);
+        if (err != ERR_NOTSUP)
+            return err;
+    }
+    end_share(request);
+    return fs_apply(&request->ws, volume, &request->op, &request->result);
 }
 
 static enum err apply(struct request *request)
@@ -195,7 +239,7 @@ static enum err apply(struct request *request)
         return replica->rules->apply(replica->rules->ctx, request);
     /* A machine's copy is read as it was when its changes are sent, also by an earlier number. */
     if (replica->traces == TRACES_NONE || (in_past(request) && replica->traces != TRACES_READ))
-        return fs_apply(&request->ws, &volume, &request->op, &request->result);
+        return apply_or_share(request, &volume);
     struct hlc clock = replica->clock;
     struct apart apart = {.ws = &request->ws,
                           .volume = &replica->volume,
@@ -211,7 +255,6 @@ static enum err apply(struct request *request)
 static bool execution(struct request *request)
 {
     struct replica *replica = request->replica;
-    struct workspace *ws = &request->ws;
     INVARIANT(!replica->alone || replica->alone == request); /* R6 */
     if (!request->awaited)
         request->began = store_last_stamp(replica->store);
@@ -221,10 +264,10 @@ static bool execution(struct request *request)
             request->stage = replica->asks ? STAGE_GATHER : STAGE_AGREE;
             return true;
         }
-        INVARIANT(ws->need_count > 0);
+        INVARIANT(needy(request)->need_count > 0);
         replica->status.reruns++;
         request->read.done = fetched;
-        request->read.at = in_past(request) ? request->at : STAMP_MAX;
+        request->read.at = state_of_needs(request);
         enum fetch_outcome outcome = replica->ways->fetch(replica->ways->ctx, request);
         if (outcome == FETCH_LATER) {
             MARK(fetch_later);
@@ -399,9 +442,24 @@ static struct chunk_operation direct_of(struct request *request)
                                     &request->ws.arena};
 }
 
+static enum err commit_share(struct request *request, const struct write_set *writes,
+                             struct stamp stamp)
+{
+    struct replica *replica = request->replica;
+    struct chunk_writes all = {.arena = &request->ws.arena};
+    uint64_t lsn;
+    enum err err = chunk_share_account(request->share, replica->store, writes, stamp, &all);
+    if (err != OK)
+        return err;
+    chunk_keeper_note(replica_chunks(replica), writes);
+    return store_commit(replica->store, &all.set, stamp, false, &lsn);
+}
+
 static enum err commit_at(struct request *request, const struct write_set *all, struct stamp stamp,
                           bool frees)
 {
+    if (request->share)
+        return commit_share(request, all, stamp);
     if (!request->direct || request->op.code != FS_WRITE)
         return replica_commit_at(request->replica, all, stamp, frees);
     const struct chunk_operation write = direct_of(request);
@@ -515,6 +573,7 @@ static void note_seen(struct request *request)
 /* Undoes the attempt. */
 static void again(struct request *request)
 {
+    end_share(request);
     ws_reset(&request->ws);
     request->awaited = false;
     request->stage = STAGE_EXECUTE;
@@ -699,6 +758,7 @@ static void response(struct request *request)
     INVARIANT(replica->status.in_flight > 0);
     replica->status.in_flight--;
     request->stage = 0;
+    end_share(request);
     if (is_failure(request->err)) {
         replica->status.failures++;
         replica->status.last_failure = request->err;

@@ -40,6 +40,8 @@ struct group_ops {
     bool (*knows_limits)(const struct group *group);
     /* Is a replica known to be too old for this? NULL where servers are stateless. */
     bool (*lacks)(const struct group *group, enum wire_feature feature);
+    /* Is every member, and every replica that joins, known to have it? NULL: no. */
+    bool (*all_have)(const struct group *group, enum wire_feature feature);
     /* Into an answer: what can still be stored, where the least is left. */
     void (*tell_room)(struct group *group, struct message *m);
     /* The executor committed records that no call waits for. */

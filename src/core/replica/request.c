@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/chunk/share.h"
 
 static void clear(struct request *request, size_t from)
 {
@@ -46,6 +47,8 @@ void request_free(struct request *request)
 void request_abandon(struct request *request)
 {
     request->stage = request->layer_count = 0;
+    chunk_share_free(request->share);
+    request->share = NULL;
     request_free(request);
 }
 

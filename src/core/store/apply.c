@@ -475,7 +475,7 @@ enum err apply_entry(struct store *store, const struct entry *entry)
         entry->key.ino < APART_INO && !nothing)
         store->last_ino = entry->key.ino;
     if (object_is_of_chunk(&entry->key))
-        chunked_noted(store);
+        chunked_noted(store, &entry->key);
     if (!err && !nothing)
         err = object_kind_is_block(entry->key.kind) ? apply_block(store, entry)
                                                     : apply_small(store, entry);

@@ -15,6 +15,8 @@
 #define CHUNK_TOMBSTONE_INO (CHUNK_HEAD_INO + 2)    /* nothing of it is live, since this stamp */
 #define CHUNK_RECORD_INO    (CHUNK_HEAD_INO + 3)
 
+#define CHUNK_SHARED_SUB 1u /* of CHUNK_HEAD_INO: committed when files first share a chunk */
+
 static inline struct object_key chunk_key(uint64_t ino, uint64_t chunk)
 {
     return (struct object_key){OBJECT_SESSION, ino, chunk};
@@ -29,13 +31,15 @@ static inline bool object_is_of_chunk(const struct object_key *key)
 struct chunk_reader; /* core/chunk/reader.h */
 
 struct chunked {
-    bool used;
+    bool used, shared;
     uint64_t bytes;
     struct chunk_reader *reader;
 };
 
 /* Has the volume ever had a chunk? */
 bool store_has_chunks(const struct store *store);
+/* Have its files ever shared one? */
+bool store_shares_chunks(const struct store *store);
 /* Who reads its chunks; NULL, as in the beginning: nobody can. The store only keeps the pointer. */
 void store_set_chunk_reader(struct store *store, struct chunk_reader *reader);
 struct chunk_reader *store_chunk_reader(const struct store *store);
@@ -47,6 +51,6 @@ void store_cap_space(const struct store *store, struct env_space *out);
 
 /* For the store itself: it has been opened / an object of a chunk has been applied. */
 void chunked_load(struct store *store);
-void chunked_noted(struct store *store);
+void chunked_noted(struct store *store, const struct object_key *key);
 
 #endif

@@ -272,7 +272,7 @@ static void work(struct dedup *d)
         }
         if (!gather(d, m))
             continue;
-        if (store->identity.format != FORMAT_DEDUPLICATED) {
+        if (store->identity.format < FORMAT_DEDUPLICATED) {
             raise_format(d);
             return;
         }

@@ -127,7 +127,7 @@ enum err equal_pages_merge(struct store *store, struct equal_pages *e)
                             .stamp = store->last_stamp,
                             .flags = FRAME_MOVED | FRAME_STAMPED,
                             .claim = CLAIM_NEW};
-    INVARIANT(store->identity.format == FORMAT_DEDUPLICATED); /* DD5 */
+    INVARIANT(store->identity.format >= FORMAT_DEDUPLICATED); /* DD5 */
     for (uint32_t file = 0; file < e->count; file++)
         drop_unequal(store, e, file);
     for (uint32_t i = 0; i < BLOCK_PAGES; i++)

@@ -31,7 +31,7 @@ static enum err decode(const uint8_t *data, size_t len, struct store_identity *o
     ProtobufCAllocator allocator = arena_allocator(&arena);
     Pactfs__Format *message = pactfs__format__unpack(&allocator, len, data);
     enum err err = ERR_NOT_A_STORE;
-    if (message && message->version > FORMAT_DEDUPLICATED) {
+    if (message && message->version > FORMAT_SHARED_CHUNKS) {
         err = ERR_NEWER_FORMAT;
     } else if (message && message->uuid.len == 16 &&
                message->checksum == format_checksum(message) && message->segment_bytes >= 65536 &&
@@ -148,9 +148,10 @@ static void marking_done(struct env_job *job)
 
 void identity_mark(struct store *store)
 {
-    uint32_t format = dedup_wants_format(store) ? FORMAT_DEDUPLICATED
-                      : store->chunked.used     ? FORMAT_CHUNKS
-                                                : FORMAT_SNAPSHOTS;
+    uint32_t format = store->chunked.shared       ? FORMAT_SHARED_CHUNKS
+                      : dedup_wants_format(store) ? FORMAT_DEDUPLICATED
+                      : store->chunked.used       ? FORMAT_CHUNKS
+                                                  : FORMAT_SNAPSHOTS;
     if (store->opening || store->closing || store->read_only || store->snapshots.marks ||
         store->identity.format >= format)
         return;

@@ -9,6 +9,8 @@
 
 /* After enum store_format_version: as CHUNKS, and entries share payloads (dedup.h). */
 #define FORMAT_DEDUPLICATED 6u
+/* As DEDUPLICATED, and files share chunks (chunked.h). */
+#define FORMAT_SHARED_CHUNKS 7u
 
 enum err store_identity_read(struct env *env, const char *path, struct store_identity *out,
                              uint32_t *segment_bytes, struct store_error *error);

@@ -60,6 +60,9 @@ enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err)
     if (err == ERR_STALE && op->ino == FS_SNAPSHOTS_INO &&
         !wire_has(version, WIRE_FEATURE_SNAPSHOTS))
         return ERR_NOTSUP;
+    if (err == ERR_PERM && op->code == FS_COPY && op->ino == FS_SNAPSHOTS_INO &&
+        !wire_has(version, WIRE_FEATURE_SHARED_CHUNKS))
+        return ERR_NOTSUP;
     if (err == OK || op->code != FS_SEEK)
         return err;
     bool unknown =

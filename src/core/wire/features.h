@@ -46,6 +46,7 @@ enum wire_scope {
     X(LABELS, 3, PEER, "has no labels")                                                \
     X(FILE_DIGESTS, 3, REPLICAS, "cannot compare replicas by their files")             \
     X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
+    X(SHARED_CHUNKS, 4, REPLICAS, "cannot read chunks that files share")               \
     X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
     X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
     X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \

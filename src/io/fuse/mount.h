@@ -78,6 +78,8 @@ struct mount_options {
     bool (*merges)(void *ctx);
     /* Why programs cannot rely on locks now, or NULL (core/lock/attribute.h). NULL: they can. */
     const char *(*lock_gap)(void *ctx);
+    /* True when copies may share chunks (FS_COPY_SHARE). NULL: never. */
+    bool (*shares_chunks)(void *ctx);
     /* The kernel has the answer to the call with this request.token. May be NULL. */
     void (*replied)(void *ctx, uint64_t token);
     void *ctx;

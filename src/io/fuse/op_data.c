@@ -11,6 +11,7 @@
 /* Beyond this many buffers out, the log gets copies: a buffer that it keeps for a few kilobytes is
  * a megabyte. */
 #define BUFFERS_LENT 48u
+#define SHARED_MOST  (1u << 31) /* bytes of one copy: the kernel takes a count of 32 bits */
 
 void reply_data(struct call *call)
 {
@@ -182,7 +183,10 @@ void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_fil
     op->offset = (uint64_t)from_offset;
     op->ino2 = to;
     op->offset2 = (uint64_t)to_offset;
-    op->length = length < FS_COPY_MAX ? length : FS_COPY_MAX;
+    const struct mount_options *options = &call->mount->options;
+    op->flags = options->shares_chunks && options->shares_chunks(options->ctx) ? FS_COPY_SHARE : 0;
+    const size_t most = op->flags ? SHARED_MOST : FS_COPY_MAX;
+    op->length = length < most ? length : most;
     caller_identify(call);
     op->cred.cap_fsetid = op->cred.uid == 0;
     if (flags) {

@@ -101,6 +101,15 @@ static void reply_volume(fuse_req_t req, fuse_ino_t ino, size_t room)
         fuse_reply_err(req, ENODATA);
 }
 
+static void reply_sharing(fuse_req_t req, size_t room)
+{
+    const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
+    if (options->shares_chunks && options->shares_chunks(options->ctx))
+        reply_sized(req, bytes_from("yes"), room);
+    else
+        fuse_reply_err(req, ENODATA);
+}
+
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
     if (strcmp(name, LOCKS_ATTRIBUTE) == 0) {
@@ -109,6 +118,10 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
     }
     if (strcmp(name, VOLUME_ATTRIBUTE) == 0) {
         reply_volume(req, ino, size);
+        return;
+    }
+    if (strcmp(name, SHARING_ATTRIBUTE) == 0) {
+        reply_sharing(req, size);
         return;
     }
     struct call *call = call_new(req, FS_GETXATTR, ino);

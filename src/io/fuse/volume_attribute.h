@@ -8,5 +8,7 @@
 #define PACTFS_IO_FUSE_VOLUME_ATTRIBUTE_H
 
 #define VOLUME_ATTRIBUTE "system.pactfs.volume"
+/* Likewise, of any file, while copy_file_range(2) on this mount may share chunks: "yes". */
+#define SHARING_ATTRIBUTE "system.pactfs.shares-chunks"
 
 #endif

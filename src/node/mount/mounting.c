@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/client/direct/direct.h"
 #include "core/client/journal/restart.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
@@ -329,6 +330,12 @@ static bool merges(void *ctx)
     return contract->apart || contract_traits(contract)->independent;
 }
 
+static bool shares_chunks(void *ctx)
+{
+    const struct connection *connection = ctx;
+    return connection->stack.remote && direct_is_offered(connection->stack.remote);
+}
+
 static bool is_nolock(const struct mounting *mounting)
 {
     return mounting->options->flags && mount_option(mounting->options->flags, MOUNT_NOLOCK);
@@ -576,6 +583,7 @@ static enum err open_mount(struct mounting *mounting)
     options.space = space_here;
     options.stalled = stalled_here;
     options.lock_gap = lock_gap_here;
+    options.shares_chunks = options.read_only || mounting->transacting ? NULL : shares_chunks;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(mounting->connection.env, executor, &limits, &mounting->agent);
     if (err == OK)

@@ -133,6 +133,7 @@ static void draw(struct editor *e, struct fs_op *op)
         op->flags = PUNCH;
     } else if (what < 5) {
         op->code = FS_COPY;
+        op->flags = scenario_option_number(run->scenario, "sharing", 0) ? FS_COPY_SHARE : 0;
         op->ino2 = op->ino;
         op->offset2 = (op->offset + FILE_MOST / 3) % (FILE_MOST - WRITE_MOST);
     } else if (what < 12) {

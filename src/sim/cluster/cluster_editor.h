@@ -2,7 +2,7 @@
  *
  * cluster_editor.h: a program beside the workload that edits one file of several blocks: it writes,
  * punches, truncates, copies and reads at any offset. It is the file's only user, so it knows every
- * byte that a read must return.
+ * byte that a read must return. With the option `sharing` its copies share chunks.
  */
 #ifndef PACTFS_SIM_CLUSTER_EDITOR_H
 #define PACTFS_SIM_CLUSTER_EDITOR_H

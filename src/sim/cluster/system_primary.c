@@ -140,6 +140,7 @@ static const char *const option_keys[] = {
     "moves-ms",
     "step-faults",
     "appenders",
+    "sharing",
     "chunks",
     "chunks-after-ms",
     "chunk-faults-ms",

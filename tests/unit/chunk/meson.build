@@ -21,6 +21,11 @@ test('chunk_cold', executable('chunk_cold_test', chunk_cold_sources, dependencie
 chunk_cold_instrumented = executable('chunk_cold_instrumented', chunk_cold_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 
+test('chunk_share', executable('chunk_share_test', 'share_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+test('chunk_share_model', executable('chunk_share_model_test', 'share_model_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'], timeout: 600)
+
 chunk_direct_sources = files('direct_test.c', 'world.c')
 test('chunk_direct', executable('chunk_direct_test', chunk_direct_sources, dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])

@@ -343,6 +343,9 @@ static void old_peers_are_refused_by_their_version(void **state)
     const struct fs_op snapshot = {.code = FS_MKDIR, .ino = FS_SNAPSHOTS_INO};
     assert_int_equal(wire_op_error(1, &snapshot, ERR_STALE), ERR_NOTSUP);
     assert_int_equal(wire_op_error(2, &snapshot, ERR_STALE), ERR_STALE);
+    const struct fs_op copy = {.code = FS_COPY, .ino = FS_SNAPSHOTS_INO};
+    assert_int_equal(wire_op_error(3, &copy, ERR_PERM), ERR_NOTSUP);
+    assert_int_equal(wire_op_error(4, &copy, ERR_PERM), ERR_PERM);
 }
 
 /* Numbers that are on the wire or in logs: they stay what they are. */

@@ -91,6 +91,11 @@ void direct_offered(struct remote *remote, const struct message *message)
     chunk_client_init(&d->client, remote->env, remote->net, remote->options.volume);
 }
 
+bool direct_is_offered(const struct remote *remote)
+{
+    return remote->direct != NULL;
+}
+
 void direct_close(struct remote *remote)
 {
     if (remote->direct)

@@ -31,6 +31,8 @@ struct slot;
 
 /* OPENED or RENEWED: the primary may offer it. */
 void direct_offered(struct remote *remote, const struct message *message);
+/* Has one? Then the volume has data = chunks, and trusts this client's kernel. */
+bool direct_is_offered(const struct remote *remote);
 /* Gives the chunks back, before the session is closed. */
 void direct_close(struct remote *remote);
 void direct_free(struct remote *remote);

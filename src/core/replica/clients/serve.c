@@ -487,6 +487,14 @@ void call_answer_now(struct call *call, enum err err)
     call_executed(call);
 }
 
+/* Also one that is away: it could not come back (primary_backup/join.c). */
+static bool bars_sharing(const struct request *request)
+{
+    const struct group *group = ((const struct call *)request->ctx)->clients->group;
+    return !group->ops->all_have || !group->ops->all_have(group, WIRE_FEATURE_SHARED_CHUNKS) ||
+           group->ops->lacks(group, WIRE_FEATURE_SHARED_CHUNKS);
+}
+
 static void execution_done(struct request *request)
 {
     struct call *call = (struct call *)(void *)request;
@@ -519,6 +527,7 @@ void call_execute(struct call *call)
     request->done = execution_done;
     request->ctx = call;
     request->is_locked = locks_of_others;
+    request->bars_sharing = bars_sharing;
     if (request->op.ino >= FS_VERSIONS_INO &&
         (trash_takes(call) || conflicts_takes(call) || closed_list_takes(call)))
         return;

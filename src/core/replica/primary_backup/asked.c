@@ -111,6 +111,15 @@ static bool lacks(const struct group *group, enum wire_feature feature)
     return false;
 }
 
+static bool all_have(const struct group *group, enum wire_feature feature)
+{
+    const struct primary *p = seen(group);
+    for (uint32_t i = 0; i < p->peer_count; i++)
+        if ((p->peers[i].member || p->peers[i].joining) && !wire_has(p->peers[i].version, feature))
+            return false;
+    return true;
+}
+
 static uint64_t grace(const struct group *group)
 {
     return detector_grace(seen(group));
@@ -134,6 +143,7 @@ const struct group_ops primary_group = {
     .knows_leader = knows_leader,
     .knows_limits = knows_limits,
     .lacks = lacks,
+    .all_have = all_have,
     .has_room = has_room,
     .tell_room = tell_room,
     .recorded = recorded,

@@ -4,6 +4,7 @@
  * still in the log is sent what follows; another copies a snapshot first.
  */
 #include "core/replica/primary_backup/private.h"
+#include "core/store/chunked.h"
 
 static void offer_snapshot(struct primary *p, struct peer *peer)
 {
@@ -23,20 +24,25 @@ static void begin_joining(struct primary *p, struct peer *peer)
     peer->joining = true;
 }
 
-/* Of a volume that has snapshots or limits: it comes when its node has been upgraded. */
+/* Of a volume that has snapshots, limits or shared chunks: it comes when its node has been
+ * upgraded. */
 static bool is_outdated(struct primary *p, struct peer *peer, const struct message *m)
 {
     bool known = peer->outdated;
     peer->version = m->version;
-    peer->outdated = !wire_has(m->version, WIRE_FEATURE_SNAPSHOTS) &&
-                     (store_has_snapshots(p->store) || replica_has_limits(p->replica));
+    bool loses = !wire_has(m->version, WIRE_FEATURE_SNAPSHOTS) &&
+                 (store_has_snapshots(p->store) || replica_has_limits(p->replica));
+    peer->outdated = loses || (!wire_has(m->version, WIRE_FEATURE_SHARED_CHUNKS) &&
+                               store_shares_chunks(p->store));
     if (!peer->outdated)
         return false;
     if (!known)
         tell(&p->group,
-             "node %u has an earlier version of PactFS, which would lose the volume's snapshots "
-             "and quotas: it has no replica until it is upgraded",
-             peer->node);
+             "node %u has an earlier version of PactFS, which %s: it has no replica until it is "
+             "upgraded",
+             peer->node,
+             loses ? "would lose the volume's snapshots and quotas"
+                   : "cannot read chunks that files share");
     return true;
 }
 
