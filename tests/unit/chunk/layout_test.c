@@ -249,7 +249,7 @@ static void a_shared_chunk_is_not_defragmented(void **state)
 static bool is_defragmenting(void *ctx)
 {
     const struct job *job = ((struct world *)ctx)->keeper->jobs;
-    return job->kind == JOB_DEFRAGMENTS && job->state == JOB_APPENDING;
+    return job->kind == JOB_DEFRAGMENTS;
 }
 
 /* K4 */
@@ -259,11 +259,14 @@ static void changes_during_defragmentation_stay(void **state)
     fragment();
     defragments();
     assert_true(sim_run_until(w->sim, is_defragmenting, w, 4 * FAILOVER));
+    w->stable = (struct stamp){.time = 1}; /* the job reads, and then waits (K1) */
     overwrite(2);
     overwrite(40);
     world_truncate(w, ino, SIZE - PAGE);
     world_truncate(w, ino, SIZE);
     memset(data + SIZE - PAGE, 0, PAGE);
+    assert_true(is_defragmenting(w));
+    w->stable = STAMP_ZERO;
     world_settle(w);
     assert_in_range(extents(), 1, 7);
     reads();
