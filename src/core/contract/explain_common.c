@@ -20,6 +20,11 @@ const char *rounded(uint64_t ns, char buf[DURATION_TEXT_MAX])
     return duration_print((ns + DURATION_MS - 1) / DURATION_MS * DURATION_MS, buf);
 }
 
+uint32_t explain_within_code(const struct contract *c, uint32_t failures)
+{
+    return c->cold.kind == COLD_RS && c->cold.parity < failures ? c->cold.parity : failures;
+}
+
 void explain_operations(struct speaker *s, const struct contract *c)
 {
     say(s,

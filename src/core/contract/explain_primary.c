@@ -265,7 +265,16 @@ static void say_durable(struct speaker *s, const struct contract *c)
 
 static void say_losses(struct speaker *s, const struct contract *c)
 {
-    if (c->replicas == 2)
+    uint32_t losses = explain_within_code(c, c->replicas - 1);
+    bool code_limits = losses < c->replicas - 1;
+    if (code_limits)
+        say(s,
+            "There are %u replicas, but old chunks have only %u parity %s. So any %u %s may be "
+            "lost, counting those that are away, and no answered change is lost; the loss of more "
+            "can destroy old files.",
+            c->replicas, losses, plural(losses, "fragment", "fragments"), losses,
+            plural(losses, "node", "nodes"));
+    else if (c->replicas == 2)
         say(s, "There are 2 replicas. While both are in the view, either may be lost, and no "
                "answered change is lost with it.");
     else
@@ -276,7 +285,7 @@ static void say_losses(struct speaker *s, const struct contract *c)
     if (c->least == 1)
         say(s, "While others are away, one replica alone takes changes (least = 1): if its disk is "
                "lost before another has caught up, what was answered meanwhile is lost.");
-    else
+    else if (!code_limits)
         say(s,
             "While others are away, every %schange is still on %u disks at least: any %u more may "
             "be lost.",
@@ -285,14 +294,14 @@ static void say_losses(struct speaker *s, const struct contract *c)
 
 static void say_loss(struct speaker *s, const struct contract *c, const struct times *t)
 {
+    uint32_t spared = explain_within_code(c, c->replicas - c->least);
     s->topic = EXPLAIN_LOSS;
     say_losses(s, c);
-    if (c->replicas > c->least)
+    if (spared)
         say(s,
             "Up to %u %s fail or stop at once, and calls go on within %s, without an error to "
             "programs; meanwhile they wait. This needs a majority of the registry's nodes.",
-            c->replicas - c->least, plural(c->replicas - c->least, "replica may", "replicas may"),
-            t->failover);
+            spared, plural(spared, "replica may", "replicas may"), t->failover);
     else
         say(s, "Changes wait while any replica is away (least = replicas), until it is back or "
                "another has taken its place.");
@@ -433,6 +442,7 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
 {
     (void)state;
     struct times t = times_of(contract);
+    uint32_t losses = explain_within_code(contract, contract->replicas - 1);
     explain_clients_brief(s, contract);
     s->topic = EXPLAIN_DURABLE;
     if (contract->cache == CACHE_WRITE_BACK || contract->durable == DURABLE_SYNCED)
@@ -446,13 +456,15 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
         say(s,
             "While all %u replicas are there, any %u may be lost without losing an answered "
             "change; when a machine fails, calls wait for at most %s.",
-            contract->replicas, contract->replicas - 1, t.failover);
+            contract->replicas, losses, t.failover);
     else
         say(s,
             "While all %u replicas are there, any %u may be lost without losing an answered "
             "change; when a machine fails, changes wait until it is back or replaced (least = "
             "replicas).",
-            contract->replicas, contract->replicas - 1);
+            contract->replicas, losses);
+    if (contract->cold.kind == COLD_S3)
+        say(s, "Old chunks move to S3, and are then as durable as that store.");
     if (contract->data == DATA_CHUNKS)
         say(s, "Large files are in chunks (experimental), spread over the nodes.");
 }

@@ -68,6 +68,8 @@ struct quorum_counts quorum_counts_of(const struct contract *contract);
 const char *plural(uint64_t n, const char *one, const char *many);
 /* A time in whole milliseconds, rounded up: a bound that is said must hold. Returns buf. */
 const char *rounded(uint64_t ns, char buf[DURATION_TEXT_MAX]);
+/* That many failures, but no more than the contract's erasure code survives. */
+uint32_t explain_within_code(const struct contract *contract, uint32_t failures);
 /* Of several copies: operations as they come, and mappings; what the replicas would have to
  * remember (server = stateless); what a crash leaves; replicas that are lost for good, and damage;
  * for how long calls wait; what is kept of the past; how each replica is doing. */

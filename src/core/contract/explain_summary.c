@@ -110,8 +110,8 @@ static void faults(struct line *line, const struct contract *c)
     else if (traits->byzantine)
         line_add(line, "tolerates Byzantine faults of %u of %u replicas", spared, c->replicas);
     else if (spared)
-        line_add(line, "tolerates crashes of %u of %u replicas; no Byzantine faults", spared,
-                 c->replicas);
+        line_add(line, "tolerates crashes of %u of %u replicas; no Byzantine faults",
+                 explain_within_code(c, spared), c->replicas);
     else
         line_add(line, "writes can stop when one replica crashes; no Byzantine faults");
 }

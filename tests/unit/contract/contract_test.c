@@ -710,6 +710,30 @@ static void explains_strong(void **state)
          (const char *[]){"may fail or stop", "replicas may fail", NULL});
 }
 
+static void promises_only_what_the_code_survives(void **state)
+{
+    (void)state;
+    static struct heard h;
+    struct contract c = contract_of(PRESET_STRONG);
+    struct explain_state s = {.running = false};
+    struct explain_aspect lines[EXPLAIN_ASPECTS];
+    c.data = DATA_CHUNKS;
+    c.cold = (struct cold_policy){.kind = COLD_RS, .data = 4, .parity = 2, .after_ns = DURATION_H};
+    says(tell(&c, &s, &h), (const char *[]){"any 2 of them may", "any 1 more may", NULL},
+         (const char *[]){"have only", NULL});
+    c.cold.parity = 1;
+    c.replicas = 5;
+    says(tell(&c, &s, &h), (const char *[]){"any 1 node may be lost", "Up to 1 replica", NULL},
+         (const char *[]){"of them may be lost", "more may be lost", NULL});
+    explain_summary(&c, lines);
+    assert_non_null(strstr(lines[EXPLAIN_ASPECTS - 1].text, "1 of 5"));
+    for (c.least = 4; c.least <= 5; c.least++) {
+        memset(&h, 0, sizeof h);
+        explain_brief(&c, &s, hear, &h);
+        assert_non_null(strstr(h.all, "any 1 may be lost"));
+    }
+}
+
 static void explains_strong_now(void **state)
 {
     (void)state;
@@ -794,6 +818,7 @@ int main(void)
         cmocka_unit_test(explains_only_what_holds),
         cmocka_unit_test(explains_strong),
         cmocka_unit_test(explains_sharing),
+        cmocka_unit_test(promises_only_what_the_code_survives),
         cmocka_unit_test(explains_strong_now),
         cmocka_unit_test(explains_briefly),
     };
