@@ -156,6 +156,10 @@ static const struct figure repair_left = {
 static const struct figure s3_failing = {"pactfs_volume_chunk_s3_failing", FIGURE_GAUGE,
                                          "1 while requests to an S3 store of its chunks fail"};
 
+static const struct figure cooling_blocked = {
+    "pactfs_volume_chunk_cooling_blocked", FIGURE_GAUGE,
+    "1 while old chunks cannot be erasure coded, or moved to or from S3"};
+
 void chunks_figures(const struct cell_volume *volume, struct figures *figures,
                     const struct figure_label *labels)
 {
@@ -167,6 +171,7 @@ void chunks_figures(const struct cell_volume *volume, struct figures *figures,
     figures_add_members(figures, labels, of_counts, &overview.counts);
     figures_add_members(figures, labels, of_status, &status);
     figures_add(figures, &s3_failing, labels, overview.s3_failure != NULL);
+    figures_add(figures, &cooling_blocked, labels, overview.cold_obstacle != NULL);
     if (overview.left_ns != UINT64_MAX)
         figures_add(figures, &repair_left, labels, (double)overview.left_ns / 1e9);
 }
