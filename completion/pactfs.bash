@@ -46,7 +46,7 @@ _pactfs() {
     quarantine) options='--yes --dry-run --home --json --help' ;;
     trash | agree | apply) options='--home --json --help' ;;
     disk) options='--dry-run --home --json --help' ;;
-    s3) options='--endpoint --bucket --prefix --region --keys --force --dry-run --home --json --help' ;;
+    s3) options='--endpoint --bucket --prefix --region --keys --encryption-key --no-encryption --force --dry-run --home --json --help' ;;
     unsent) options='--recover --discard --home --json --dry-run --help' ;;
     cache) options='--clear --recover --discard --force --home --json --dry-run --help' ;;
     records) options='--stdin --raw --from --to --prefix --limit --header --no-header --key --separator --no-quotes --skip --timeout --json --dry-run --help' ;;
@@ -101,7 +101,7 @@ _pactfs() {
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W 'list add remove' -- "$word")
         [[ ${plain[*]} == add || ${plain[*]} == remove ]] && mapfile -t COMPREPLY < <(compgen -d -- "$word")
     elif [ ${#plain[@]} = 0 ] && [ "$command" = s3 ] && [[ $word != -* && $before != -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W 'add set list remove' -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W 'add set list remove key' -- "$word")
     elif [ "$command" = nodes ] && [[ $word != -* && $before != --home ]]; then
         [ ${#plain[@]} = 0 ] && mapfile -t COMPREPLY < <(compgen -W label -- "$word")
         [ "${plain[*]}" = label ] && _pactfs_names nodes

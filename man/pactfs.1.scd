@@ -32,8 +32,8 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *disk* [*list*|*add* _DIR_|*remove* _DIR_ [*--dry-run*]] [*--home* _HOME_] [*--json*]++
 *pactfs* *ring* *invite*|*join* _CODE_|*show*|*leave* [*--home* _HOME_] [*--json*]++
-*pactfs* *s3* *add*|*set* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|*-* [*--prefix* _FOLDER_] [*--region* _REGION_] [*--home* _HOME_] [*--json*]++
-*pactfs* *s3* *list*|*remove* _NAME_ [*--force*] [*--dry-run*]++
+*pactfs* *s3* *add*|*set* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|*-* [*--prefix* _FOLDER_] [*--region* _REGION_] [*--encryption-key* _FILE_|*-* | *--no-encryption*] [*--home* _HOME_] [*--json*]++
+*pactfs* *s3* *list*|*key* _NAME_|*remove* _NAME_ [*--force*] [*--dry-run*]++
 *pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
 *pactfs* *leave* [_NODE_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
 *pactfs* *quarantine* [*list*]|*mount* _ID_ _DIR_|*purge* _ID_... [*--yes*] [*--dry-run*] [*--home* _HOME_] [*--json*]++
@@ -175,7 +175,8 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *s3*
 	Define S3 stores, to which volumes with *cold = s3(*_NAME_*)* move their old chunks. *add* tries the store first. _FILE_ has the lines
-	*aws\_access\_key\_id* and *aws\_secret\_access\_key*; only nodes get the keys. *set* changes the parts that are given; without
+	*aws\_access\_key\_id* and *aws\_secret\_access\_key*; only nodes get the keys. With an *aws\_session\_token*, every node reads _FILE_
+	for each request. Objects are encrypted, with a new key or that of *--encryption-key*; *key* prints it. *set* changes the parts that are given; without
 	*--force* it refuses a bucket that lacks objects. *remove*
 	refuses a store that has chunks, except with *--force*. See _docs/guides/cold.md_.
 

@@ -4,6 +4,7 @@ import base64
 import hashlib
 import hmac
 import http.server
+import itertools
 import re
 import threading
 import urllib.parse
@@ -32,18 +33,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body[:len(body) // 2] if cut else body)
         self.close_connection = self.close_connection or cut
 
-    def refuse(self, status, code, headers=()):
+    def refuse(self, status, code, headers=(), message=f'Not for {KEY_ID}'):
         """As Amazon's, the document quotes the access key."""
-        self.send(status, f'<?xml version="1.0"?><Error><Code>{code}</Code><Message>{KEY_ID}</Message></Error>'.encode(), headers)
+        region = f'<Region>{REGION}</Region>' if code == 'AuthorizationHeaderMalformed' else ''
+        self.send(status, f'<?xml version="1.0"?><Error><Code>{code}</Code><Message>{message}</Message>{region}</Error>'.encode(), headers)
 
     def signature_fault(self, path, query, body):
         found = re.fullmatch(r'AWS4-HMAC-SHA256 Credential=([^/]+)/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)',
                              self.headers.get('Authorization', ''))
         if not found or found[1] != KEY_ID:
-            return 'InvalidAccessKeyId'
+            return 403, 'InvalidAccessKeyId'
+        if found[2].split('/')[1] != REGION:
+            return 400, 'AuthorizationHeaderMalformed'
+        if (token := self.headers['x-amz-security-token']) != self.server.token:
+            return 400, 'ExpiredToken', (), f'The token {token} has expired.'
         names, digest = found[3].split(';'), hashlib.sha256(body).hexdigest()
-        if self.headers['x-amz-content-sha256'] != digest or not {'host', 'x-amz-content-sha256', 'x-amz-date'} <= set(names):
-            return 'XAmzContentSHA256Mismatch'
+        must = {'host', 'x-amz-date', *(name.lower() for name in self.headers if name.lower().startswith('x-amz-'))}
+        if self.headers['x-amz-content-sha256'] != digest or not must <= set(names):
+            return 403, 'XAmzContentSHA256Mismatch'
         scope = [self.headers['x-amz-date'][:8], REGION, 's3', 'aws4_request']
         request = [self.command, path, '&'.join(f'{quote(name)}={quote(value)}' for name, value in sorted(query.items())),
                    *(f'{name}:{self.headers[name]}' for name in names), '', found[3], digest]
@@ -51,7 +58,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         key = f'AWS4{self.server.secret}'.encode()
         for part in (*scope, '\n'.join(signed)):
             key = hmac.digest(key, part.encode(), 'sha256')
-        return None if key.hex() == found[4] else 'SignatureDoesNotMatch'
+        return None if key.hex() == found[4] else (403, 'SignatureDoesNotMatch')
 
     def listing(self, query, fault):
         after = base64.b64decode(query.get('continuation-token', ''))[3:].decode()
@@ -68,14 +75,38 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def get(self, key, fault):
         data = self.server.objects.get(key)
         first, last = map(int, self.headers['Range'][6:].split('-'))
+        headers = self.server.version_headers(key)
         if data is None:
-            self.refuse(404, 'NoSuchKey')
+            self.refuse(404, 'NoSuchKey', headers)
         elif fault == 'no ranges':
             self.send(200, data)
         elif first >= len(data):
             self.refuse(416, 'InvalidRange')
         else:
-            self.send(206, data[first:last + 1], cut=fault == 'cut')
+            self.server.bytes_sent += len(data[first:last + 1])
+            self.send(206, data[first:last + 1], headers, cut=fault == 'cut')
+
+    def put(self, key, body):
+        checksum = self.headers['Content-MD5']
+        if checksum is None and self.server.locked:
+            self.refuse(400, 'InvalidRequest', (), 'Content-MD5 is required with Object Lock')
+        elif checksum not in (None, base64.b64encode(hashlib.md5(body).digest()).decode()):
+            self.refuse(400, 'BadDigest')
+        else:
+            self.server.store(key, body)
+            self.send(200, b'', self.server.version_headers(key))
+
+    def delete(self, key, version):
+        server = self.server
+        if version is None:
+            server.store(key, None)
+            self.send(204, b'', server.version_headers(key))
+        elif server.locked and server.history(key).get(version) is not None:
+            self.refuse(403, 'AccessDenied', (), 'Access Denied because object protected by object lock.')
+        else:
+            server.history(key).pop(version, None)
+            server.show_newest(key)
+            self.send(204)
 
     def serve(self):
         server, url = self.server, urllib.parse.urlsplit(self.path)
@@ -87,7 +118,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         fault = server.fault(verb, query)
         refusal = self.signature_fault(url.path, query, body)
         if refusal or bucket != BUCKET:
-            self.refuse(403 if refusal else 404, refusal or 'NoSuchBucket')
+            self.refuse(*refusal or (404, 'NoSuchBucket'))
         elif isinstance(fault, tuple):
             self.refuse(*fault)
         elif fault in ('hang up', 'silence'):
@@ -99,27 +130,54 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif verb == 'GET':
             self.get(key, fault)
         elif verb == 'PUT':
-            server.objects[key] = body
-            self.send(200)
+            self.put(key, body)
         else:
-            server.objects.pop(key, None)
-            self.send(204)
+            self.delete(key, query.get('versionId'))
 
     do_GET = do_PUT = do_DELETE = serve
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """`faults` are for the next requests, one each; or replace `fault`. A tuple is a status and an error code."""
+    """`faults` are for the next requests, one each; or replace `fault`. A tuple is a status and an error code.
+
+    `objects` has what a read sees. With `versioned`, `versions` has for each key its versions by ID, oldest first; None is a delete marker.
+    """
     request_queue_size = 64
 
     def __init__(self, address=('127.0.0.1', 0)):
         super().__init__(address, Handler)
         self.endpoint = f'http://{address[0]}:{self.server_port}'
         self.objects, self.requests, self.faults, self.page_keys, self.secret = {}, [], [], 1000, SECRET
+        self.versioned, self.locked, self.versions, self.numbers = False, False, {}, itertools.count()
+        self.token, self.bytes_sent = None, 0
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def fault(self, _verb, _query):
         return self.faults.pop(0) if self.faults else None
+
+    def history(self, key):
+        return self.versions.setdefault(key, {'null': self.objects[key]} if key in self.objects else {})
+
+    def show_newest(self, key):
+        self.show(key, next(reversed(self.versions[key].values()), None))
+        if not self.versions[key]:
+            del self.versions[key]
+
+    def show(self, key, data):
+        if data is None:
+            self.objects.pop(key, None)
+        else:
+            self.objects[key] = data
+
+    def store(self, key, data):
+        if self.versioned:
+            self.history(key)[f'v+/{next(self.numbers)}='] = data
+        self.show(key, data)
+
+    def version_headers(self, key):
+        """As some servers do, it does not name the version "null"."""
+        version, data = next(reversed(self.versions.get(key, {}).items()), ('null', b''))
+        return [('x-amz-version-id', version)] * (version != 'null') + [('x-amz-delete-marker', 'true')] * (data is None)
 
     def handle_error(self, *_):
         pass  # a client has cancelled

@@ -258,9 +258,9 @@ class Machine:
         self.run('handover', where, *words)
         self.await_successor(where, old)
 
-    def add_store(self, name, server):
-        self.run('s3', 'add', name, '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
-                 '--keys', '-', input=s3_server.KEYS)
+    def add_store(self, name, server, *words, **options):
+        return self.run('s3', 'add', name, '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
+                        '--keys', '-', *words, input=s3_server.KEYS, **options)
 
 
 class Site:

@@ -12,7 +12,7 @@ DELETION = re.compile(r'(?:\b(?:unlink|unlinkat|home_remove_tree|uv_fs_unlink)|[
 COMMENT = re.compile(r'/\*.*?\*/', re.S)
 ALLOWED = {
     'the module itself, and the calls that it and the core are built on': {
-        'io/s3/client.c': 2, 'io/uv/files.c': 1, 'node/quarantine.c': 1},
+        'io/s3/client.c': 1, 'io/uv/files.c': 1, 'node/quarantine.c': 1},
     'space that committed changes have freed; unknown chunks and objects go into quarantine': {
         'core/chunk/cold/objects.c': 2, 'core/chunk/copy_file.c': 1, 'core/store/cleaner.c': 1},
     'an index, or a segment without live records': {

@@ -5,11 +5,13 @@ import json
 import os
 import socket
 import subprocess
+import tempfile
 import unittest
 
 from harness import s3_server
 
 ATTEMPTS = 4
+SEGMENT, STORED = 4100, 4152
 DATA = os.urandom(3 << 20)
 PASSING = [(503, 'SlowDown'), (500, 'InternalError'), (502, ''), (504, ''), (429, ''), (400, 'RequestTimeout'),
            (409, 'OperationAborted'), 'hang up']
@@ -22,8 +24,8 @@ class Client(unittest.TestCase):
         self.store = {'endpoint': self.server.endpoint, 'bucket': s3_server.BUCKET, 'region': s3_server.REGION,
                       'key_id': s3_server.KEY_ID, 'secret': s3_server.SECRET}
 
-    def new_server(self):
-        server = s3_server.Server()
+    def new_server(self, host='127.0.0.1'):
+        server = s3_server.Server((host, 0))
         self.addCleanup(server.end)
         return server
 
@@ -88,6 +90,80 @@ class Client(unittest.TestCase):
         self.bad('^ACCES.*region', 1, 'get', 'a', 1, 9, faults=[(301, 'PermanentRedirect', [('Location', other.endpoint + '/bucket/in/a')])])
         self.good('get', 'a', 1, 9, http_proxy=other.endpoint, all_proxy=other.endpoint, no_proxy='', NO_PROXY='')
         self.assertEqual(other.requests, [])
+
+    def test_a_temporary_redirect(self):
+        near, far = self.new_server(), self.new_server('127.0.0.2')
+
+        def redirect(url):
+            return 307, 'TemporaryRedirect', [('Location', url + '/another/object')]
+        self.good('put', 'b', body=DATA, faults=[redirect(near.endpoint)])
+        self.assertEqual(near.objects, {'in/b': DATA})
+        self.good('list', '', faults=[redirect(near.endpoint)])
+        self.assertEqual(near.requests[1:], [('LIST', '')])
+        self.bad(f'^TIMEOUT.*{far.endpoint} is not followed.*--endpoint', ATTEMPTS, 'put', 'b', faults=[redirect(far.endpoint)] * 9)
+        self.assertEqual(far.requests, [])
+        near.fault = lambda *_: redirect(self.server.endpoint)
+        self.bad('^TIMEOUT.*307', 2, 'get', 'a', 1, 9, faults=[redirect(near.endpoint)] * 9)  # three hops, and no more
+
+    def test_the_region_hint(self):
+        self.store['region'] = 'us-east-1'
+        self.server.objects.update({f'in/v/{i}': b'' for i in range(5)})
+        self.good('list', 'v/')
+        self.assertEqual(len(self.server.requests), 1 + 3)
+        self.store['region'] = s3_server.REGION
+        self.bad('^ACCES.*--region eu-far-2', 1, 'get', 'a', 1, 9, faults=[(301, 'PermanentRedirect', [('X-Amz-Bucket-Region', 'eu-far-2')])])
+
+    def test_the_message_of_the_server(self):
+        message = f'The quota of {s3_server.KEY_ID}\nis used up'
+        self.bad(r'^ACCES: HTTP 403 QuotaExceeded "The quota of \[key\]\?is used up"', 1, 'put', 'b', faults=[(403, 'QuotaExceeded', (), message)])
+
+    def test_a_deletion_frees_every_version(self):
+        self.server.versioned = True  # a is older than that
+        for key in 'b', 'b', 'c':
+            self.good('put', key, body=b'data')
+        self.server.store('in/c', None)
+        for key in 'abcd':
+            self.assertEqual(self.good('delete', key, faults=[None, (503, 'SlowDown')]), b'')
+        self.assertEqual((self.server.objects, self.server.versions), ({}, {}))
+
+    def test_object_lock(self):
+        self.server.versioned = self.server.locked = True
+        self.good('put', 'b', body=DATA)
+        for key in 'abb':
+            self.assertRegex(self.good('delete', key), b'^hidden: .*protected by object lock')
+        self.assertEqual(self.server.objects, {})
+        self.good('put', 'c', body=b'data')
+        self.bad('^ACCES', 3, 'delete', 'c', faults=[None] + [(403, 'AccessDenied')] * 9)
+
+    def test_keys_are_read_for_each_attempt(self):
+        path = self.enterContext(tempfile.TemporaryDirectory()) + '/keys'
+        self.store = {'endpoint': self.server.endpoint, 'bucket': s3_server.BUCKET, 'region': s3_server.REGION, 'keys_file': path}
+        self.server.token = 'new/+=' * 500
+
+        def renew(token):
+            with open(path, 'w', encoding='utf-8') as file:
+                file.write(f'{s3_server.KEYS}aws_session_token = {token}\n')
+        self.bad(f'^TIMEOUT.*{path}.*No such file', 0, 'get', 'a', 1, 9)
+        renew('old')
+        self.bad(r'^TIMEOUT.*ExpiredToken "The token \[key\] has.*renew', ATTEMPTS, 'get', 'a', 1, 9)
+        self.server.fault = lambda *_: renew(self.server.token)
+        self.assertEqual(self.good('get', 'a', 1, 9), DATA[1:10])
+        self.assertEqual(len(self.server.requests), 2)
+
+    def test_encryption(self):
+        self.store['encryption_key'] = '1f' * 32
+        objects = self.server.objects
+        self.good('put', 'b', body=DATA)
+        self.assertFalse(any(DATA[at:at + 16] in objects['in/b'] for at in range(0, len(DATA), 100000)))
+        self.assertEqual(self.good('get', 'b', 200 * SEGMENT, SEGMENT), DATA[200 * SEGMENT:][:SEGMENT])
+        self.assertEqual(self.server.bytes_sent, STORED)
+        for offset, length in (0, len(DATA)), (SEGMENT - 1, 2), (len(DATA) - 1, 1):
+            self.assertEqual(self.good('get', 'b', offset, length), DATA[offset:][:length])
+        objects['in/renamed'], objects['in/b'] = objects['in/b'], objects['in/b'][:2 * STORED]
+        for key, offset in ('renamed', 0), ('a', 0), ('b', 2 * SEGMENT - 1), ('b', 2 * SEGMENT):
+            self.assertEqual(self.bad('^CORRUPT', 1, 'get', key, offset, 2), b'')
+        self.store['encryption_key'] = '2f' * 32
+        self.bad('^ACCES.*another key', 1, 'get', 'b', SEGMENT, 1)
 
     def test_listings(self):
         self.server.objects.update({f'in/v/{i}': b'' for i in range(5)})

@@ -18,7 +18,7 @@
 #include "io/uv/env_uv.h"
 
 static struct s3 *s3;
-static struct s3_store store = {.folder = "in/"};
+static struct s3_store store;
 static uv_loop_t loop;
 static enum err result;
 
@@ -39,6 +39,8 @@ static void done(struct bucket_call *call, enum err err, const struct bucket_ans
     result = err;
     if (err != OK)
         fprintf(stderr, "%s: %s\n", err_name(err), answer->why);
+    else if (answer->only_hidden)
+        printf("hidden: %s\n", answer->why);
     else if (answer->bytes.len && (call->op == BUCKET_GET || call->op == BUCKET_LIST))
         fwrite(answer->bytes.data, 1, answer->bytes.len, stdout);
     call->token = answer->next;
@@ -56,9 +58,8 @@ int main(int argc, char **argv)
     struct bucket_call call = {.store = "test", .done = done};
     char piece[65536];
     INVARIANT(argc == 5 || argc == 7);
-    json_t *json = json_loads(argv[1], 0, NULL);
-    INVARIANT(s3_store_take(json, &store, NULL) == OK);
-    json_decref(json);
+    INVARIANT(s3_store_decode(bytes_from(argv[1]), &store));
+    snprintf(store.folder, sizeof store.folder, "in/");
     while (call.op < BUCKET_LIST && strcmp(ops[call.op], argv[3]) != 0)
         call.op++;
     for (size_t got; call.op == BUCKET_PUT && (got = fread(piece, 1, sizeof piece, stdin));)

@@ -29,6 +29,8 @@ static const struct option for_s3[] = {{"--endpoint", "https://s3.example.org"},
                                        {"--prefix", "pactfs"},
                                        {"--region", "eu-central-1"},
                                        {"--keys", "./credentials"},
+                                       {"--encryption-key", "./archive.key"},
+                                       {"--no-encryption", NULL},
                                        {"--dry-run", NULL},
                                        FORCE,
                                        HOME_OPTION,
@@ -278,17 +280,21 @@ const struct command cell_commands[] = {
     {"s3",
      "s3 add|set NAME --endpoint URL --bucket BUCKET --keys FILE|-\n"
      "              [--prefix FOLDER] [--region REGION] [--home HOME] [--json]\n"
-     "       s3 list|remove NAME [--force] [--dry-run]",
+     "              [--encryption-key FILE|- | --no-encryption]\n"
+     "       s3 list|key NAME|remove NAME [--force] [--dry-run]",
      "define S3 stores for cold chunks",
      "A volume with data = chunks and cold = s3(NAME) moves its old chunks to the store NAME.\n"
      "add: tries the store, and defines it for all nodes. The bucket must exist. FILE has the\n"
      "lines aws_access_key_id = ... and aws_secret_access_key = ...; - is standard input. Only\n"
      "nodes get the keys, and no command shows them. REGION is us-east-1 by default.\n"
+     "With an aws_session_token, every node reads FILE for each request instead.\n"
+     "Objects are encrypted, with a new key or that of --encryption-key. key: prints it.\n"
      "set: changes the parts that are given, such as the keys, if all objects are found with\n"
      "them. remove: refuses a store that has chunks. With both, --force does not look, and\n"
      "--dry-run changes nothing.\n" CELL_HOME "\n"
      "\n"
      "  pactfs s3 add archive --endpoint https://s3.example.org --bucket lab --keys credentials\n"
+     "  pactfs s3 key archive\n"
      "  pactfs s3 set archive --keys new-credentials\n"
      "  pactfs s3 list",
      for_s3, 0, 2, command_s3},

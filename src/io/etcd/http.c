@@ -96,6 +96,14 @@ static size_t on_answer(char *data, size_t size, size_t count, void *ctx)
     return len;
 }
 
+static size_t on_header(char *data, size_t size, size_t count, void *ctx)
+{
+    struct talk *talk = ctx;
+    if (talk->call->header)
+        talk->call->header(talk->call, (struct bytes){(const uint8_t *)data, size * count});
+    return size * count;
+}
+
 static void set_tls(const struct http *http, CURL *easy)
 {
     curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
@@ -157,6 +165,8 @@ static void set_options(struct http *http, struct talk *talk)
     curl_easy_setopt(easy, CURLOPT_SEEKDATA, talk);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_answer);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, talk);
+    curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+    curl_easy_setopt(easy, CURLOPT_HEADERDATA, talk);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, talk->why);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_ms);

@@ -44,6 +44,8 @@ struct http_call {
     uint32_t stall_s; /* it ends when less than 1 KiB/s have moved for so long */
     void (*part)(struct http_call *call); /* NULL, or: more of a long answer has come; takes
                                                  what it wants out of `answer` */
+    /* NULL, or: takes a line of the answer's head. It runs inside libcurl, so it only notes it. */
+    void (*header)(struct http_call *call, struct bytes line);
     void (*done)(struct http_call *call); /* may begin it again, or free it */
     void *ctx;
     /* out */

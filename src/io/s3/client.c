@@ -1,47 +1,21 @@
 /* SPDX-License-Identifier: MIT
  *
- * client.c: see client.h.
+ * client.c: see client.h. Turns calls into exchanges, and encrypts and decrypts their bodies.
  */
 #include "io/s3/client.h"
 
-#include <ctype.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "io/etcd/http.h"
-#include "io/s3/xml.h"
+#include "core/base/hex.h"
+#include "io/s3/private.h"
 
-#define MS         UINT64_C(1000000)
-#define HASH_STEP  ((size_t)1 << 20) /* bytes in one turn of the loop */
-#define ATTEMPT_MS (10u * 60 * 1000) /* for a body that trickles */
-#define WHY_MAX    (HTTP_WHY_MAX + 64u)
+#define PREPARE_STEP ((size_t)128 * S3_SEGMENT) /* bytes in one turn of the loop */
 
-struct s3 {
-    struct buckets buckets;
-    struct s3_options options;
-    struct http *http;
-    uint32_t calls;
-};
-
-struct request {
-    struct s3 *s3;
-    struct bucket_call *call;
-    struct s3_store store;
-    struct env_timer timer;
-    struct http_call http;
-    struct text url, token;
-    EVP_MD_CTX *digest; /* of the body, while that is computed */
-    size_t hashed;
-    char hash_header[96], range_header[64], provider[S3_TEXT_MAX + 16];
-    const char *headers[3];
-    uint32_t attempts;
-    uint64_t began_ns;
-    enum err err; /* of a store that is not known */
-    char why[WHY_MAX];
-};
+STATIC_ASSERT(S3_SEGMENT == CHUNK_FRAME, "a read of pages fetches nothing else");
+STATIC_ASSERT(S3_NAME_MAX >= BUCKET_KEY_MAX, "the cipher takes every name");
 
 struct s3_limits s3_limits_default(void)
 {
@@ -49,227 +23,196 @@ struct s3_limits s3_limits_default(void)
         .attempts = 6, .pause_ms = 100, .patience_ms = 20000, .stall_s = 10, .page_keys = 1000};
 }
 
-static uint64_t now_ns(const struct request *r)
-{
-    return r->s3->options.env->ops->mono_ns(r->s3->options.env);
-}
+/* --- the end of a call --- */
 
-static void after(struct request *r, uint64_t ns, void (*fire)(struct env_timer *timer))
-{
-    r->timer.fire = fire;
-    r->s3->options.env->ops->timer_start(r->s3->options.env, &r->timer, ns);
-}
-
-static void request_free(struct request *r)
+static void request_detach(struct s3_request *r)
 {
     INVARIANT(r->call->impl == r && r->s3->calls > 0);
     r->call->impl = NULL;
     r->s3->calls--;
-    if (r->http.impl)
-        http_cancel(r->s3->http, &r->http);
-    r->s3->options.env->ops->timer_stop(r->s3->options.env, &r->timer);
-    EVP_MD_CTX_free(r->digest);
-    text_free(&r->url);
+    s3_exchange_cancel(r);
+}
+
+static void request_free(struct s3_request *r)
+{
+    EVP_MD_CTX_free(r->upload.sha256);
+    EVP_MD_CTX_free(r->upload.md5);
     text_free(&r->token);
+    s3_page_free(&r->page);
+    free(r->buffer);
     free(r);
 }
 
-static void finish(struct request *r, enum err err, struct bucket_answer answer)
+void s3_finish(struct s3_request *r, enum err err)
 {
-    struct bucket_call *call = r->call;
-    char why[WHY_MAX];
-    answer.why = memcpy(why, r->why, sizeof why);
+    struct bucket_answer answer = err == OK ? r->result : (struct bucket_answer){0};
+    answer.why = r->why.text;
+    request_detach(r);
+    r->call->done(r->call, err, &answer);
     request_free(r);
-    call->done(call, err, &answer);
 }
 
-/* --- judging an answer --- */
+/* --- get --- */
 
-static const char *advice(long status, const char *code)
+static enum err too_short(struct s3_request *r)
 {
-    static const char *const known[][2] = {
-        {"InvalidAccessKeyId", "; the server does not know the access key"},
-        {"SignatureDoesNotMatch", "; the secret key is wrong"},
-        {"AccessDenied", "; the keys need the rights to put, get, list and delete"},
-        {"RequestTimeTooSkewed", "; set this node's clock"},
-        {"AuthorizationHeaderMalformed", "; the region may be wrong"},
-        {"InvalidObjectState", "; restore the object from its archive class"},
-        {"NoSuchBucket", "; create the bucket, or correct its name"}};
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strcmp(code, known[i][0]) == 0)
-            return known[i][1];
-    return status / 100 == 3 ? "; use the endpoint of the bucket's region" : "";
+    return err_say(&r->why, ERR_CORRUPT, "the object is too short");
 }
 
-/* SC2. 307 is what a new bucket answers until its name has spread; 501 and 505 do not pass. */
-static bool may_pass(long status, const char *code)
+static enum err decrypt_range(struct s3_request *r, struct bytes body)
 {
-    return (status >= 500 && status != 501 && status != 505) || status == 408 || status == 429 ||
-           status == 307 || strcmp(code, "RequestTimeout") == 0 || strcmp(code, "SlowDown") == 0 ||
-           strcmp(code, "IncompleteBody") == 0 || strcmp(code, "OperationAborted") == 0 ||
-           strcmp(code, "ConditionalRequestConflict") == 0;
-}
-
-static enum err judge_error(struct request *r, struct bytes body)
-{
-    long status = r->http.status;
-    char code[S3_CODE_MAX];
-    s3_error_code(body, code);
-    snprintf(r->why, sizeof r->why, "HTTP %ld%s%s%s", status, code[0] ? " " : "", code,
-             advice(status, code));
-    if (status == 404 && strcmp(code, "NoSuchKey") == 0 && r->call->op != BUCKET_LIST) /* SC3 */
-        return r->call->op == BUCKET_DELETE ? OK : ERR_NOENT;
-    if (status == 416)
-        return ERR_CORRUPT;
-    return may_pass(status, code) ? ERR_TIMEOUT : ERR_ACCES;
-}
-
-static enum err fault(struct request *r, enum err err, const char *why)
-{
-    snprintf(r->why, sizeof r->why, "%s", why);
-    return err;
-}
-
-static enum err judge_range(struct request *r, struct bytes body)
-{
-    if (r->http.status != 206 && (r->call->offset || body.len > r->call->length))
-        return fault(r, ERR_ACCES, "the server ignores the Range header");
-    return body.len == r->call->length ? OK : fault(r, ERR_CORRUPT, "the object is too short");
-}
-
-/* Amazon documents that a listing with status 200 may be invalid XML. */
-static enum err judge_page(struct request *r, struct bytes body, struct s3_page *page)
-{
-    if (!s3_page_parse(body, r->store.folder, page))
-        return fault(r, ERR_TIMEOUT, "a page of the listing is incomplete");
-    if (page->next.len && strcmp(page->next.data, text_string(&r->token)) == 0)
-        return fault(r, ERR_ACCES, "the listing does not advance");
+    size_t skip = r->call->offset % S3_SEGMENT, len = 0;
+    INVARIANT(!r->buffer); /* no outcome of it is repeated */
+    r->buffer = allocated(malloc(body.len + 1));
+    enum err err = s3_decrypt(&r->cipher, r->call->offset / S3_SEGMENT, body, r->buffer, &len);
+    if (err != OK)
+        return err_say(&r->why, err, "%s",
+                       err == ERR_ACCES ? "the object is encrypted with another key"
+                                        : "the object is damaged, or is another object");
+    if (len < skip + r->call->length)
+        return too_short(r);
+    r->result.bytes = (struct bytes){r->buffer + skip, r->call->length};
     return OK;
 }
 
-static enum err judge(struct request *r, struct bytes body, struct s3_page *page)
+static enum err check_range(struct s3_request *r, struct bytes body)
 {
-    if (r->http.outcome != HTTP_ANSWERED)
-        return fault(r, ERR_TIMEOUT, r->http.why);
-    if (r->http.status / 100 != 2)
-        return judge_error(r, body);
-    if (r->call->op == BUCKET_GET)
-        return judge_range(r, body);
-    return r->call->op == BUCKET_LIST ? judge_page(r, body, page) : OK;
+    if (r->answer.status != 206 && (r->exchange.offset || body.len > r->exchange.length))
+        return err_say(&r->why, ERR_ACCES, "the server ignores the Range header");
+    if (r->store.encrypted)
+        return decrypt_range(r, body);
+    r->result.bytes = body;
+    return body.len == r->call->length ? OK : too_short(r);
 }
 
-/* --- attempts --- */
-
-static void attempt(struct env_timer *timer)
+static void get(struct s3_request *r)
 {
-    struct request *r = OWNER(timer, struct request, timer);
-    r->attempts++;
-    http_begin(r->s3->http, &r->http);
+    struct s3_exchange exchange = {.method = "GET",
+                                   .offset = r->call->offset,
+                                   .length = r->call->length,
+                                   .check = check_range,
+                                   .ended = s3_finish};
+    INVARIANT(r->call->length > 0);
+    if (r->store.encrypted) {
+        uint64_t first = exchange.offset / S3_SEGMENT;
+        uint64_t last = (exchange.offset + exchange.length - 1) / S3_SEGMENT;
+        exchange.offset = first * S3_SEGMENT_STORED;
+        exchange.length = (last + 1 - first) * S3_SEGMENT_STORED;
+    }
+    s3_exchange_begin(r, &exchange);
 }
 
-/* SC2 */
-static bool repeat(struct request *r)
+/* --- list --- */
+
+/* Amazon documents that a listing with status 200 may be invalid XML. */
+static enum err check_page(struct s3_request *r, struct bytes body)
 {
-    const struct s3_options *o = &r->s3->options;
-    if (r->attempts >= o->limits.attempts || now_ns(r) - r->began_ns >= o->limits.patience_ms * MS)
-        return false;
-    after(r, o->env->ops->random(o->env) % (o->limits.pause_ms * MS << (r->attempts - 1)), attempt);
-    return true;
+    struct s3_page *page = &r->page;
+    text_clear(&page->keys);
+    text_clear(&page->next);
+    if (!s3_page_parse(body, r->store.folder, page))
+        return err_say(&r->why, ERR_TIMEOUT, "a page of the listing is incomplete");
+    if (page->next.len && strcmp(page->next.data, text_string(&r->token)) == 0)
+        return err_say(&r->why, ERR_ACCES, "the listing does not advance");
+    r->result.bytes = (struct bytes){(const uint8_t *)page->keys.data, page->keys.len};
+    r->result.next = page->next.len ? page->next.data : NULL;
+    return OK;
 }
 
-static void answered(struct http_call *http)
+static void list(struct s3_request *r)
 {
-    struct request *r = http->ctx;
-    struct bucket_answer answer = {.bytes = {(const uint8_t *)http->answer.data, http->answer.len}};
-    struct s3_page page = {0};
-    enum err err = judge(r, answer.bytes, &page);
-    if (r->call->op == BUCKET_LIST)
-        answer = (struct bucket_answer){.bytes = {(const uint8_t *)page.keys.data, page.keys.len},
-                                        .next = page.next.len ? page.next.data : NULL};
-    if (err != ERR_TIMEOUT || !repeat(r))
-        finish(r, err, err == OK ? answer : (struct bucket_answer){0});
-    s3_page_free(&page);
+    char most[16], prefix[S3_FOLDER_MAX + BUCKET_KEY_MAX];
+    snprintf(most, sizeof most, "%u", r->s3->options.limits.page_keys);
+    snprintf(prefix, sizeof prefix, "%s%s", r->store.folder, r->call->key);
+    if (r->token.len)
+        s3_query_add(r, "continuation-token", r->token.data);
+    s3_query_add(r, "list-type", "2");
+    s3_query_add(r, "max-keys", most);
+    s3_query_add(r, "prefix", prefix);
+    s3_exchange_begin(
+        r, &(struct s3_exchange){
+               .method = "GET", .of_bucket = true, .check = check_page, .ended = s3_finish});
 }
 
-/* The server verifies the body by this hash. 16 MiB at once would delay heartbeats. */
-static void hash_body(struct env_timer *timer)
+/* --- the body, which only a put has --- */
+
+/* NULL: the system forbids it, as FIPS mode does MD5. */
+static EVP_MD_CTX *digest_new(const EVP_MD *kind)
 {
-    struct request *r = OWNER(timer, struct request, timer);
-    struct bytes body = r->http.payload;
-    size_t len = body.len - r->hashed < HASH_STEP ? body.len - r->hashed : HASH_STEP;
+    EVP_MD_CTX *digest = allocated(EVP_MD_CTX_new());
+    if (EVP_DigestInit_ex(digest, kind, NULL) == 1)
+        return digest;
+    EVP_MD_CTX_free(digest);
+    return NULL;
+}
+
+/* The signature covers the SHA-256. Object Lock also requires a checksum, and only Content-MD5 is
+ * known to every server. */
+static void make_digest_headers(struct s3_upload *u)
+{
     uint8_t sum[EVP_MAX_MD_SIZE];
-    unsigned sum_len = 0;
-    if (len)
-        INVARIANT(EVP_DigestUpdate(r->digest, body.data + r->hashed, len) == 1);
-    r->hashed += len;
-    if (r->hashed < body.len) {
-        after(r, MS, hash_body);
+    char text[65];
+    unsigned len = 0;
+    INVARIANT(EVP_DigestFinal_ex(u->sha256, sum, &len) == 1 && len == 32);
+    snprintf(u->sha256_header, sizeof u->sha256_header, "x-amz-content-sha256: %.64s",
+             hex_print(sum, len, text));
+    if (!u->md5)
+        return;
+    INVARIANT(EVP_DigestFinal_ex(u->md5, sum, &len) == 1 && len == 16);
+    EVP_EncodeBlock((unsigned char *)text, sum, (int)len);
+    snprintf(u->md5_header, sizeof u->md5_header, "Content-MD5: %.24s", text);
+}
+
+static void prepare_part(struct s3_request *r, size_t len)
+{
+    struct s3_upload *u = &r->upload;
+    struct bytes part = {r->call->body.data + u->prepared, len};
+    if (r->store.encrypted) { /* SC6 */
+        uint8_t *out = r->buffer + s3_encrypted_size(u->prepared);
+        INVARIANT(u->prepared % S3_SEGMENT == 0);
+        s3_encrypt(&r->cipher, (uint32_t)(u->prepared / S3_SEGMENT), part, out);
+        part = (struct bytes){out, s3_encrypted_size(len)};
+    }
+    INVARIANT(EVP_DigestUpdate(u->sha256, part.data, part.len) == 1);
+    INVARIANT(!u->md5 || EVP_DigestUpdate(u->md5, part.data, part.len) == 1);
+    u->prepared += len;
+}
+
+/* 16 MiB at once would delay heartbeats. */
+static void prepare(struct env_timer *timer)
+{
+    struct s3_request *r = OWNER(timer, struct s3_request, timer);
+    size_t left = r->call->body.len - r->upload.prepared;
+    if (left)
+        prepare_part(r, left < PREPARE_STEP ? left : PREPARE_STEP);
+    if (left > PREPARE_STEP) {
+        s3_after(r, S3_MS, prepare);
         return;
     }
-    INVARIANT(EVP_DigestFinal_ex(r->digest, sum, &sum_len) == 1 && sum_len == 32);
-    size_t at = (size_t)snprintf(r->hash_header, sizeof r->hash_header, "x-amz-content-sha256: ");
-    for (unsigned i = 0; i < sum_len; i++, at += 2)
-        snprintf(r->hash_header + at, sizeof r->hash_header - at, "%02x", sum[i]);
-    attempt(timer);
+    make_digest_headers(&r->upload);
+    s3_exchange_begin(r, &(struct s3_exchange){.method = "PUT", .ended = s3_finish});
 }
 
-/* --- the request --- */
-
-static void add_encoded(struct text *url, const char *text)
+static void put(struct s3_request *r)
 {
-    for (const unsigned char *at = (const unsigned char *)text; *at; at++)
-        text_add(url, (*at < 0x80 && isalnum(*at)) || strchr("-_.~", *at) ? "%c" : "%%%02X", *at);
-}
-
-/* libcurl before 8.3 signs the query as it stands, so it has to be sorted and encoded already. */
-static void make_url(struct request *r)
-{
-    text_add(&r->url, "%s/%s", r->store.endpoint, r->store.bucket);
-    if (r->call->op != BUCKET_LIST) {
-        text_add(&r->url, "/%s%s", r->store.folder, r->call->key);
-        return;
+    struct s3_upload *u = &r->upload;
+    u->md5 = digest_new(EVP_md5());
+    u->body = r->call->body;
+    if (r->store.encrypted) {
+        u->body.len = s3_encrypted_size(u->body.len);
+        u->body.data = r->buffer = allocated(malloc(u->body.len + 1));
     }
-    text_add(&r->url, "?%s", r->token.len ? "continuation-token=" : "");
-    add_encoded(&r->url, text_string(&r->token));
-    text_add(&r->url, "%slist-type=2&max-keys=%u&prefix=", r->token.len ? "&" : "",
-             r->s3->options.limits.page_keys);
-    add_encoded(&r->url, r->store.folder);
-    add_encoded(&r->url, r->call->key);
+    prepare(&r->timer);
 }
 
-static void make_http(struct request *r)
-{
-    static const char *const methods[] = {[BUCKET_PUT] = "PUT",
-                                          [BUCKET_GET] = "GET",
-                                          [BUCKET_DELETE] = "DELETE",
-                                          [BUCKET_LIST] = "GET"};
-    const struct bucket_call *call = r->call;
-    INVARIANT(call->op != BUCKET_GET || call->length > 0);
-    make_url(r);
-    snprintf(r->provider, sizeof r->provider, "aws:amz:%s:s3", r->store.region);
-    snprintf(r->range_header, sizeof r->range_header, "Range: bytes=%u-%u", call->offset,
-             call->offset + call->length - 1);
-    r->headers[0] = r->hash_header;
-    r->headers[1] = call->op == BUCKET_GET ? r->range_header : NULL;
-    r->http = (struct http_call){.url = r->url.data,
-                                 .method = methods[call->op],
-                                 .payload = call->op == BUCKET_PUT ? call->body : (struct bytes){0},
-                                 .headers = r->headers,
-                                 .signer = {r->provider, r->store.key_id, r->store.secret},
-                                 .timeout_ms = ATTEMPT_MS,
-                                 .connect_ms = r->s3->options.limits.stall_s * 1000,
-                                 .stall_s = r->s3->options.limits.stall_s,
-                                 .done = answered,
-                                 .ctx = r};
-}
+/* --- beginning a call --- */
 
-static struct request *request_new(struct s3 *s3, struct bucket_call *call)
+static struct s3_request *request_new(struct s3 *s3, struct bucket_call *call)
 {
-    struct request *r = zalloc(sizeof *r);
-    INVARIANT(!call->impl);
+    struct s3_request *r = zalloc(sizeof *r);
+    INVARIANT(!call->impl && !s3->closed);
     r->s3 = s3;
     r->call = call;
-    r->began_ns = now_ns(r);
     call->impl = r;
     s3->calls++;
     return r;
@@ -277,20 +220,26 @@ static struct request *request_new(struct s3 *s3, struct bucket_call *call)
 
 void s3_begin(struct s3 *s3, struct bucket_call *call, const struct s3_store *store)
 {
-    struct request *r = request_new(s3, call);
+    static void (*const begins[])(struct s3_request *) = {[BUCKET_PUT] = put,
+                                                          [BUCKET_GET] = get,
+                                                          [BUCKET_DELETE] = s3_delete_begin,
+                                                          [BUCKET_LIST] = list};
+    struct s3_request *r = request_new(s3, call);
     r->store = *store;
+    if (store->encrypted)
+        s3_cipher_init(&r->cipher, store->encryption_key, call->key);
     if (call->op == BUCKET_LIST && call->token)
         text_add(&r->token, "%s", call->token);
-    make_http(r);
-    r->digest = allocated(EVP_MD_CTX_new());
-    INVARIANT(EVP_DigestInit_ex(r->digest, EVP_sha256(), NULL) == 1);
-    hash_body(&r->timer);
+    r->upload.sha256 = allocated(digest_new(EVP_sha256()));
+    if (call->op != BUCKET_PUT)
+        make_digest_headers(&r->upload);
+    begins[call->op](r);
 }
 
 static void refuse(struct env_timer *timer)
 {
-    struct request *r = OWNER(timer, struct request, timer);
-    finish(r, r->err, (struct bucket_answer){0});
+    struct s3_request *r = OWNER(timer, struct s3_request, timer);
+    s3_finish(r, r->unknown);
 }
 
 static void begin(struct buckets *buckets, struct bucket_call *call)
@@ -302,17 +251,19 @@ static void begin(struct buckets *buckets, struct bucket_call *call)
         s3_begin(s3, call, &store);
         return;
     }
-    struct request *r = request_new(s3, call);
-    r->err = err == ERR_AGAIN
-                 ? fault(r, ERR_TIMEOUT, "the registry has not told its definition yet")
-                 : fault(r, ERR_ACCES, "it is not defined; see: pactfs s3 list");
-    after(r, s3->options.limits.pause_ms * MS, refuse); /* BK4 */
+    struct s3_request *r = request_new(s3, call);
+    r->unknown = err == ERR_AGAIN
+                     ? err_say(&r->why, ERR_TIMEOUT, "the registry has not told its definition yet")
+                     : err_say(&r->why, ERR_ACCES, "it is not defined; see: pactfs s3 list");
+    s3_after(r, s3->options.limits.pause_ms * S3_MS, refuse); /* BK4 */
 }
 
 static void cancel(struct buckets *buckets, struct bucket_call *call)
 {
+    struct s3_request *r = call->impl;
     (void)buckets;
-    request_free(call->impl);
+    request_detach(r);
+    request_free(r);
 }
 
 /* --- opening and closing --- */
@@ -328,11 +279,27 @@ struct s3 *s3_open(const struct s3_options *options)
     return s3;
 }
 
+static void close_if_idle(struct s3 *s3)
+{
+    if (!s3->closed || s3->jobs)
+        return;
+    http_close(s3->http, s3->closed, s3->closed_ctx);
+    free(s3);
+}
+
+void s3_job_ended(struct s3 *s3)
+{
+    INVARIANT(s3->jobs > 0);
+    s3->jobs--;
+    close_if_idle(s3);
+}
+
 void s3_close(struct s3 *s3, void (*done)(void *ctx), void *ctx)
 {
-    INVARIANT(s3->calls == 0);
-    http_close(s3->http, done, ctx);
-    free(s3);
+    INVARIANT(s3->calls == 0 && done);
+    s3->closed = done;
+    s3->closed_ctx = ctx;
+    close_if_idle(s3);
 }
 
 struct buckets *s3_buckets(struct s3 *s3)

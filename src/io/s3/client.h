@@ -4,10 +4,14 @@
  * by libcurl on the node's loop.
  *
  * Invariants, beside BK1 to BK4
- *   SC1  It connects to the store's endpoint only: it uses no proxy and follows no redirect.
+ *   SC1  It uses no proxy, and connects only to the hosts that route.h allows for the endpoint.
  *   SC2  Throttling, 5xx, time-outs, broken connections and answers that are not whole are repeated
  *        with exponential backoff and full jitter. Every request is idempotent.
  *   SC3  Only the code NoSuchKey means that an object is absent.
+ *   SC4  A deletion frees every version of the object, or says that it has only hidden it.
+ *   SC5  A store's file of keys is read for each attempt, and never on the loop.
+ *   SC6  An encrypted store gets no plaintext, and its objects are authenticated before a byte is
+ *        returned (cipher.h). An object of another key is ACCES, never NOENT or CORRUPT.
  */
 #ifndef PACTFS_IO_S3_CLIENT_H
 #define PACTFS_IO_S3_CLIENT_H

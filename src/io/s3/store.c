@@ -6,11 +6,14 @@
 #include "io/s3/store.h"
 
 #include <ctype.h>
+#include <fcntl.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "core/base/assert.h"
 #include "core/base/hex.h"
@@ -30,7 +33,8 @@ static const struct member {
                {"prefix", offsetof(struct s3_store, prefix), false},
                {"region", offsetof(struct s3_store, region), false},
                {"key_id", offsetof(struct s3_store, key_id), true},
-               {"secret", offsetof(struct s3_store, secret), true}};
+               {"secret", offsetof(struct s3_store, secret), true},
+               {"keys_file", offsetof(struct s3_store, keys_file), false}};
 
 #define MEMBERS (sizeof members / sizeof *members)
 
@@ -48,7 +52,7 @@ static void trim(char *text, const char *letters)
     text[len] = '\0';
 }
 
-static bool endpoint_sound(const char *url)
+bool s3_endpoint_sound(const char *url)
 {
     const char *host = strncmp(url, "https://", 8) == 0  ? url + 8
                        : strncmp(url, "http://", 7) == 0 ? url + 7
@@ -61,6 +65,11 @@ static bool endpoint_sound(const char *url)
         return port != host;
     unsigned long number = is_made_of(port + 1, "0123456789") ? strtoul(port + 1, NULL, 10) : 0;
     return *port == ':' && number > 0 && number <= UINT16_MAX;
+}
+
+bool s3_region_sound(const char *region)
+{
+    return is_made_of(region, ALNUM "-_") && strlen(region) < S3_REGION_MAX;
 }
 
 /* libcurl and servers would resolve the segments "." and "..", and join "//". */
@@ -78,9 +87,18 @@ static bool key_sound(const char *key)
     return key[0] != '\0';
 }
 
+static enum err check_keys(const char *key_id, const char *secret, struct store_error *error)
+{
+    if (key_sound(key_id) && !strpbrk(key_id, "/,") && key_sound(secret))
+        return OK;
+    return err_say(error, ERR_USAGE,
+                   "The access key ID and the secret key must be printable ASCII without "
+                   "blanks, and the ID has no '/' or ','. Were they swapped?");
+}
+
 static enum err check(const struct s3_store *s, struct store_error *error)
 {
-    if (!endpoint_sound(s->endpoint))
+    if (!s3_endpoint_sound(s->endpoint))
         return err_say(error, ERR_USAGE,
                        "The endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without a "
                        "bucket, a path or a password.");
@@ -93,17 +111,17 @@ static enum err check(const struct s3_store *s, struct store_error *error)
         return err_say(error, ERR_USAGE,
                        "The prefix must consist of letters, digits, '-', '_', '.' and single '/', "
                        "and none of its parts may begin with '.'.");
-    if (!is_made_of(s->region, ALNUM "-_") || strlen(s->region) >= 64)
+    if (!s3_region_sound(s->region))
         return err_say(error, ERR_USAGE, "The region must be a name such as eu-central-1.");
-    if (!key_sound(s->key_id) || strpbrk(s->key_id, "/,") || !key_sound(s->secret))
-        return err_say(error, ERR_USAGE,
-                       "The access key ID and the secret key must be printable ASCII without "
-                       "blanks, and the ID has no '/' or ','. Were they swapped?");
-    return OK;
+    if (s->keys_file[0] && s->keys_file[0] != '/')
+        return err_say(error, ERR_USAGE, "The file of keys must have an absolute path.");
+    return s->keys_file[0] ? OK : check_keys(s->key_id, s->secret, error);
 }
 
 enum err s3_store_take(const json_t *object, struct s3_store *store, struct store_error *error)
 {
+    if (json_get_string(object, "key_id"))
+        store->keys_file[0] = '\0';
     for (const struct member *m = members; m < members + MEMBERS; m++) {
         const char *text = json_get_string(object, m->name);
         if (text && strlen(text) >= S3_TEXT_MAX)
@@ -112,6 +130,8 @@ enum err s3_store_take(const json_t *object, struct s3_store *store, struct stor
         if (text)
             snprintf((char *)store + m->offset, S3_TEXT_MAX, "%s", text);
     }
+    if (store->keys_file[0])
+        store->key_id[0] = store->secret[0] = '\0';
     trim(store->endpoint, "/");
     trim(store->prefix, "/");
     for (char *at = store->endpoint; *at; at++)
@@ -130,10 +150,62 @@ json_t *s3_store_json(const struct s3_store *store, bool with_keys)
     return object;
 }
 
+void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name)
+{
+    char uuid[33];
+    hex_print(cell, 16, uuid);
+    snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s%s/", store->prefix,
+             store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name,
+             store->encrypted ? ".encrypted" : "");
+    INVARIANT(store->folder[strlen(store->folder) - 1] == '/'); /* cut short, it may be another's */
+}
+
+/* --- in the registry --- */
+
+bool s3_store_needs_0_4(const struct s3_store *store)
+{
+    return store->encrypted || store->keys_file[0];
+}
+
+/* Release 0.3 would let `s3 add` overwrite a definition that it cannot read. It accepts this one,
+ * and libcurl rejects the endpoint as malformed, before any look-up or connection. */
+static json_t *wrapped_for_0_3(json_t *definition)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:o}", "endpoint", "https://[0.4]", "bucket",
+                     "needs-release-0.4", "key_id", "none", "secret", "none", "definition",
+                     definition);
+}
+
+char *s3_store_encode(const struct s3_store *store)
+{
+    char key[S3_KEY_TEXT];
+    json_t *json = s3_store_json(store, true);
+    if (store->encrypted)
+        json_object_set_new(json, "encryption_key",
+                            json_string(hex_print(store->encryption_key, S3_KEY_BYTES, key)));
+    if (s3_store_needs_0_4(store))
+        json = wrapped_for_0_3(json);
+    char *text = allocated(json_dumps(json, JSON_COMPACT));
+    json_decref(json);
+    return text;
+}
+
+bool s3_store_decode(struct bytes value, struct s3_store *out)
+{
+    json_t *json = json_loadb((const char *)value.data, value.len, 0, NULL);
+    const json_t *inner = json_object_get(json, "definition"), *definition = inner ? inner : json;
+    const char *key = json_get_string(definition, "encryption_key");
+    *out = (struct s3_store){.encrypted = json_object_get(definition, "encryption_key") != NULL};
+    bool sound = s3_store_take(definition, out, NULL) == OK &&
+                 (!out->encrypted || (key && s3_key_parse(bytes_from(key), out->encryption_key)));
+    json_decref(json);
+    return sound;
+}
+
 /* --- the file of keys --- */
 
 /* The line is never quoted: it may be the secret alone. */
-static enum err take_line(char *line, unsigned number, struct s3_store *store,
+static enum err take_line(char *line, unsigned number, struct s3_keys *keys,
                           struct store_error *error)
 {
     trim(line, BLANKS);
@@ -145,48 +217,58 @@ static enum err take_line(char *line, unsigned number, struct s3_store *store,
     *value++ = '\0';
     trim(name, BLANKS);
     trim(value, BLANKS "\"'");
-    if (strcasecmp(name, "aws_session_token") == 0)
-        return err_say(error, ERR_USAGE,
-                       "Line %u has a session token, so these keys expire. Use long-term keys.",
-                       number);
-    char *into = strcasecmp(name, "aws_access_key_id") == 0       ? store->key_id
-                 : strcasecmp(name, "aws_secret_access_key") == 0 ? store->secret
+    char *into = strcasecmp(name, "aws_access_key_id") == 0       ? keys->key_id
+                 : strcasecmp(name, "aws_secret_access_key") == 0 ? keys->secret
+                 : strcasecmp(name, "aws_session_token") == 0     ? keys->token
                                                                   : NULL;
+    size_t size = into == keys->token ? S3_TOKEN_MAX : S3_TEXT_MAX;
     if (into && into[0])
         return err_say(error, ERR_USAGE, "Line %u has a second key. Keep only one profile.",
                        number);
-    if (into && (strlen(value) >= S3_TEXT_MAX || !key_sound(value)))
+    if (into && (strlen(value) >= size || !key_sound(value)))
         return err_say(error, ERR_USAGE,
-                       "The key in line %u must be 1 to %u printable ASCII characters without "
+                       "The key in line %u must be 1 to %zu printable ASCII characters without "
                        "blanks.",
-                       number, S3_TEXT_MAX - 1);
+                       number, size - 1);
     if (into)
-        snprintf(into, S3_TEXT_MAX, "%s", value);
+        memcpy(into, value, strlen(value) + 1);
     return OK;
 }
 
-enum err s3_keys_parse(struct bytes text, struct s3_store *store, struct store_error *error)
+enum err s3_keys_parse(struct bytes text, struct s3_keys *keys, struct store_error *error)
 {
     struct text plain = {0};
     enum err err = OK;
-    store->key_id[0] = store->secret[0] = '\0';
+    keys->key_id[0] = keys->secret[0] = keys->token[0] = '\0';
     saved_text(text, &plain);
     char *rest = plain.data;
     for (unsigned number = 1; rest && err == OK; number++)
-        err = take_line(strsep(&rest, "\n"), number, store, error);
+        err = take_line(strsep(&rest, "\n"), number, keys, error);
     text_free(&plain);
-    if (err == OK && (!store->key_id[0] || !store->secret[0]))
+    if (err == OK && (!keys->key_id[0] || !keys->secret[0]))
         return err_say(error, ERR_USAGE, "It has no line '%s = ...'.",
-                       store->key_id[0] ? "aws_secret_access_key" : "aws_access_key_id");
-    INVARIANT(err != OK || (key_sound(store->key_id) && key_sound(store->secret)));
-    return err;
+                       keys->key_id[0] ? "aws_secret_access_key" : "aws_access_key_id");
+    return err == OK ? check_keys(keys->key_id, keys->secret, error) : err;
 }
 
-void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name)
+static enum err read_keys(int fd, struct s3_keys *keys, struct store_error *error)
 {
-    char uuid[33];
-    hex_print(cell, 16, uuid);
-    snprintf(store->folder, sizeof store->folder, "%s%s%s-%.*s/", store->prefix,
-             store->prefix[0] ? "/" : "", uuid, (int)COLD_STORE_MAX, name);
-    INVARIANT(store->folder[strlen(store->folder) - 1] == '/'); /* cut short, it may be another's */
+    uint8_t text[S3_KEYS_FILE_MAX];
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+        return err_say(error, ERR_USAGE, "It is no regular file.");
+    ssize_t len = read(fd, text, sizeof text);
+    if (len < 0 || (size_t)len == sizeof text)
+        return err_say(error, ERR_IO, "%s", strerror(len < 0 ? errno : EFBIG));
+    return s3_keys_parse((struct bytes){text, (size_t)len}, keys, error);
+}
+
+enum err s3_keys_read(const char *path, struct s3_keys *keys, struct store_error *error)
+{
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* a FIFO would block */
+    if (fd < 0)
+        return err_say(error, ERR_IO, "%s", strerror(errno));
+    enum err err = read_keys(fd, keys, error);
+    close(fd);
+    return err;
 }

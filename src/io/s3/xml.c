@@ -110,16 +110,60 @@ void s3_page_free(struct s3_page *page)
 
 /* --- errors --- */
 
-static void of_error(void *ctx, const char *path, const char *content)
+struct refusal {
+    const char *const *secrets;
+    struct s3_error *error;
+};
+
+static void take_word(char word[S3_CODE_MAX], const char *content)
 {
-    size_t len = strspn(content, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
-    if (strcmp(path, "/Error/Code") == 0 && !content[len] && len < S3_CODE_MAX)
-        memcpy(ctx, content, len + 1);
+    size_t len =
+        strspn(content, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
+    if (!content[len] && len < S3_CODE_MAX)
+        memcpy(word, content, len + 1);
 }
 
-void s3_error_code(struct bytes xml, char code[S3_CODE_MAX])
+/* The length of the secret with which the text begins; 0: none. */
+static size_t secret_at(const char *text, const char *const *secrets)
 {
-    code[0] = '\0';
-    if (!parse(xml, of_error, code))
-        code[0] = '\0';
+    for (; *secrets; secrets++)
+        if (**secrets && strncmp(text, *secrets, strlen(*secrets)) == 0)
+            return strlen(*secrets);
+    return 0;
+}
+
+static void take_message(const struct refusal *r, const char *content)
+{
+    static const char hidden[] = "[key]";
+    char *out = r->error->message;
+    const char *end = out + S3_MESSAGE_MAX - sizeof hidden;
+    while (*content && out <= end) {
+        size_t secret = secret_at(content, r->secrets);
+        if (secret)
+            out = stpcpy(out, hidden);
+        else if (*content >= ' ' && *content <= '~')
+            *out++ = *content;
+        else
+            *out++ = '?';
+        content += secret ? secret : 1;
+    }
+    *out = '\0';
+}
+
+static void of_error(void *ctx, const char *path, const char *content)
+{
+    const struct refusal *r = ctx;
+    if (strcmp(path, "/Error/Code") == 0)
+        take_word(r->error->code, content);
+    else if (strcmp(path, "/Error/Region") == 0)
+        take_word(r->error->region, content);
+    else if (strcmp(path, "/Error/Message") == 0)
+        take_message(r, content);
+}
+
+void s3_error_parse(struct bytes xml, const char *const *secrets, struct s3_error *out)
+{
+    memset(out, 0, sizeof *out);
+    if (!parse(xml, of_error, &(struct refusal){secrets, out}))
+        memset(out, 0, sizeof *out);
 }

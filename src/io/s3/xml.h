@@ -8,7 +8,8 @@
 #include "core/base/bytes.h"
 #include "core/base/text.h"
 
-#define S3_CODE_MAX 64u
+#define S3_CODE_MAX    64u
+#define S3_MESSAGE_MAX 160u
 
 /* Zero it to begin. */
 struct s3_page {
@@ -21,7 +22,12 @@ struct s3_page {
 bool s3_page_parse(struct bytes xml, const char *folder, struct s3_page *page);
 void s3_page_free(struct s3_page *page);
 
-/* The Code of an Error document, if it is a word; else "". The other elements may quote keys. */
-void s3_error_code(struct bytes xml, char code[S3_CODE_MAX]);
+/* A member is "" if the document lacks it, or is not whole. */
+struct s3_error {
+    char code[S3_CODE_MAX], region[S3_CODE_MAX]; /* words */
+    char message[S3_MESSAGE_MAX];                /* its start, in printable ASCII */
+};
+/* Servers quote keys, so the message has "[key]" for each of `secrets`, which ends with NULL. */
+void s3_error_parse(struct bytes xml, const char *const *secrets, struct s3_error *out);
 
 #endif

@@ -155,10 +155,7 @@ static bool take_s3_store(const struct saved_registry *saved, const char *name,
     struct s3_store store = {0};
     const struct registry_item *item =
         saved_registry_get(saved, record_key_text(key, "s3/store", name));
-    json_t *json =
-        item ? json_loadb((const char *)item->value.data, item->value.len, 0, NULL) : NULL;
-    bool taken = json && s3_store_take(json, &store, NULL) == OK;
-    json_decref(json);
+    bool taken = item && s3_store_decode(item->value, &store);
     if (taken) {
         s3_store_set_folder(&store, saved->cell, name);
         *out = store;

@@ -83,7 +83,7 @@ class World(site.Site):
     def make_cold(self):
         """Returns when the running nodes have moved their chunks to S3."""
         if not self.buckets:
-            self.any_node().add_store('far', self.new_bucket())
+            self.any_node().add_store('far', self.new_bucket(), '--no-encryption')  # the oracle searches the objects' bytes
             until('the volume takes the store', lambda: self.any_node().succeeds('volume', 'set', self.volume, 'cold=s3(far)', 'cold-after=1s'))
         folders = [node.home for node in self.running()] + [disk for disk, node in self.disks.items() if node.pid]
         until('all chunks are cold', lambda: not site.chunk_files(*(f'{folder}/chunks' for folder in folders)))

@@ -24,6 +24,7 @@ struct bucket_answer {
     struct bytes bytes; /* of a get. Of a listing: keys in order, each with a NUL */
     const char *next;   /* the token of the listing's next page; NULL: this was the last */
     const char *why;    /* after an error, for people; it contains no key */
+    bool only_hidden;   /* a deleted object is absent, but a version keeps its space; with `why` */
 };
 
 /* The caller's memory, until `done` has run or the call is cancelled. */
@@ -35,7 +36,8 @@ struct bucket_call {
     uint32_t offset, length;  /* of a get */
     const char *token;        /* of a listing, read by `begin`; NULL: the first page */
     /* NOENT: the store says that it has no such object (a deletion is OK then); CORRUPT: the object
-     * is too short; ACCES: it refuses; TIMEOUT: it is unreachable or overloaded. */
+     * is too short or not authentic; ACCES: it refuses, or the object has another encryption key;
+     * TIMEOUT: it is unreachable or overloaded. */
     void (*done)(struct bucket_call *call, enum err err, const struct bucket_answer *answer);
     void *impl; /* not NULL exactly while it is under way */
 };

@@ -140,6 +140,9 @@ static void deleted(struct bucket_call *call, enum err err, const struct bucket_
         cold->objects.failing.failures = 0;
     else
         store_failed(cold, call, answer->why);
+    if (err == OK && answer->only_hidden)
+        cold_say(cold, "s3(%s) keeps deleted objects as hidden versions: %s", call->store,
+                 answer->why);
     if (err == OK && cold->k->options.site.limits.marker_ns &&
         strcmp(call->store, cold->policy.store) != 0) /* the marker may be all that is left */
         list_within(cold, store_named(&cold->objects, call->store), 1);

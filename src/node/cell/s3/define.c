@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: MIT
  *
  * define.c: adding, changing and removing a store. Each is some calls to the store, and then one
- * change of the registry. See ST2 and ST3 of s3.h.
+ * change of the registry. See ST2, ST3 and ST7 of s3.h.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/control/schema.h"
 #include "io/json.h"
 #include "node/cell/s3/private.h"
 
 #define MARKER      "marker"
+#define PROBE       "probe"
 #define MARKER_TEXT "PactFS keeps chunks in this folder. Do not change, expire or archive them.\n"
 #define POLL_NS     (2 * CELL_MS)
 #define VISIBLE_NS  (1000 * CELL_MS) /* for a change to come back through the watch */
@@ -19,9 +21,12 @@ enum step {
     PUT_MARKER,
     GET_MARKER,
     LIST_MARKER,
-    DELETE_NOTHING,
+    PUT_PROBE,
+    DELETE_PROBE,
     LIST_ALL,
     DELETE_MARKER,
+    CHOOSE_KEY,
+    CHECK_NODES,
     COMPARE,
     COMMIT
 };
@@ -32,7 +37,8 @@ static const struct {
 } steps[] = {[PUT_MARKER] = {BUCKET_PUT, MARKER, "store an object"},
              [GET_MARKER] = {BUCKET_GET, MARKER, "return its marker object"},
              [LIST_MARKER] = {BUCKET_LIST, MARKER, "list its objects"},
-             [DELETE_NOTHING] = {BUCKET_DELETE, "probe", "delete an object"},
+             [PUT_PROBE] = {BUCKET_PUT, PROBE, "store an object"},
+             [DELETE_PROBE] = {BUCKET_DELETE, PROBE, "delete an object"},
              [LIST_ALL] = {BUCKET_LIST, "", "list its objects"},
              [DELETE_MARKER] = {BUCKET_DELETE, MARKER, "delete an object"}};
 
@@ -40,10 +46,13 @@ struct defining {
     struct edit edit; /* first */
     struct ask *ask;
     const enum step *step; /* the next */
-    bool removes;
+    bool is_new, removes;
     struct s3_store store;
-    struct bucket_call call; /* has the store's name */
-    uint64_t revision;       /* that the change replaces */
+    enum s3_key_source key_source;
+    bool needed_0_4, has_objects; /* before this change */
+    struct store_error hides;     /* why the bucket keeps the versions of deleted objects */
+    struct bucket_call call;      /* has the store's name */
+    uint64_t revision;            /* that the change replaces */
     struct store_error error;
     struct env_timer timer;
     uint64_t until_ns;
@@ -76,11 +85,11 @@ static enum err make(struct edit *edit)
         edit_delete(edit, key);
         return check_unnamed(d); /* ST3 */
     }
-    json_t *json = s3_store_json(&d->store, true);
-    char *text = allocated(json_dumps(json, JSON_COMPACT));
+    char *text = s3_store_encode(&d->store);
     edit_put_text(edit, key, text);
     free(text);
-    json_decref(json);
+    if (d->store.encrypted)
+        s3_keep_key(edit, d->call.store, &d->store);
     return OK;
 }
 
@@ -95,9 +104,12 @@ static void refuse(struct defining *d, enum err err)
 
 static void succeed(struct defining *d)
 {
+    const struct s3_store *s = &d->store;
     ask_finish(d->ask,
-               json_pack("{s:b, s:s, s:s, s:s, s:s}", "ok", 1, "name", d->call.store, "endpoint",
-                         d->store.endpoint, "bucket", d->store.bucket, "folder", d->store.folder));
+               json_pack("{s:b, s:s, s:s, s:s, s:s, s:b, s:s, s:s*}", "ok", 1, "name",
+                         d->call.store, "endpoint", s->endpoint, "bucket", s->bucket, "folder",
+                         s->folder, "encrypted", s->encrypted, "keys_file", s->keys_file,
+                         "hides_deleted", d->hides.text[0] ? d->hides.text : NULL));
     free(d);
 }
 
@@ -153,8 +165,42 @@ static bool is_skipped(const struct defining *d)
 {
     if (*d->step == COMPARE)
         return json_get_true(d->ask->json, "force") || !moves(d);
-    return d->ask->dry_run &&
-           (*d->step == PUT_MARKER || *d->step == DELETE_NOTHING || *d->step == DELETE_MARKER);
+    if (*d->step == CHOOSE_KEY)
+        return !d->is_new && !d->store.encrypted;
+    /* A store that is in use must be definable again while a lost node's version is unknown. */
+    if (*d->step == CHECK_NODES)
+        return !s3_store_needs_0_4(&d->store) || d->needed_0_4 ||
+               (d->store.encrypted && d->has_objects);
+    return d->ask->dry_run && (*d->step == PUT_MARKER || *d->step == PUT_PROBE ||
+                               *d->step == DELETE_PROBE || *d->step == DELETE_MARKER);
+}
+
+static enum err check_nodes(struct defining *d)
+{
+    const struct cell *cell = d->edit.cell;
+    for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+        if (n->record.number != cell->file.node &&
+            versions_of(&cell->versions, n->record.number) < SINCE_0_4)
+            return err_say(&d->error, ERR_NOTSUP,
+                           "Node %s runs an older version of PactFS, which can use neither "
+                           "encryption nor session tokens. Upgrade it to 0.4 or later, or add the "
+                           "store with --no-encryption and long-term keys. A node that has just "
+                           "joined needs a few seconds to report its version.",
+                           n->record.name);
+    return OK;
+}
+
+static void call_store(struct defining *d)
+{
+    struct s3_store unencrypted = d->store;
+    INVARIANT(*d->step != DELETE_MARKER || (d->removes && d->step[-1] == LIST_ALL)); /* ST3 */
+    unencrypted.encrypted = false;
+    d->call.op = steps[*d->step].op;
+    d->call.body = bytes_from(MARKER_TEXT);
+    d->call.offset = 1; /* so that a server without ranges is found out */
+    d->call.length = (uint32_t)d->call.body.len - 1;
+    snprintf(d->call.key, sizeof d->call.key, "%s", steps[*d->step].key);
+    s3_begin(d->edit.cell->s3->client, &d->call, &unencrypted);
 }
 
 static void go_on(struct defining *d)
@@ -163,25 +209,21 @@ static void go_on(struct defining *d)
         return; /* the question ends with the process */
     while (is_skipped(d))
         d->step++;
-    if (*d->step == COMPARE) {
+    if (*d->step == CHOOSE_KEY)
+        s3_choose_key(&(struct s3_key_choice){d->edit.cell, d->call.store, &d->store, d->key_source,
+                                              d->is_new, &d->has_objects, &d->error, step_ended,
+                                              d});
+    else if (*d->step == CHECK_NODES)
+        step_ended(d, check_nodes(d));
+    else if (*d->step == COMPARE)
         s3_check_complete(&(struct s3_comparison){d->edit.cell, d->call.store, &d->store, &d->error,
                                                   step_ended, d});
-        return;
-    }
-    if (*d->step == COMMIT) {
-        if (d->ask->dry_run)
-            succeed(d);
-        else
-            edit_begin(&d->edit);
-        return;
-    }
-    INVARIANT(*d->step != DELETE_MARKER || (d->removes && d->step[-1] == LIST_ALL)); /* ST3 */
-    d->call.op = steps[*d->step].op;
-    d->call.body = bytes_from(MARKER_TEXT);
-    d->call.offset = 1; /* so that a server without ranges is found out */
-    d->call.length = (uint32_t)d->call.body.len - 1;
-    snprintf(d->call.key, sizeof d->call.key, "%s", steps[*d->step].key);
-    s3_begin(d->edit.cell->s3->client, &d->call, &d->store);
+    else if (*d->step != COMMIT)
+        call_store(d);
+    else if (d->ask->dry_run)
+        succeed(d);
+    else
+        edit_begin(&d->edit);
 }
 
 static bool is_exactly(struct bytes bytes, const char *text, size_t len)
@@ -213,12 +255,51 @@ static enum err judge(struct defining *d, enum err err, const struct bucket_answ
 static void answered(struct bucket_call *call, enum err err, const struct bucket_answer *answer)
 {
     struct defining *d = OWNER(call, struct defining, call);
+    if (err == OK && answer->only_hidden)
+        err_say(&d->hides, ERR_ACCES, "%s", answer->why);
     step_ended(d, judge(d, err, answer));
 }
 
 /* --- the requests --- */
 
-static enum err take_store(struct defining *d, const char *name, bool is_new)
+static enum err take_encryption(struct defining *d)
+{
+    const json_t *json = d->ask->json, *wish = json_object_get(json, "encrypt");
+    const char *given = json_get_string(json, "encryption_key");
+    const struct s3_store old = d->store;
+    struct s3_store *s = &d->store;
+    bool forced = json_get_true(json, "force");
+    s->encrypted = wish ? json_is_true(wish) : old.encrypted;
+    if (given && (!s->encrypted || !s3_key_parse(bytes_from(given), s->encryption_key)))
+        return err_say(
+            &d->error, ERR_USAGE,
+            "An encryption key has 64 hexadecimal digits, and needs an encrypted store.");
+    d->key_source = given            ? S3_KEY_FIXED
+                    : !old.encrypted ? S3_KEY_NONE
+                    : forced         ? S3_KEY_PREFERRED
+                                     : S3_KEY_FIXED;
+    if (d->is_new || forced ||
+        (s->encrypted == old.encrypted &&
+         memcmp(s->encryption_key, old.encryption_key, S3_KEY_BYTES) == 0))
+        return OK;
+    return err_say(&d->error, ERR_BUSY,
+                   "That would change the store's encryption, and make its objects unreadable. Add "
+                   "another store, and name it in the volumes' key cold. If this one was defined "
+                   "by mistake, use --force.");
+}
+
+static enum err take_parts(struct defining *d)
+{
+    if (json_object_get(d->ask->json, "keys_file") && !d->ask->control) /* ST7 */
+        return err_say(&d->error, ERR_ACCES,
+                       "The nodes read keys with a session token from their own disks. Run the "
+                       "command on a node.");
+    d->needed_0_4 = s3_store_needs_0_4(&d->store);
+    enum err err = s3_store_take(d->ask->json, &d->store, &d->error);
+    return err == OK ? take_encryption(d) : err;
+}
+
+static enum err take_store(struct defining *d, const char *name)
 {
     struct cell *cell = d->edit.cell;
     if (!cold_store_sound(name))
@@ -229,14 +310,14 @@ static enum err take_store(struct defining *d, const char *name, bool is_new)
     snprintf(d->call.store, sizeof d->call.store, "%s", name);
     d->revision = s3_entry(cell, name)->revision;
     enum err err = cell_s3_check(cell, name, &d->error);
-    if (is_new && err == OK)
+    if (d->is_new && err == OK)
         return err_say(&d->error, ERR_EXIST, "The store '%s' exists. Change it with: pactfs s3 set",
                        name);
-    if (err != (is_new ? ERR_NOENT : OK))
+    if (err != (d->is_new ? ERR_NOENT : OK))
         return err;
     d->error.text[0] = '\0';
     (void)s3_find(cell, name, &d->store); /* a new one is left empty */
-    err = d->removes ? check_unnamed(d) : s3_store_take(d->ask->json, &d->store, &d->error);
+    err = d->removes ? check_unnamed(d) : take_parts(d);
     s3_set_folder(cell, name, &d->store);
     return err;
 }
@@ -249,9 +330,10 @@ static void define(struct ask *ask, const enum step *plan, bool is_new, bool rem
     struct defining *d = edit_new_awaited(sizeof *d, ask->cell, make, committed);
     d->ask = ask;
     d->step = plan;
+    d->is_new = is_new;
     d->removes = removes;
     d->call.done = answered;
-    enum err err = take_store(d, name, is_new);
+    enum err err = take_store(d, name);
     if (err == OK)
         go_on(d);
     else
@@ -260,19 +342,22 @@ static void define(struct ask *ask, const enum step *plan, bool is_new, bool rem
 
 void request_s3_add(struct ask *ask)
 {
-    static const enum step plan[] = {PUT_MARKER, GET_MARKER, LIST_MARKER, DELETE_NOTHING, COMMIT};
+    static const enum step plan[] = {CHOOSE_KEY,  CHECK_NODES, PUT_MARKER,   GET_MARKER,
+                                     LIST_MARKER, PUT_PROBE,   DELETE_PROBE, COMMIT};
     define(ask, plan, true, false);
 }
 
 void request_s3_set(struct ask *ask)
 {
-    static const enum step plan[] = {GET_MARKER,     PUT_MARKER, LIST_MARKER,
-                                     DELETE_NOTHING, COMPARE,    COMMIT};
+    static const enum step plan[] = {GET_MARKER, CHOOSE_KEY,   CHECK_NODES, PUT_MARKER, LIST_MARKER,
+                                     PUT_PROBE,  DELETE_PROBE, COMPARE,     COMMIT};
     define(ask, plan, false, false);
 }
 
 void request_s3_remove(struct ask *ask)
 {
-    static const enum step plan[] = {LIST_ALL, DELETE_MARKER, COMMIT}, forced[] = {COMMIT};
+    /* A change that failed may have left its probe. */
+    static const enum step plan[] = {DELETE_PROBE, LIST_ALL, DELETE_MARKER, COMMIT};
+    static const enum step forced[] = {COMMIT};
     define(ask, json_get_true(ask->json, "force") ? forced : plan, false, true);
 }

@@ -14,6 +14,7 @@
 
 #define STORE_KEYS "s3/store/"
 #define PURGE_KEYS "s3/purge/"
+#define KEPT_KEYS  "s3/key/"
 
 /* Goes through each deleted volume in each store. */
 struct purger {
@@ -49,6 +50,30 @@ bool s3_is_named(const struct cell_volume *volume, const char *name);
 
 json_t *s3_keys_json(const uint8_t volume[16], const struct chunk_name *names, uint32_t count);
 void s3_release_tick(struct cell_s3 *s3);
+
+/* --- encryption.c --- */
+
+enum s3_key_source {
+    S3_KEY_NONE,      /* the store has none yet */
+    S3_KEY_PREFERRED, /* one that the registry has kept may replace it */
+    S3_KEY_FIXED,
+};
+
+struct s3_key_choice {
+    struct cell *cell;
+    const char *name;
+    struct s3_store *store; /* gets the key; all pointers live until `done` */
+    enum s3_key_source source;
+    bool is_new;
+    bool *has_objects; /* out */
+    struct store_error *error;
+    void (*done)(void *ctx, enum err err); /* once, later; an error has a sentence */
+    void *ctx;
+};
+/* ST6: compares the store's encryption with the objects in its bucket. */
+void s3_choose_key(const struct s3_key_choice *choice);
+/* ST5: into the edit that defines an encrypted store. */
+void s3_keep_key(struct edit *edit, const char *name, const struct s3_store *store);
 
 /* --- complete.c --- */
 

@@ -2,19 +2,25 @@
  *
  * s3.h: the cell's S3 stores for cold chunks. The registry, which only nodes can read, has
  *
- *     s3/store/NAME   a definition with its keys, as JSON (io/s3/store.h)
- *     s3/purge/UUID   a volume that is deleted for good, and may still have objects
+ *     s3/store/NAME            a definition with its keys, as JSON (io/s3/store.h)
+ *     s3/key/NAME/FINGERPRINT  an encryption key that the store has had, in hexadecimal
+ *     s3/purge/UUID            a volume that is deleted for good, and may still have objects
  *
- * A store's objects lie in the folder [PREFIX/]CELL-NAME/ of its bucket, beside a marker.
+ * A store's objects lie in the folder [PREFIX/]CELL-NAME[.encrypted]/ of its bucket, beside a
+ * marker, which is never encrypted.
  *
  * Invariants
- *   ST1  No answer and no line of the log contains a key.
+ *   ST1  No line of the log contains a key, and no answer but the encryption key for "s3-key".
  *   ST2  A store is defined only after it has stored, returned, listed and deleted an object. A
  *        changed definition must lead to the marker and, unless forced, to every object that a
  *        volume needs. So a mistake cannot cut chunks off.
  *   ST3  A store is removed only when no volume names it and, unless forced, it has no chunks.
  *   ST4  An object in quarantine stays under its key. When its entry is released, the volume's
  *        primary deletes it, unless a record lists it by then.
+ *   ST5  The registry never forgets an encryption key, not even with its store.
+ *   ST6  A store whose folder has objects is defined only with their key, or as unencrypted if they
+ *        are. No flag overrides that.
+ *   ST7  Only a caller with all rights on a node makes the nodes read a file of keys.
  */
 #ifndef PACTFS_NODE_CELL_S3_H
 #define PACTFS_NODE_CELL_S3_H
@@ -49,6 +55,10 @@ void request_objects_needed(struct ask *ask);
 void request_objects_discard(struct ask *ask);
 
 void request_s3_list(struct ask *ask);
+/* "s3-key" {name} -> {key, fingerprint}; of a removed store its last one. */
+void request_s3_key(struct ask *ask);
+/* Also "s3-create" and "s3-change", which add {encrypt, encryption_key, keys_file}. Release 0.3
+ * would ignore these parameters, and refuses the names. */
 void request_s3_add(struct ask *ask);
 void request_s3_set(struct ask *ask);
 void request_s3_remove(struct ask *ask);

@@ -57,12 +57,7 @@ void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *s
 
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
 {
-    struct bytes value = s3_entry(cell, name)->value;
-    json_t *json = json_loadb((const char *)value.data, value.len, 0, NULL);
-    *out = (struct s3_store){0};
-    enum err err = s3_store_take(json, out, NULL);
-    json_decref(json);
-    if (err != OK)
+    if (!s3_store_decode(s3_entry(cell, name)->value, out))
         return cell->s3->mirror.filled ? ERR_NOENT : ERR_AGAIN;
     s3_set_folder(cell, name, out);
     return OK;
@@ -98,6 +93,7 @@ static json_t *row_of(struct cell *cell, const char *name, const struct s3_store
     json_object_set_new(row, "name", json_string(name));
     json_object_set_new(row, "folder", json_string(store->folder));
     json_object_set_new(row, "volumes", volumes);
+    json_object_set_new(row, "encrypted", json_boolean(store->encrypted));
     return row;
 }
 
