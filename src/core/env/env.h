@@ -174,6 +174,10 @@ struct env_ops {
      * Blocking; before the loop runs or from a job, beside reads and a batch. */
     enum err (*index_verify)(struct env_index *index,
                              bool (*sound)(struct bytes key, struct bytes value));
+    /* Instead of that, once before the first read. A large index may leave the work to its reads,
+     * which answer INDEX where they meet damage; the next index_admit then finds that, too. */
+    enum err (*index_admit)(struct env_index *index,
+                            bool (*sound)(struct bytes key, struct bytes value));
 
     /* One line for the log of the process. */
     void (*log)(struct env *env, const char *line);

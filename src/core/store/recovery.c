@@ -98,14 +98,16 @@ static bool file_exists(const struct replay *replay, uint32_t number)
 
 /* --- the index --- */
 
-/* LMDB and its like trust what they find: nothing is read before all of it was looked at. */
+/* LMDB and its like trust what they find: nothing is read before it was looked at. Whoever
+ * examines or salvages a store gets the verdict on all of it at once. */
 static enum err open_verified(struct store *store, const char *path)
 {
     const struct env_ops *ops = store->env->ops;
     enum err err = ops->index_open(store->env, path, &store->index);
     if (err)
         return err;
-    err = ops->index_verify(store->index, index_entry_sound);
+    const bool examines = store->read_only || store_is_salvaged(store);
+    err = (examines ? ops->index_verify : ops->index_admit)(store->index, index_entry_sound);
     if (err) {
         ops->index_close(store->index);
         store->index = NULL;

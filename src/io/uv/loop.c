@@ -284,6 +284,7 @@ static const struct env_ops uv_ops = {
     .batch_abort = index_lmdb_batch_abort,
     .index_bytes = index_lmdb_bytes,
     .index_verify = index_lmdb_verify,
+    .index_admit = index_lmdb_admit,
     .log = log_line,
 };
 
