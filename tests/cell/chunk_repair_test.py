@@ -99,6 +99,20 @@ class Small(Repairing):
         self.assert_reads(34)
         self.pactfs(first, 'leave', lost.name, says=['has left the cell'])
 
+    def test_writers_go_on_while_a_node_is_down(self):
+        self.cell_on_disks(3, 400)
+        first = self.nodes[0]
+        path = self.create()
+        down = next(node for node in self.nodes[1:] if node is not self.primary(first))
+        down.end(signal.SIGKILL)
+        self.wait_for('its disk is missed', lambda: self.chunks()['disks'] == 2)
+        write(path, 0, 34)
+        self.wait_for('chunks lack a copy', lambda: self.chunks()['missing'] >= 2)
+        self.pactfs(first, 'volume', 'show', 'v', says=[f'no answer from a disk of {down.name}; repair begins in'])
+        down.start()
+        self.wait_until_whole(self.nodes)
+        self.assert_reads(34)
+
     def test_copies_spread_over_racks_and_survive_one(self):
         self.cell_on_disks(3, 400)
         first, second, third = self.nodes

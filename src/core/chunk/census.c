@@ -115,7 +115,11 @@ static void count_health(struct chunk_keeper *k, const struct chunk_record *reco
     n->damaged += bits_in(health.damaged);
     if (!reads)
         count_unreadable(n, record->ino);
-    if (!planner_offer(k, record, k->repair.census.found) && health.lacking && reads)
+    if (planner_offer(k, record, k->repair.census.found) || !health.lacking || !reads)
+        return;
+    if (bits_in(health.counted) == record->copy_count && placement_awaits(k, record))
+        n->awaiting++;
+    else
         n->unplaceable++;
 }
 
@@ -190,7 +194,7 @@ static void finish(struct chunk_keeper *k)
     c->upto = store_last_stamp(k->options.store);
     for (uint32_t i = 0; i < k->client.peer_count; i++)
         k->client.peers[i].counted = k->client.peers[i].counting;
-    c->due |= found || c->counted.unplaceable;
+    c->due |= found || c->counted.unplaceable || c->counted.awaiting;
     if (successes(k) != c->successes || changes(k) != c->changes)
         c->idle = 0;
     else if (c->idle < PAUSE_DOUBLINGS && (c->due || is_uneven(k)) && !k->repair.running)
@@ -233,7 +237,8 @@ static uint64_t wait_for_disks(const struct chunk_keeper *k)
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         const struct chunk_peer *peer = &k->client.peers[i];
         uint64_t away = peer->away_ns ? keeper_now(k) - peer->away_ns : 0;
-        if (peer->reach != DISK_AWAY || !peer->counted.copies)
+        bool awaited = peer->eligible && k->repair.census.counted.awaiting;
+        if (peer->reach != DISK_AWAY || (!peer->counted.copies && !awaited))
             continue;
         if (!k->replace_ns)
             return UINT64_MAX;

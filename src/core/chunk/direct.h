@@ -11,9 +11,9 @@
  *   L1  A chunk is lent once, when its id is stable (K1).
  *   L2  A write's reference is committed only under a loan to its session, while the chunk has the
  *       copies that were lent and none is known to be bad (K2).
- *   L3  A loan ends with the reign, when it is returned, when a disk of it is lost or drains, or
- *       after 8 failover times without a write. Until then no job works on the chunk; from then on
- *       the chunk is closed.
+ *   L3  A loan ends with the reign, when it is returned, when a disk of it is lost or drains, when
+ *       a new chunk would get more copies, or after 8 failover times without a write. Until then no
+ *       job works on the chunk; from then on the chunk is closed.
  *   L4  A write with a reference changes the file as the same write with all its bytes would.
  *   L5  A read's references are looked up in the turn of the loop in which it takes effect. Chunks
  *       do not change, so whenever the client fetches them it gets the bytes of that moment.

@@ -12,8 +12,10 @@
  *
  * Invariants
  *   K1  A chunk's id is stable before its first byte is written, and is never used again.
- *   K2  Extents are committed only when their bytes are durable on all copies of the chunk: as many
- *       as the volume has replicas, in different failure domains. Until then they stay in the log.
+ *   K2  Extents are committed only when their bytes are durable on all copies of the chunk, which
+ *       are in different failure domains. Until then they stay in the log. A new chunk has as many
+ *       copies as the volume has replicas. Only while fewer domains answer it has one in each that
+ *       has space, and at least `least`; repair adds the others.
  *   K3  A chunk has one writer, in one reign: a job, or a client (direct.h). An append is repeated
  *       only with the same bytes.
  *   K4  Migration and compaction replace only what is unchanged since they read it. They change no
@@ -62,7 +64,7 @@ struct chunk_limits chunk_limits_default(void);
 /* Where chunks belong; copies on other nodes move. count 0: the volume keeps new data in its log,
  * and its copies stay where they are. */
 struct chunk_servers {
-    uint32_t copies;
+    uint32_t copies, least;                   /* K2; 1 <= least <= copies */
     uint32_t count, nodes[CHUNK_SERVERS_MAX]; /* ascending */
     uint64_t racks[CHUNK_SERVERS_MAX]; /* any number for each rack; 0: the node is its own domain */
     uint64_t replace_ns;               /* a disk that is away so long is lost; 0: never */

@@ -130,21 +130,23 @@ static void end(struct chunk_keeper *k, struct loan *loan)
     k->status.loans++;
 }
 
-static bool may_last(struct chunk_keeper *k, const struct loan *loan)
+static bool may_last(struct chunk_keeper *k, const struct loan *loan, uint32_t least)
 {
     for (uint32_t i = 0; i < loan->copy_count; i++) {
         const struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
         if (!peer->eligible || peer->reach == DISK_LOST || peer->condition.read_only)
             return false;
     }
-    return keeper_now(k) < loan->until_ns && loan->copy_count == k->copies;
+    return keeper_now(k) < loan->until_ns && loan->copy_count >= least &&
+           loan->copy_count <= k->copies;
 }
 
-/* L3 */
+/* L3. Repair could not complete a chunk while it is lent. */
 void loans_tick(struct chunk_keeper *k)
 {
+    uint32_t least = k->loans.count ? placement_lent_copies(k) : 0;
     for (uint32_t i = k->loans.count; i-- > 0;)
-        if (!may_last(k, &k->loans.items[i]))
+        if (!may_last(k, &k->loans.items[i], least))
             end(k, &k->loans.items[i]);
 }
 

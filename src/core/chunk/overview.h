@@ -21,6 +21,7 @@ struct chunk_counts {
     uint64_t misplaced;    /* copies that have to move: their disk drains, or shares a domain */
     uint64_t misplaced_bytes;
     uint64_t unplaceable; /* chunks that need a new copy, for which no disk qualifies */
+    uint64_t awaiting;    /* not among those: written with fewer copies, for a disk that is away */
     uint32_t file_count;
     uint64_t files[CHUNK_FILES_TOLD]; /* inodes of the first unreadable chunks */
 };

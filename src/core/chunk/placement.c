@@ -101,9 +101,11 @@ void placement_tick(struct chunk_keeper *k)
         queue_sweep_again(&k->queue);
         k->probed_ns = keeper_now(k) + k->options.failover_ns / 8;
     }
+    INVARIANT(!servers.count || (servers.least > 0 && servers.least <= servers.copies));
     uint32_t copies = servers.count ? servers.copies : 0;
     bool changed = copies != k->copies;
     k->copies = copies;
+    k->least = servers.least;
     k->replace_ns = servers.replace_ns;
     k->replica_away = servers.replica_away;
     follow_hold(k, servers.holds);
@@ -185,6 +187,100 @@ static uint64_t usable(const struct chunk_keeper *k, const struct chunk_peer *pe
         taken += kept_for_log(k);
     return peer->available > taken ? peer->available - taken : 0;
 }
+
+/* --- how many copies a new chunk gets: K2 --- */
+
+/* The failure domains with eligible disks. */
+struct survey {
+    uint32_t count;
+    struct domain {
+        uint64_t id, total, room;
+        bool takes; /* a disk would take a copy */
+        bool fails; /* a disk would not, and lack of space is not the reason */
+    } domains[CHUNK_SERVERS_MAX];
+};
+
+static struct domain *domain_of(struct survey *survey, uint64_t id)
+{
+    for (uint32_t i = survey->count; i-- > 0;)
+        if (survey->domains[i].id == id)
+            return &survey->domains[i];
+    INVARIANT(survey->count < CHUNK_SERVERS_MAX);
+    survey->domains[survey->count] = (struct domain){.id = id};
+    return &survey->domains[survey->count++];
+}
+
+static void survey_domains(const struct chunk_keeper *k, uint64_t bytes, struct survey *out)
+{
+    INVARIANT(bytes > 0);
+    out->count = 0;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        const struct chunk_peer *peer = &k->client.peers[i];
+        if (!peer->eligible)
+            continue;
+        struct domain *domain = domain_of(out, peer->domain);
+        uint64_t room = usable(k, peer);
+        bool full = room < bytes && peer->works && peer->answers && !peer->condition.read_only;
+        bool takes = room >= bytes && keeper_now(k) >= peer->avoid_ns;
+        domain->total += peer->reach == DISK_LOST ? 0 : peer->total;
+        domain->room += room;
+        domain->takes |= takes;
+        domain->fails |= !takes && !full;
+    }
+}
+
+/* A full domain answers: nothing would ever complete the chunks that went without it. */
+static bool domain_answers(const struct domain *domain)
+{
+    return domain->takes || !domain->fails;
+}
+
+static uint32_t copies_for(const struct chunk_keeper *k, const struct survey *survey)
+{
+    uint32_t answering = 0, taking = 0;
+    for (uint32_t i = 0; i < survey->count; i++) {
+        answering += domain_answers(&survey->domains[i]);
+        taking += survey->domains[i].takes;
+    }
+    if (answering >= k->copies || keeper_now(k) < k->probed_ns)
+        return k->copies;
+    return taking > k->least ? taking : k->least;
+}
+
+static uint32_t copies_now(const struct chunk_keeper *k, uint64_t bytes)
+{
+    struct survey survey;
+    survey_domains(k, bytes, &survey);
+    return copies_for(k, &survey);
+}
+
+static uint64_t lent_bytes(const struct chunk_keeper *k)
+{
+    return (uint64_t)k->options.site.limits.chunk_pages * CHUNK_FRAME;
+}
+
+uint32_t placement_lent_copies(const struct chunk_keeper *k)
+{
+    return copies_now(k, lent_bytes(k));
+}
+
+bool placement_awaits(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    uint64_t taken[CHUNK_COPIES_MAX];
+    for (uint32_t i = 0; i < record->copy_count; i++)
+        taken[i] = keeper_disk(k, &record->copies[i])->domain;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        const struct chunk_peer *peer = &k->client.peers[i];
+        bool might = peer->eligible && peer->reach == DISK_AWAY;
+        for (uint32_t j = 0; might && j < record->copy_count; j++)
+            might = taken[j] != peer->domain;
+        if (might)
+            return true;
+    }
+    return false;
+}
+
+/* --- choosing disks --- */
 
 struct domains {
     uint32_t count;
@@ -271,28 +367,38 @@ bool placement_add(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *
 
 /* Disks that are being written together stay together, as a copyset. A chain is as slow as its
  * busiest link, so chains that overlap in part leave links idle. */
-bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record)
+static bool place(struct chunk_keeper *k, struct chunk_wish wish, struct chunk_record *record)
 {
-    uint64_t bytes = (uint64_t)k->options.site.limits.chunk_pages * CHUNK_FRAME;
-    struct chunk_wish wish = {.bytes = bytes, .lent = true, .shunned = shunned};
+    uint32_t copies = copies_now(k, wish.bytes);
     INVARIANT(k->copies > 0 && record->copy_count == 0);
-    while (record->copy_count < k->copies) {
+    INVARIANT(copies >= k->least && copies <= k->copies); /* K2 */
+    while (record->copy_count < copies) {
         if (!add_copy(k, wish, record))
             return false;
         const struct chunk_peer *first = keeper_disk(k, &record->copies[0]);
-        wish.beside = first->loans ? first->last_lent : 0;
+        wish.beside = wish.lent && first->loans ? first->last_lent : 0;
     }
+    if (copies < k->copies && !k->degraded)
+        keeper_say(k,
+                   "fewer than %u nodes (or racks) answer: new chunks get %u of their copies now, "
+                   "and the others later",
+                   k->copies, copies);
+    k->degraded = copies < k->copies;
     return true;
+}
+
+bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record)
+{
+    return place(k, (struct chunk_wish){.bytes = lent_bytes(k), .lent = true, .shunned = shunned},
+                 record);
 }
 
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record)
 {
-    INVARIANT(k->copies > 0 && record->copy_count == 0);
-    while (record->copy_count < k->copies)
-        if (!placement_add(k, bytes, record))
-            return false;
-    return true;
+    return place(k, (struct chunk_wish){.bytes = bytes}, record);
 }
+
+/* --- what the volume can still store --- */
 
 static int descending(const void *a, const void *b)
 {
@@ -319,23 +425,15 @@ static uint64_t placeable(uint64_t *sizes, uint32_t count, uint32_t copies)
 
 struct env_space placement_space(struct chunk_keeper *k)
 {
-    uint64_t domains[CHUNK_SERVERS_MAX], totals[CHUNK_SERVERS_MAX], rooms[CHUNK_SERVERS_MAX];
+    uint64_t totals[CHUNK_SERVERS_MAX], rooms[CHUNK_SERVERS_MAX];
+    struct survey survey;
     uint32_t count = 0;
-    for (uint32_t i = 0; i < k->client.peer_count; i++) {
-        const struct chunk_peer *peer = &k->client.peers[i];
-        uint32_t at = 0;
-        if (!peer->eligible || peer->reach == DISK_LOST)
-            continue;
-        while (at < count && domains[at] != peer->domain)
-            at++;
-        if (at == count) {
-            INVARIANT(count < CHUNK_SERVERS_MAX);
-            domains[count++] = peer->domain;
-            totals[at] = rooms[at] = 0;
+    survey_domains(k, CHUNK_FRAME, &survey);
+    uint32_t copies = copies_for(k, &survey);
+    for (const struct domain *d = survey.domains; d < survey.domains + survey.count; d++)
+        if (copies == k->copies || domain_answers(d)) {
+            totals[count] = d->total;
+            rooms[count++] = d->room;
         }
-        totals[at] += peer->total;
-        rooms[at] += usable(k, peer);
-    }
-    return (struct env_space){placeable(totals, count, k->copies),
-                              placeable(rooms, count, k->copies)};
+    return (struct env_space){placeable(totals, count, copies), placeable(rooms, count, copies)};
 }

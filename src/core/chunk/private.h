@@ -133,7 +133,9 @@ struct chunk_keeper {
     struct arena arena; /* of one commit */
     struct env_timer timer;
     uint64_t reign;  /* that all below belongs to */
-    uint32_t copies; /* of a new chunk; 0: none is made */
+    uint32_t copies; /* that a chunk is to have; 0: none is made */
+    uint32_t least;  /* K2 */
+    bool degraded;   /* the last new chunk got fewer than `copies` */
     LIST_HEAD(, probe) probes;
     struct queue queue;
     struct job jobs[JOBS];
@@ -243,10 +245,14 @@ bool placement_is_behind(const struct chunk_keeper *k);
 /* Asks the node for the servers, and these for their space. */
 void placement_tick(struct chunk_keeper *k);
 void placement_end(struct chunk_keeper *k);
-/* Gives the record its copies, without ids. False: too few servers have the room. */
+/* Gives the record its copies (K2), without ids. False: too few servers have the room. */
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
 /* Likewise for a client: disks with few loans, and on the node `shunned` only if need be. */
 bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record);
+/* How many copies that would have to find now. */
+uint32_t placement_lent_copies(const struct chunk_keeper *k);
+/* Might a disk that is away, and not lost, take one more copy of the chunk? */
+bool placement_awaits(struct chunk_keeper *k, const struct chunk_record *record);
 struct env_space placement_space(struct chunk_keeper *k);
 
 /* What one more copy of a chunk needs. */

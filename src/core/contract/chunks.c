@@ -92,5 +92,10 @@ void chunks_explain(struct speaker *s, const struct contract *c)
         "copy of its chunk answers, even if the volume has a primary. Lost and damaged "
         "copies are replaced from the others; data is lost when all %u are lost before that.",
         c->replicas, c->replicas);
+    if (c->least < c->replicas)
+        say(s,
+            "While fewer than %u nodes answer, a new chunk gets a copy on each, and at least %u "
+            "(least). It has only those until repair adds the others.",
+            c->replicas, c->least);
     explain_cold(s, &c->cold);
 }

@@ -15,6 +15,7 @@
 struct watched_chunk {
     uint64_t id;
     uint32_t nodes[CHUNK_COPIES_MAX], node_count;
+    uint32_t chain; /* the longest that an append has named, with its receiver */
     uint32_t sums[SIM_CHUNK_PAGES];
     uint16_t reached[SIM_CHUNK_PAGES]; /* bits of `nodes` */
 };
@@ -38,6 +39,8 @@ static const char *see_append(struct watched_chunk *chunk, uint32_t to,
     INVARIANT(at < CHUNK_COPIES_MAX && append->page + append->pages <= SIM_CHUNK_PAGES);
     chunk->node_count += at == chunk->node_count;
     chunk->nodes[at] = to;
+    if (chunk->chain <= append->chain_count)
+        chunk->chain = append->chain_count + 1;
     for (uint32_t i = 0, page = append->page, sum; i < append->pages; i++, page++) {
         memcpy(&sum, append->payload.data + (size_t)i * CHUNK_FRAME + PAGE_BYTES, sizeof sum);
         if (chunk->reached[page] && chunk->sums[page] != sum)
@@ -52,9 +55,10 @@ static const char *see_reference(struct append_watch *watch, const struct chunk_
 {
     const struct watched_chunk *chunk = chunk_of(watch, one->chunk);
     uint32_t end = chunk_pages_over(0, one->offset + one->length);
+    uint32_t copies = chunk->chain > watch->least ? chunk->chain : watch->least;
     INVARIANT(end <= SIM_CHUNK_PAGES);
     for (uint32_t page = 0; page < end; page++)
-        if (ws_count_pages(chunk->reached[page]) < watch->copies)
+        if (ws_count_pages(chunk->reached[page]) < copies)
             return "a chunk is referenced beyond a page that a copy lacks";
     return NULL;
 }

@@ -2,7 +2,7 @@
  *
  * append_watch.h: watches the appends that reach chunk servers, and the references that reach
  * replicas. No page may come with two contents, and a reference only after every page up to its end
- * has come to as many nodes as a chunk has copies (DI1 and DI2 of core/client/direct/direct.h).
+ * has come to its whole chain, of `least` or more (DI1 and DI2 of core/client/direct/direct.h).
  */
 #ifndef PACTFS_SIM_CLUSTER_APPEND_WATCH_H
 #define PACTFS_SIM_CLUSTER_APPEND_WATCH_H
@@ -11,9 +11,9 @@
 
 #define SIM_CHUNK_PAGES 48u
 
-/* All zero at first, but for `copies`. */
+/* All zero at first, but for `least`. */
 struct append_watch {
-    uint32_t copies;
+    uint32_t least;
     struct watched_chunk *chunks;
     uint32_t count, room;
 };

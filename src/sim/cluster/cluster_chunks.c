@@ -30,7 +30,7 @@
 
 struct cluster_chunks {
     struct chunk_site site;
-    uint32_t copies;
+    uint32_t copies, least;
     uint64_t from_ns; /* new chunks are made from then on */
     uint32_t harms;   /* losses since every chunk was seen whole */
     struct data_nodes *nodes;
@@ -62,6 +62,9 @@ const char *cluster_chunks_refuses(const struct scenario *s)
     if (copies > (racks ? racks : s->nodes + data_nodes) || copies > CHUNK_COPIES_MAX)
         return "each copy of a chunk needs a node, or a rack: chunks is at most their number, and "
                "16";
+    uint64_t least = scenario_option_number(s, "chunks-least", copies);
+    if (!least || least > copies)
+        return "chunks-least is from 1 to chunks";
     if (cluster_cold_refuses(s, racks ? racks : s->nodes + data_nodes))
         return "cold-data needs chunks from 2 to 5, and a failure domain for each of at most 16 "
                "fragments";
@@ -82,6 +85,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
     if (sim_now(cluster_run(cluster)->sim) < cluster->chunks->from_ns)
         return;
     out->copies = cluster->chunks->copies;
+    out->least = cluster->chunks->least;
     out->replace_ns = 3000 * MS;
     out->cold = cluster_cold_policy(&cluster->chunks->cold, sim_now(cluster_run(cluster)->sim));
     data_nodes_list(cluster->chunks->nodes, out);
@@ -95,6 +99,7 @@ void cluster_chunks_new(struct cluster *cluster)
     struct cluster_chunks *chunks = cluster->chunks = zalloc(sizeof *chunks);
     uint64_t copies = scenario_option_number(s, "chunks", 0);
     chunks->copies = copies ? (uint32_t)copies : cluster->node_count;
+    chunks->least = (uint32_t)scenario_option_number(s, "chunks-least", chunks->copies);
     chunks->from_ns = scenario_option_number(s, "chunks-after-ms", 0) * MS;
     chunks->site = (struct chunk_site){.servers = list_servers,
                                        .ctx = cluster,
@@ -107,7 +112,7 @@ void cluster_chunks_new(struct cluster *cluster)
                                                   .scrub_ns = 6000 * MS,
                                                   .scrub_slices = 3,
                                                   .direct_bytes = 2 * PAGE_BYTES}};
-    chunks->watch.copies = chunks->copies;
+    chunks->watch.least = chunks->least;
     arena_init(&chunks->arena);
     chunks->nodes = data_nodes_new(cluster);
     cluster_cold_init(&chunks->cold, s);
@@ -236,7 +241,7 @@ bool cluster_chunks_may_lose(struct cluster *cluster)
     struct cluster_chunks *chunks = cluster->chunks;
     if (chunks && chunks->harms && all_are_whole(cluster))
         chunks->harms = 0;
-    return !chunks || chunks->harms + 1 < chunks->copies;
+    return !chunks || chunks->harms + 1 < chunks->least;
 }
 
 bool cluster_chunks_harm(struct cluster *cluster)
@@ -250,7 +255,7 @@ bool cluster_chunks_harm(struct cluster *cluster)
 void cluster_chunks_lost(struct cluster_node *node)
 {
     struct cluster_chunks *chunks = node->cluster->chunks;
-    if (chunks && ++chunks->harms >= chunks->copies)
+    if (chunks && ++chunks->harms >= chunks->least)
         run_ends(cluster_run(node->cluster), "every copy of a chunk may be lost");
 }
 

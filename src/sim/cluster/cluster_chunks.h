@@ -4,6 +4,7 @@
  * small, so that all files migrate, many times in a run. Without chunks these calls do nothing.
  *
  * Options  chunks           copies of a chunk; it gives the volume data = chunks
+ *          chunks-least     of a new one while too few nodes answer; by default as many
  *          chunks-after-ms  the volume lives for so long before that is switched on
  *          and those of cluster_appenders.h, cluster_data_nodes.h and cluster_cold.h
  */
@@ -34,7 +35,7 @@ bool cluster_chunks_deliver(struct cluster_node *node, uint32_t from,
                             const struct message *message);
 
 /* Between two times at which every chunk has all its copies, fewer failure domains may lose data
- * than a chunk has copies. */
+ * than a chunk has copies at least. */
 bool cluster_chunks_may_lose(struct cluster *cluster);
 /* One is about to. False: it may not. */
 bool cluster_chunks_harm(struct cluster *cluster);

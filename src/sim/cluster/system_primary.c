@@ -143,6 +143,7 @@ static const char *const option_keys[] = {
     "sharing",
     "chunks",
     "chunks-after-ms",
+    "chunks-least",
     "chunk-faults-ms",
     "cold-data",
     "cold-s3",

@@ -36,6 +36,7 @@ static struct client {
     uint32_t suspect;
     uint64_t chunk;
     struct chunk_copy copies[COPIES];
+    uint32_t copy_count;
 } client;
 
 static void deliver(void *ctx, uint32_t from, struct bytes bytes)
@@ -81,9 +82,10 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
     client.suspect = answer->source_failed ? answer->source.node : 0;
     if (err != OK || answer->op != CHUNK_LEND)
         return;
-    assert_int_equal(answer->chain_count, COPIES);
+    assert_in_range(answer->chain_count, w->least ? w->least : COPIES, COPIES);
+    client.copy_count = answer->chain_count;
     client.chunk = answer->name.chunk;
-    memcpy(client.copies, answer->chain, sizeof client.copies);
+    memcpy(client.copies, answer->chain, client.copy_count * sizeof *client.copies);
 }
 
 static bool is_over(void *ctx)
@@ -118,7 +120,7 @@ static enum err append(uint32_t offset)
                                                               .page = offset / PAGE,
                                                               .pages = BYTES / PAGE,
                                                               .chain = client.copies + 1,
-                                                              .chain_count = COPIES - 1,
+                                                              .chain_count = client.copy_count - 1,
                                                               .wait_ms = FAILOVER / MS / 2,
                                                               .payload = {frames, sizeof frames}});
 }
@@ -312,6 +314,28 @@ static void a_reference_needs_a_loan(void **state)
     world_check(w);
 }
 
+static void a_loan_with_fewer_copies_ends_when_the_node_returns(void **state)
+{
+    (void)state;
+    w->least = 2;
+    w->servers[2].deaf = w->servers[3].deaf = true;
+    sim_advance(w->sim, 3 * FAILOVER);
+    assert_int_equal(borrow(0), OK);
+    assert_int_equal(client.copy_count, 2);
+    sim_advance(w->sim, FAILOVER);
+    assert_int_equal(append(0), OK);
+    assert_int_equal(refer_at(0), OK);
+    assert_int_equal(append(BYTES), OK);
+    w->servers[2].deaf = false;
+    sim_advance(w->sim, 4 * FAILOVER);
+    assert_int_equal(refer_at(BYTES), ERR_AGAIN);
+    assert_int_equal(world_chunk(w, ino, 0).copy_count, COPIES);
+    w->servers[0].deaf = w->servers[1].deaf = true;
+    has_data_at(0);
+    sim_advance(w->sim, 3 * FAILOVER);
+    assert_int_equal(borrow(0), ERR_NOSPC);
+}
+
 static void a_late_first_append_leaves_no_stray(void **state)
 {
     struct chunk_status status;
@@ -359,6 +383,7 @@ int main(int argc, char **argv)
         TEST(busy_disks_stay_in_their_copysets),
         TEST(appends_that_wait_share_a_sync),
         TEST(a_reference_needs_a_loan),
+        TEST(a_loan_with_fewer_copies_ends_when_the_node_returns),
         TEST(a_late_first_append_leaves_no_stray),
         TEST(a_client_can_delete_nothing),
     };

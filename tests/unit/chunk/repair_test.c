@@ -241,6 +241,98 @@ static void a_stray_is_the_last_source(void **state)
     reads_all();
 }
 
+/* --- writing while nodes are away --- */
+
+static void three_nodes_of_which_two_suffice(void)
+{
+    w->servers[3].leaves = true;
+    w->least = 2;
+    w->replace_ns = 100 * FAILOVER;
+}
+
+static uint64_t space_left(void)
+{
+    struct env_space space = {1, 1};
+    chunk_keeper_left(w->keeper, &space);
+    assert_true(space.available <= space.total);
+    return space.available;
+}
+
+static void write_into_the_log(void)
+{
+    world_write(w, ino, chunks * SIZE, contents(chunks));
+    chunks++;
+    world_settle(w);
+    assert_int_not_equal(world_check(w), 0);
+}
+
+static void chunks_get_fewer_copies_until_the_node_returns(void **state)
+{
+    (void)state;
+    three_nodes_of_which_two_suffice();
+    w->servers[2].deaf = true;
+    write_chunks(3);
+    assert_int_equal(world_copies(w, NULL), 3 * 2);
+    assert_int_equal(overview().counts.missing, 3);
+    assert_int_equal(overview().counts.unplaceable, 0);
+    assert_in_range(overview().wait_ns, 1, w->replace_ns);
+    assert_true(space_left() > SIZE);
+    w->replace_ns = REPLACE;
+    write_chunks(1);
+    assert_int_equal(overview().counts.unplaceable, 4);
+    w->servers[2].deaf = false;
+    world_settle(w);
+    all_are_whole();
+    reads_all();
+}
+
+static void no_chunk_gets_fewer_copies_than_least(void **state)
+{
+    (void)state;
+    three_nodes_of_which_two_suffice();
+    w->servers[1].deaf = w->servers[2].deaf = true;
+    write_into_the_log();
+    assert_int_equal(world_copies(w, NULL), 0);
+    assert_int_equal(space_left(), 1);
+}
+
+static void a_chunk_gets_as_many_copies_as_domains_answer(void **state)
+{
+    (void)state;
+    w->copies = 4;
+    w->least = 1;
+    w->servers[0].deaf = true;
+    write_chunks(1);
+    assert_int_equal(good_copies(0), 3);
+}
+
+static void a_full_node_is_no_reason_for_fewer_copies(void **state)
+{
+    (void)state;
+    three_nodes_of_which_two_suffice();
+    sim_disk_capacity(w->servers[2].disk, SIZE / 2);
+    write_into_the_log();
+    assert_int_equal(world_copies(w, NULL), 0);
+}
+
+static void a_chunk_with_fewer_copies_drains_only_when_it_is_whole(void **state)
+{
+    (void)state;
+    three_nodes_of_which_two_suffice();
+    w->servers[2].deaf = true;
+    write_chunks(1);
+    w->servers[0].leaves = true;
+    w->servers[3].leaves = false;
+    world_settle(w);
+    assert_int_equal(good_copies(0), 3);
+    assert_int_equal(overview().disks[0].counted.copies, 1);
+    assert_int_equal(overview().counts.unplaceable, 1);
+    w->servers[2].deaf = false;
+    world_settle(w);
+    all_are_whole();
+    assert_int_equal(overview().disks[0].counted.copies, 0);
+}
+
 /* --- missing and damaged copies --- */
 
 static void a_wiped_disk_is_noticed_and_filled_again(void **state)
@@ -520,6 +612,11 @@ int main(int argc, char **argv)
         TEST(the_fewest_copies_come_first),
         TEST(a_lost_copy_stays_listed_until_all_are_replaced),
         TEST(a_stray_is_the_last_source),
+        TEST(chunks_get_fewer_copies_until_the_node_returns),
+        TEST(no_chunk_gets_fewer_copies_than_least),
+        TEST(a_chunk_gets_as_many_copies_as_domains_answer),
+        TEST(a_full_node_is_no_reason_for_fewer_copies),
+        TEST(a_chunk_with_fewer_copies_drains_only_when_it_is_whole),
         TEST(a_wiped_disk_is_noticed_and_filled_again),
         TEST(a_reader_reports_a_damaged_copy),
         TEST(copies_that_are_all_damaged_give_a_whole_one),

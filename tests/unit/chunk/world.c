@@ -75,6 +75,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
 {
     const struct world *w = ctx;
     *out = (struct chunk_servers){.copies = w->copies,
+                                  .least = w->least ? w->least : w->copies,
                                   .replace_ns = w->replace_ns,
                                   .holds = w->holds,
                                   .replica_away = w->replica_away,

@@ -40,6 +40,7 @@ struct world {
     struct arena arena;
     struct server servers[SERVERS_MOST];
     uint32_t count, copies; /* SERVERS and COPIES at first */
+    uint32_t least;         /* 0, as at first: as many as `copies` */
     uint64_t replace_ns;
     bool holds, replica_away;
     struct cold_policy cold;

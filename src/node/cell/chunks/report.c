@@ -30,15 +30,15 @@ static json_t *ms_or_unknown(uint64_t ns)
     return ns == UINT64_MAX ? json_integer(-1) : json_number(ns / CELL_MS);
 }
 
-/* The nodes with a disk that has copies and does not answer. */
+/* The nodes with a disk that does not answer, and has copies or could take the missing ones. */
 static json_t *nodes_away(struct cell *cell, const struct chunk_overview *o)
 {
     json_t *names = json_array();
     uint32_t last = 0;
     for (const struct chunk_peer *p = o->disks; p < o->disks + o->disk_count; p++) {
         const struct cell_node *node = cell_node(cell, p->node);
-        if (!p->away_ns || !p->counted.copies || p->node == last ||
-            json_array_size(names) == AWAY_TOLD)
+        bool matters = p->counted.copies || (p->eligible && o->counts.missing);
+        if (!p->away_ns || !matters || p->node == last || json_array_size(names) == AWAY_TOLD)
             continue;
         json_array_append_new(names, node ? json_string(node->record.name)
                                           : json_sprintf("node %u", p->node));

@@ -71,6 +71,7 @@ static void list_servers(void *ctx)
     if (!places_known(host->cell, &volume->contract))
         return;
     out->copies = volume->contract.replicas;
+    out->least = volume->contract.least;
     out->cold = volume->contract.cold;
     out->replace_ns = volume->contract.replace_ns;
     for (uint32_t i = 0; i < host->cell->node_count; i++) {
