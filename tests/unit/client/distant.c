@@ -57,6 +57,12 @@ static void discard(struct letter *letter)
     free(letter);
 }
 
+static bool is_stalled(const struct message *message)
+{
+    return distant.stalled && message->kind == MESSAGE_REQUEST &&
+           message->request.op.ino == distant.stalled && !fs_only_reads(&message->request.op);
+}
+
 static void arrive(struct env_timer *timer)
 {
     struct letter *letter = OWNER(timer, struct letter, timer);
@@ -67,11 +73,14 @@ static void arrive(struct env_timer *timer)
         OK);
     if (letter->to == SELF) {
         message.version = distant.version ? distant.version : message.version;
-        rm_deliver(distant.primary.manager, letter->from, &message);
+        if (!is_stalled(&message))
+            rm_deliver(distant.primary.manager, letter->from, &message);
     } else if (letter->to >= FIRST_CLIENT) {
         struct client *client = &distant.clients[letter->to - FIRST_CLIENT];
         if (message.kind == MESSAGE_REPLY && message.reply.lease.prefetch)
             client->prefetched += message.reply.lease.prefetch->object_count;
+        if (message.kind == MESSAGE_RENEWED)
+            message.terms.direct_least = distant.direct_least;
         remote_deliver(client->remote, SELF, &message);
     }
     discard(letter);

@@ -35,3 +35,5 @@ test('agent journal', executable('agent_journal_test', 'journal_test.c', '../rep
   dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
 test('round trips', executable('round_trips_test', 'round_trips_test.c', 'distant.c', '../replica/manager.c',
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 300)
+test('slow store', executable('slow_store_test', 'slow_store_test.c', 'distant.c', '../replica/manager.c',
+  include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])

@@ -159,6 +159,12 @@ void cache_clear(struct cache *cache, uint64_t now)
     }
 }
 
+bool cache_is_kept_since(const struct cache *cache, uint64_t ino, uint64_t order)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode && order > inode->after;
+}
+
 /* --- doubts --- */
 
 void cache_doubt(struct cache *cache, uint64_t ino)

@@ -97,6 +97,8 @@ void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_
 void cache_shrink(struct cache *cache, uint64_t now);
 void cache_drop(struct cache *cache, uint64_t ino, uint64_t now);
 void cache_clear(struct cache *cache, uint64_t now);
+/* Is the inode here, and has it not been dropped since that request was asked? */
+bool cache_is_kept_since(const struct cache *cache, uint64_t ino, uint64_t order);
 
 void cache_doubt(struct cache *cache, uint64_t ino);
 void cache_trust(struct cache *cache, uint64_t ino); /* takes one doubt back */

@@ -53,6 +53,7 @@ struct leases {
     uint64_t answered, recalled; /* since start: requests, inodes */
 };
 
+struct logged_pages;
 struct owed;
 
 struct inode_numbers {
@@ -78,6 +79,7 @@ struct write_back {
     uint32_t count; /* answered, and not made */
     size_t bytes;
     struct write_errors *errors; /* write_back.c, D5; NULL: there has been none */
+    struct logged_pages *logged; /* D10; NULL: the volume has no chunks */
     struct owed *free, *all;
 };
 

@@ -4,6 +4,7 @@ core_sources += files(
   'leased_reads.c',
   'grantor.c',
   'leases.c',
+  'logged_pages.c',
   'memo.c',
   'policy_gossip.c',
   'policy_nearby.c',

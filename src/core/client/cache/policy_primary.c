@@ -4,6 +4,7 @@
  */
 #include "core/base/assert.h"
 #include "core/client/cache/leased_reads.h"
+#include "core/client/cache/logged_pages.h"
 #include "core/client/cache/policy.h"
 
 bool policy_answer_leased(struct remote *remote, struct request *request)
@@ -22,6 +23,7 @@ void policy_take_leases(struct remote *remote, struct slot *slot, const struct m
     INVARIANT(m->kind == MESSAGE_REPLY && slot->asked.request);
     leases_take(remote, slot, m);
     leased_read_answered(remote, slot);
+    logged_pages_replied(remote, slot);
 }
 
 /* R4 of remote.h */

@@ -26,6 +26,8 @@
  *       already.
  *   D9  No more is answered and not made than drains in F/2 at the measured rate (drain.h). So a
  *       recall waits about that long, on any link. A change beyond that waits for the primary.
+ *   D10 So does one that needs a page that may be in a chunk (logged_pages.h). Nothing is ordered
+ *       behind it then, so only its own program waits for a slow chunk server or S3 store.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +35,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/cache/leased_reads.h"
+#include "core/client/cache/logged_pages.h"
 #include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
@@ -346,6 +349,17 @@ int64_t write_back_time(struct remote *remote)
     return remote->write_back.time;
 }
 
+/* As leases_apply, but for D10. */
+static enum err apply(struct remote *remote, struct request *request, const struct fs_op *op)
+{
+    struct leases *leases = &remote->leases;
+    struct workspace *ws = &request->ws;
+    enum err err = fs_apply(ws, &leases->volume, op, &request->result);
+    while (err == ERR_NEED && !logged_pages_lack(remote, ws) && cache_give(&leases->cache, ws))
+        err = fs_apply(ws, &leases->volume, op, &request->result);
+    return err;
+}
+
 bool write_back_answer(struct remote *remote, struct request *request)
 {
     struct leases *leases = &remote->leases;
@@ -361,7 +375,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
     if (op.now == 0)
         op.now = write_back_time(remote);
     op.new_ino = check.made = fs_takes_number(&op) ? numbers->next : 0;
-    enum err err = leases_apply(leases, &request->ws, &op, &request->result);
+    enum err err = apply(remote, request, &op);
     if (err == OK)
         ws_each_object(&request->ws, true, check_written, &check);
     if (err == OK && check.good && remote->space.near_quota)
@@ -384,6 +398,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
             join(remote, last, request);
         else
             ask_for(remote, request, &op, &check);
+        logged_pages_answered(remote, request);
         request->keep_ns = leases->until - now;
     }
     grantor_answered(remote, request, check.made);
@@ -647,6 +662,7 @@ void write_back_free(struct remote *remote)
 {
     remote->env->ops->timer_stop(remote->env, &remote->write_back.timer);
     free(remote->write_back.errors);
+    free(remote->write_back.logged);
     while (remote->write_back.all) {
         struct owed *owed = remote->write_back.all;
         remote->write_back.all = owed->all;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/cache/logged_pages.h"
 #include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
@@ -119,6 +120,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
     write_back_begin(remote, &message->terms.numbers);
     direct_offered(remote, message);
+    logged_pages_offered(remote, message);
     remote->renewed_ns = now;
     remote->route.probe_ns = 0;
     remote->status.sessions_begun++;
@@ -143,6 +145,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     if (message->terms.space.total)
         remote->space = message->terms.space;
     direct_offered(remote, message);
+    logged_pages_offered(remote, message);
     agent_locks_renewed(remote, message);
     write_back_take_numbers(remote, &message->terms.numbers);
     if (message->err == OK && message->terms.sent_ns <= now &&

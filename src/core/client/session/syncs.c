@@ -8,6 +8,8 @@
  *   W2  When what was answered, and not synced, may be lost, each open file's next sync says so.
  *   W3  A sync that has waited for options.patience_ns without progress ends with IO. The changes
  *       are still under way, and later syncs wait for them, too.
+ *   W4  The exception to W1, with data = chunks: a file's sync does not wait for a change of
+ *       another file's data that has not returned to its program. That may be waiting for a chunk.
  */
 #include <string.h>
 
@@ -30,19 +32,40 @@ bool syncs_wait(struct remote *remote, const struct request *request)
     return waits && (request->durable || is_last_before_sync(remote, request));
 }
 
-/* The order of the oldest change that is not answered; UINT64_MAX: there is none. */
-static uint64_t oldest_change(const struct remote *remote)
+/* The file whose old pages the change may need; 0: none. */
+static uint64_t merged_file(const struct fs_op *op)
+{
+    bool resizes = op->code == FS_SETATTR && (op->set & FS_SET_SIZE);
+    if (op->code == FS_COPY)
+        return op->ino2;
+    return op->code == FS_WRITE || op->code == FS_FALLOCATE || resizes ? op->ino : 0;
+}
+
+/* W4 */
+static bool covers(const struct remote *remote, const struct request *sync,
+                   const struct asked *change)
+{
+    uint64_t file = merged_file(&change->request->op);
+    return !remote->write_back.logged || change->sequence || !file || !sync->target.ino ||
+           file == sync->target.ino;
+}
+
+/* The order of the oldest change that the sync covers and that is not answered; UINT64_MAX: there
+ * is none. */
+static uint64_t oldest_change(const struct remote *remote, const struct request *sync)
 {
     uint64_t oldest = UINT64_MAX;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *slot = &remote->slots[i];
-        if (slot->asked.request && !slot->read && slot->asked.order < oldest)
+        if (slot->asked.request && !slot->read && slot->asked.order < oldest &&
+            covers(remote, sync, &slot->asked))
             oldest = slot->asked.order;
     }
     for (uint32_t i = 0; i < remote->waiting_count; i++) {
         const struct asked *asked =
             &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
-        if (asked->order < oldest && !answer_is_read(&asked->request->op))
+        if (asked->order < oldest && !answer_is_read(&asked->request->op) &&
+            covers(remote, sync, asked))
             oldest = asked->order;
     }
     return oldest;
@@ -104,7 +127,7 @@ bool syncs_begin(struct executor *executor, struct request *request)
     remote->write_back.synced_ns = remote_now(remote);
     remote->since_sync = 0;
     request->err = OK;
-    if (!remote->busy || oldest_change(remote) == UINT64_MAX)
+    if (!remote->busy || oldest_change(remote, request) == UINT64_MAX)
         return end_sync(remote, request);
     remote->syncs =
         grow(remote->syncs, remote->sync_count, &remote->sync_room, sizeof *remote->syncs);
@@ -114,19 +137,29 @@ bool syncs_begin(struct executor *executor, struct request *request)
     return false;
 }
 
-static struct request *take_first(struct remote *remote)
+static struct request *take(struct remote *remote, uint32_t i)
 {
-    struct request *request = remote->syncs[0].request;
+    struct asked *sync = &remote->syncs[i];
+    struct request *request = sync->request;
     remote->sync_count--;
-    memmove(remote->syncs, remote->syncs + 1, sizeof *remote->syncs * remote->sync_count);
+    memmove(sync, sync + 1, sizeof *sync * (remote->sync_count - i));
     return request;
+}
+
+/* The place of the first that waits for no change; sync_count: none. Only W4 lets one overtake. */
+static uint32_t first_ready(const struct remote *remote)
+{
+    for (uint32_t i = 0; i < remote->sync_count && (i == 0 || remote->write_back.logged); i++)
+        if (remote->syncs[i].order < oldest_change(remote, remote->syncs[i].request))
+            return i;
+    return remote->sync_count;
 }
 
 /* `done` may ask for more, and end others. */
 void syncs_end(struct remote *remote)
 {
-    while (remote->sync_count && remote->syncs[0].order < oldest_change(remote)) {
-        struct request *request = take_first(remote);
+    for (uint32_t i = first_ready(remote); i < remote->sync_count; i = first_ready(remote)) {
+        struct request *request = take(remote, i);
         if (end_sync(remote, request))
             request->done(request);
     }
@@ -139,7 +172,7 @@ void syncs_tick(struct remote *remote, uint64_t now)
     if (remote->drain.moved_ns && now - remote->drain.moved_ns < patience)
         return;
     while (patience && remote->sync_count && now - remote->syncs[0].at_ns >= patience) {
-        struct request *request = take_first(remote);
+        struct request *request = take(remote, 0);
         request->err = ERR_IO;
         request->done(request);
     }
