@@ -202,7 +202,12 @@ static uint32_t ask_disk(struct chunk_keeper *k, const struct damage *copies, ui
     return request.name_count;
 }
 
-/* One pass over the records serves all disks that are due. */
+static bool is_checked(const struct chunk_peer *peer)
+{
+    return peer->checked;
+}
+
+/* One pass over their records serves all disks that are due. */
 static void begin_pass(struct chunk_keeper *k)
 {
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
@@ -223,7 +228,7 @@ void audit_tick(struct chunk_keeper *k)
     if (!a->scan.runs)
         begin_pass(k);
     if (a->scan.runs)
-        record_scan_step(k, &a->scan, gather, &g);
+        record_choice_step(k, &a->scan, (struct record_choice){is_checked, NULL}, gather, &g);
     if (g.count)
         qsort(g.copies, g.count, sizeof *g.copies, by_disk_and_name);
     for (uint32_t i = 0; i < g.count;)

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
- * census.c: a pass over all chunk records. It counts the copies on each disk and those that are
- * missing, and its end replaces the planner's queues. See repair.h.
+ * census.c: a pass over chunk records. It counts the copies that are missing, and its end replaces
+ * the planner's queues. See repair.h.
+ *
+ * The first of a reign reads all records, as does one after a change of `replicas`. The others read
+ * the ledger's suspects and the chunks of the disks that have changed; the rest are whole (LG2).
  *
  * When the disks change, a census follows at once and runs quickly. Others take one step in a tick,
  * and pause between them.
@@ -13,7 +16,6 @@
 #include "core/chunk/private.h"
 
 #define SECOND          UINT64_C(1000000000)
-#define BALANCE_FROM    (FULL / 10) /* of difference between the fullest disk and the emptiest */
 #define PAUSE_DOUBLINGS 7u
 
 void census_again(struct chunk_keeper *k, bool urgent)
@@ -27,6 +29,16 @@ void census_again(struct chunk_keeper *k, bool urgent)
     c->idle = 0;
 }
 
+void census_anew(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    ledger_clear(k);
+    c->scan = (struct record_scan){0};
+    for (uint32_t rank = 0; rank < RANKS; rank++)
+        c->found[rank].count = 0;
+    census_again(k, true);
+}
+
 void census_now(struct chunk_keeper *k)
 {
     struct chunk_census *c = &k->repair.census;
@@ -37,26 +49,11 @@ void census_now(struct chunk_keeper *k)
 void census_resize(struct chunk_keeper *k, uint64_t chunk, int64_t bytes)
 {
     struct chunk_census *c = &k->repair.census;
-    if (c->scan.runs && chunk < c->scan.from)
-        c->counting.bytes += (uint64_t)bytes;
+    INVARIANT(chunk != 0);
     if (!c->upto.time) /* none has ended in this reign */
         return;
     c->counted.bytes += (uint64_t)bytes;
     store_set_chunk_bytes(k->options.store, c->counted.bytes);
-}
-
-static bool is_uneven(const struct chunk_keeper *k)
-{
-    uint64_t least = UINT64_MAX, most = 0;
-    for (uint32_t i = 0; i < k->client.peer_count; i++) {
-        const struct chunk_peer *peer = &k->client.peers[i];
-        if (!peer->eligible || peer->reach != DISK_UP || peer->condition.read_only)
-            continue;
-        uint64_t fullness = disk_fullness(peer, 0);
-        least = fullness < least ? fullness : least;
-        most = fullness > most && peer->counted.copies ? fullness : most;
-    }
-    return most > least && most - least > BALANCE_FROM && !k->holds;
 }
 
 static uint64_t successes(const struct chunk_keeper *k)
@@ -75,13 +72,18 @@ static void begin(struct chunk_keeper *k)
     struct chunk_census *c = &k->repair.census;
     c->scan = (struct record_scan){.runs = true};
     c->hurries = c->urgent;
-    c->due = c->urgent = false;
-    c->balances = (is_uneven(k) || (c->balances && !k->holds)) && !placement_is_behind(k);
+    c->all = c->all_due || !k->repair.ledger.complete;
+    c->due = c->urgent = c->all_due = false;
     c->began_ns = keeper_now(k);
     c->changes = changes(k);
-    c->counting = (struct chunk_counts){0};
-    for (uint32_t i = 0; i < k->client.peer_count; i++)
-        k->client.peers[i].counting = (struct disk_count){0};
+    c->counting = (struct chunk_counts){.chunks = c->counting.chunks,
+                                        .bytes = c->counting.bytes,
+                                        .coded_bytes = c->counting.coded_bytes,
+                                        .s3_bytes = c->counting.s3_bytes};
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        k->client.peers[i].reviewed = k->client.peers[i].changed;
+        k->client.peers[i].changed = false;
+    }
 }
 
 static void count_unreadable(struct chunk_counts *n, uint64_t ino)
@@ -126,16 +128,15 @@ static void count_health(struct chunk_keeper *k, const struct chunk_record *reco
 static bool count(struct chunk_keeper *k, const struct chunk_record *record, void *ctx)
 {
     struct chunk_counts *n = ctx;
-    n->chunks += record->length > 0;
-    n->bytes += record->length;
-    for (uint32_t i = 0; i < record->copy_count; i++) {
-        struct disk_count *there = &keeper_disk(k, &record->copies[i])->counting;
-        there->copies++;
-        there->bytes += copy_bytes(record);
-    }
-    n->coded_bytes += record->encoding == CHUNK_CODED ? record->length : 0;
-    n->s3_bytes += record->encoding == CHUNK_IN_S3 ? record->length : 0;
-    if (health_judges(record))
+    bool lacks = health_judges(record) && !health_is_whole(k, record);
+    k->status.reviewed++;
+    if (!k->repair.ledger.complete)
+        ledger_enter(k, record);
+    if (lacks || record->object_lost) /* LG2 */
+        id_set_add(&k->repair.ledger.suspects, record->id);
+    else
+        id_set_remove(&k->repair.ledger.suspects, record->id);
+    if (lacks)
         count_health(k, record);
     if (record->encoding == CHUNK_IN_S3)
         cold_note_store(k->cold, record->store);
@@ -150,7 +151,8 @@ static bool hand_over_queues(struct chunk_keeper *k)
 {
     struct chunk_census *c = &k->repair.census;
     bool found = false;
-    for (uint32_t rank = 0; rank < RANKS; rank++) {
+    INVARIANT(!c->found[RANK_BALANCE].ids); /* only whole chunks move for that */
+    for (uint32_t rank = 0; rank < RANK_BALANCE; rank++) {
         struct chunk_ids *queue = &k->repair.queue[rank], old = c->found[rank];
         if (rank != RANK_SALVAGE || c->hurries) {
             found |= old.count > 0;
@@ -179,7 +181,7 @@ static void finish(struct chunk_keeper *k)
 {
     struct chunk_census *c = &k->repair.census;
     uint64_t now = keeper_now(k);
-    c->balances = c->found[RANK_BALANCE].count > 0;
+    k->repair.ledger.complete = true;
     bool found = hand_over_queues(k);
     tell(k, &c->counted, &c->counting);
     if (!c->counting.unreadable)
@@ -197,10 +199,24 @@ static void finish(struct chunk_keeper *k)
     c->due |= found || c->counted.unplaceable || c->counted.awaiting;
     if (successes(k) != c->successes || changes(k) != c->changes)
         c->idle = 0;
-    else if (c->idle < PAUSE_DOUBLINGS && (c->due || is_uneven(k)) && !k->repair.running)
+    else if (c->idle < PAUSE_DOUBLINGS && c->due && !k->repair.running)
         c->idle++;
     c->successes = successes(k);
     c->next_ns = now + (now - c->began_ns) + (k->options.failover_ns / 4 << c->idle);
+}
+
+static bool is_reviewed(const struct chunk_peer *peer)
+{
+    return peer->reviewed;
+}
+
+/* True: that was the last. */
+static bool step(struct chunk_keeper *k)
+{
+    struct chunk_census *c = &k->repair.census;
+    const struct record_choice choice = {is_reviewed, &k->repair.ledger.suspects};
+    return c->all ? record_scan_step(k, &c->scan, count, &c->counting)
+                  : record_choice_step(k, &c->scan, choice, count, &c->counting);
 }
 
 /* The first answers of the servers come before the first census. */
@@ -212,11 +228,11 @@ bool census_advance(struct chunk_keeper *k, bool ticks)
         bool changed = changes(k) != c->changes;
         if (changed && c->idle)
             census_now(k);
-        if (c->urgent || (keeper_now(k) >= c->next_ns && (c->due || changed || is_uneven(k))))
+        if (c->urgent || (keeper_now(k) >= c->next_ns && (c->due || changed)))
             begin(k);
     }
     bool hurries = c->hurries || c->urgent;
-    if (c->scan.runs && (ticks || hurries) && record_scan_step(k, &c->scan, count, &c->counting))
+    if (c->scan.runs && (ticks || hurries) && step(k))
         finish(k);
     return c->scan.runs && hurries;
 }
@@ -226,6 +242,7 @@ void census_end(struct chunk_keeper *k)
     struct chunk_census *c = &k->repair.census;
     for (uint32_t rank = 0; rank < RANKS; rank++)
         free(c->found[rank].ids);
+    ledger_clear(k);
     memset(c, 0, sizeof *c);
 }
 
@@ -267,7 +284,7 @@ bool chunk_keeper_overview(const struct chunk_keeper *k, struct chunk_overview *
                                    .counted = c->current,
                                    .counts = c->counted,
                                    .clones = k->repair.running + cold_rebuilds(k->cold),
-                                   .balances = c->balances,
+                                   .balances = k->repair.balancer.balances,
                                    .holds = k->holds,
                                    .searches = search_is_pending(k),
                                    .rate = k->repair.rate,

@@ -49,7 +49,9 @@ struct chunk_peer {
     uint64_t incoming;            /* bytes that those have yet to write */
     struct disk_count {
         uint64_t copies, bytes;
-    } counted, counting; /* by the last census; by the one under way */
+    } counted, counting;    /* at the end of the last census; now, as far as ledger.c has them */
+    struct id_set *chunks;  /* that have a copy there; may be NULL */
+    bool changed, reviewed; /* the next census looks at them; this one does */
 };
 
 /* The caller's memory, until `done` has run or the call is cancelled. */

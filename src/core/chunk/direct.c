@@ -132,7 +132,6 @@ enum err chunk_direct_commit(struct chunk_keeper *k, const struct chunk_operatio
     struct chunk_record before, after;
     struct write_set accounted;
     struct extent extent;
-    uint64_t lsn;
     keeper_follow_reign(k);
     if (!find_extent(write, &extent) || chunk_record_get(store, extent.chunk, &before) != OK ||
         before.ino != extent.ino || !loans_admit(k, &before, write->direct->session))
@@ -155,7 +154,7 @@ enum err chunk_direct_commit(struct chunk_keeper *k, const struct chunk_operatio
     chunk_writes_extent(&all, &extent);
     chunk_writes_record(&all, &before, &after);
     chunk_keeper_note(k, &logged.set);
-    err = store_commit(store, &all.set, stamp, false, &lsn);
+    err = chunk_keeper_commit(k, &all.set, stamp, false);
     if (err == OK)
         census_resize(k, after.id, after.length - before.length);
     return err;

@@ -2,6 +2,8 @@
  *
  * health.c: judges the copies of one chunk by the state of their disks; see repair.h.
  */
+#include <stdlib.h>
+
 #include "core/chunk/private.h"
 
 bool health_applies(const struct chunk_record *record)
@@ -91,6 +93,12 @@ struct health health_of(struct chunk_keeper *k, const struct chunk_record *recor
     return health;
 }
 
+bool health_is_whole(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct health health = health_of(k, record, 0);
+    return !health.lacking && bits_in(health.readable & health.counted) == record->copy_count;
+}
+
 bool health_is_unreadable(struct chunk_keeper *k, const struct chunk_record *record)
 {
     if (!health_judges(record))
@@ -139,5 +147,62 @@ bool record_scan_step(struct chunk_keeper *k, struct record_scan *scan,
                               UINT64_MAX, STAMP_MAX, scan_one, &s);
     if (err == OK && !s.stopped)
         *scan = (struct record_scan){0};
+    return !scan->runs;
+}
+
+/* The next id of one set. */
+struct head {
+    const struct id_set *set;
+    uint64_t id;
+};
+
+static uint32_t find_heads(const struct chunk_keeper *k, struct record_choice choice, uint64_t from,
+                           struct head *heads)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < k->client.peer_count; i++) {
+        const struct chunk_peer *peer = &k->client.peers[i];
+        if (peer->chunks && choice.disk(peer))
+            heads[count++] = (struct head){peer->chunks, id_set_next(peer->chunks, from)};
+    }
+    if (choice.also)
+        heads[count++] = (struct head){choice.also, id_set_next(choice.also, from)};
+    return count;
+}
+
+static uint64_t next_of(struct head *heads, uint32_t count, uint64_t from)
+{
+    uint64_t next = ID_NONE;
+    for (struct head *head = heads; head < heads + count; head++) {
+        if (head->id < from)
+            head->id = id_set_next(head->set, from);
+        next = head->id < next ? head->id : next;
+    }
+    return next;
+}
+
+bool record_choice_step(
+    struct chunk_keeper *k, struct record_scan *scan, struct record_choice choice,
+    bool (*each)(struct chunk_keeper *k, const struct chunk_record *, void *ctx), void *ctx)
+{
+    if (!k->repair.ledger.complete)
+        return record_scan_step(k, scan, each, ctx);
+    struct scanning s = {.keeper = k, .scan = scan, .each = each, .ctx = ctx};
+    struct head *heads = zalloc((k->client.peer_count + 1) * sizeof *heads);
+    uint32_t count = find_heads(k, choice, scan->from, heads);
+    INVARIANT(scan->runs);
+    while (scan->runs && !s.stopped) {
+        struct object_key key = chunk_key(CHUNK_RECORD_INO, next_of(heads, count, scan->from));
+        struct object_version version;
+        if (key.sub == ID_NONE)
+            *scan = (struct record_scan){0};
+        else if (store_get(k->options.store, key, STAMP_MAX, &version) != OK)
+            break;
+        else if (version.present)
+            scan_one(&s, &key, &version);
+        else
+            scan->from = key.sub + 1;
+    }
+    free(heads);
     return !scan->runs;
 }

@@ -126,6 +126,10 @@ void chunk_keeper_interrupt(struct chunk_keeper *keeper);
 /* Is the store reading for it? */
 bool chunk_keeper_busy(const struct chunk_keeper *keeper);
 
+/* As store_commit, for every commit that makes or removes a chunk's record, or changes more in it
+ * than `live`. */
+enum err chunk_keeper_commit(struct chunk_keeper *keeper, const struct write_set *writes,
+                             struct stamp stamp, bool frees);
 /* These writes of clients are about to be committed. `keeper` may be NULL, here and below. */
 void chunk_keeper_note(struct chunk_keeper *keeper, const struct write_set *writes);
 /* How it is for a change of so many bytes, for which the logs have `space`: it waits while
@@ -143,6 +147,7 @@ struct chunk_status {
     uint64_t cloned_bytes;
     uint64_t transcoded; /* chunks that got another encoding */
     uint64_t loans;      /* that have ended */
+    uint64_t reviewed;   /* records that censuses have read */
 };
 void chunk_keeper_status(const struct chunk_keeper *keeper, struct chunk_status *out);
 

@@ -80,7 +80,12 @@ static bool follow_disk(struct chunk_keeper *k, struct chunk_peer *peer,
     if (peer->reach == DISK_LOST && was.reach != DISK_LOST && peer->counted.copies)
         keeper_say(k, "%s of node %u is lost: its copies of chunks are replaced",
                    peer->disk ? "a disk" : "the home", peer->node);
-    return peer->eligible != was.eligible || peer->domain != was.domain || peer->reach != was.reach;
+    bool changed =
+        peer->eligible != was.eligible || peer->domain != was.domain || peer->reach != was.reach;
+    peer->changed |= changed;
+    if (changed && peer->eligible && peer->reach == DISK_UP)
+        k->repair.balancer.idle = 0;
+    return changed;
 }
 
 static void follow_hold(struct chunk_keeper *k, bool holds)
@@ -104,6 +109,7 @@ void placement_tick(struct chunk_keeper *k)
     INVARIANT(!servers.count || (servers.least > 0 && servers.least <= servers.copies));
     uint32_t copies = servers.count ? servers.copies : 0;
     bool changed = copies != k->copies;
+    k->repair.census.all_due |= changed;
     k->copies = copies;
     k->least = servers.least;
     k->replace_ns = servers.replace_ns;

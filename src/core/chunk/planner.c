@@ -136,7 +136,7 @@ static enum verdict make_plan(struct chunk_keeper *k, const struct chunk_record 
         return plan->target.node ? NOW : NOTHING;
     }
     bool whole = !health.lacking && health.readable == health.counted;
-    return whole && k->repair.census.balances ? plan_balance(k, wish, plan) : NOTHING;
+    return whole && k->repair.balancer.balances ? plan_balance(k, wish, plan) : NOTHING;
 }
 
 bool planner_offer(struct chunk_keeper *k, const struct chunk_record *record,
@@ -266,6 +266,7 @@ void planner_tick(struct chunk_keeper *k)
     measure(k);
     audit_tick(k);
     census_advance(k, true);
+    balancer_tick(k);
     search_tick(k);
     scrubber_tick(k);
 }
@@ -274,6 +275,7 @@ void planner_end(struct chunk_keeper *k)
 {
     clones_end(k);
     census_end(k);
+    k->repair.balancer = (struct balancer){0};
     audit_end(k);
     search_end(k);
     scrubber_end(k);

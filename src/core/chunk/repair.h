@@ -4,7 +4,9 @@
  * the disks equally full. Private to the keeper; others use overview.h.
  *
  *     audit, scrubber, readers -> mark copies as damaged
- *     census                   -> scans the records, counts, and queues the chunks that need work
+ *     ledger                   -> knows the chunks of each disk, and those that may need work
+ *     census                   -> reads those records, counts, and queues the chunks that need work
+ *     balancer                 -> queues the chunks that could move to emptier disks
  *     planner                  -> takes the most urgent, and chooses disks
  *     clone                    -> has one server pull a new copy from another
  *     search                   -> looks everywhere for the chunks that cannot be read
@@ -29,6 +31,7 @@
 #define PACTFS_CHUNK_REPAIR_H
 
 #include "core/chunk/client.h"
+#include "core/chunk/id_set.h"
 #include "core/chunk/overview.h"
 
 #define CLONES      64u
@@ -57,22 +60,35 @@ struct health {
     uint32_t lacking; /* how many more have to be counted */
 };
 
-/* A scan of all records, in steps. */
+/* A pass over records, in steps. */
 struct record_scan {
     bool runs;
     uint64_t from;
 };
 
+struct ledger {
+    bool complete; /* else it has the records that the first census has passed */
+    struct id_set suspects;
+};
+
+struct balancer {
+    struct record_scan scan;
+    bool balances, found; /* copies may move; this pass has queued one */
+    uint64_t began_ns, rested_ns;
+    uint64_t changes; /* the keeper's commits as of its beginning */
+    uint32_t idle;    /* passes since the last of those */
+};
+
 struct chunk_census {
     struct record_scan scan;
-    bool due, urgent; /* another is to begin; without a pause */
-    bool hurries;     /* this one began as an urgent one */
-    bool balances;
+    bool due, urgent;  /* another is to begin; without a pause */
+    bool hurries;      /* this one began as an urgent one */
+    bool all_due, all; /* the next reads every record; this one does */
     uint64_t began_ns, next_ns;
     uint64_t changes;   /* the keeper's commits as of its beginning */
     uint32_t idle;      /* censuses in a row that found work, of which none succeeded */
     uint64_t successes; /* as of the last one's end */
-    struct chunk_counts counting, counted;
+    struct chunk_counts counting, counted; /* the ledger keeps the sums of `counting` */
     struct chunk_ids found[RANKS];
     bool current;      /* `counted` is of the disks as they are now */
     struct stamp upto; /* the last commit at its end */
@@ -126,7 +142,9 @@ struct scrubber {
 };
 
 struct chunk_repair {
+    struct ledger ledger;
     struct chunk_census census;
+    struct balancer balancer;
     struct chunk_ids queue[RANKS];
     struct clone clones[CLONES];
     uint32_t running;
@@ -148,6 +166,8 @@ uint32_t health_needed(const struct chunk_record *record);
 /* As if the record did not have the copies in `without`. */
 struct health health_of(struct chunk_keeper *k, const struct chunk_record *record,
                         uint32_t without);
+/* Are all its copies readable and counted, and no other is wanted? */
+bool health_is_whole(struct chunk_keeper *k, const struct chunk_record *record);
 /* Has a chunk of any encoding too little in reach for a read? */
 bool health_is_unreadable(struct chunk_keeper *k, const struct chunk_record *record);
 /* The bit of that copy; 0: the record does not list it. */
@@ -169,10 +189,31 @@ bool record_scan_step(struct chunk_keeper *k, struct record_scan *scan,
                       bool (*each)(struct chunk_keeper *k, const struct chunk_record *, void *ctx),
                       void *ctx);
 
+/* The chunks on the disks for which `disk` is true, and those in `also`, which may be NULL. */
+struct record_choice {
+    bool (*disk)(const struct chunk_peer *peer);
+    const struct id_set *also;
+};
+/* Likewise, but only these; all while the ledger is not complete. */
+bool record_choice_step(
+    struct chunk_keeper *k, struct record_scan *scan, struct record_choice choice,
+    bool (*each)(struct chunk_keeper *k, const struct chunk_record *, void *ctx), void *ctx);
+
+/* --- ledger.c --- */
+
+void ledger_enter(struct chunk_keeper *k, const struct chunk_record *record);
+void ledger_clear(struct chunk_keeper *k);
+
+/* --- balancer.c --- */
+
+void balancer_tick(struct chunk_keeper *k);
+
 /* --- census.c --- */
 
 /* urgent: the disks have changed, so earlier counts are not current. */
 void census_again(struct chunk_keeper *k, bool urgent);
+/* The ledger is void: an urgent census of all records makes it again. */
+void census_anew(struct chunk_keeper *k);
 /* The next one begins without a pause. */
 void census_now(struct chunk_keeper *k);
 /* A commit has closed this chunk (bytes > 0), or removed it. Keeps the sum exact, for `size`. */

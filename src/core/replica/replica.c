@@ -236,6 +236,8 @@ enum err replica_commit_exactly(struct replica *replica, const struct write_set 
 {
     uint64_t lsn;
     struct stamp stamp = hlc_next(&replica->clock, replica->env->ops->wall_ns(replica->env));
+    if (replica->starved.chunks)
+        return chunk_keeper_commit(replica->starved.chunks, writes, stamp, true);
     return store_commit(replica->store, writes, stamp, true, &lsn);
 }
 

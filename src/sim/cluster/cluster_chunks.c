@@ -168,7 +168,7 @@ struct looking {
     struct cluster *cluster;
     struct store *store;
     uint32_t node;
-    uint64_t chunks;
+    uint64_t chunks, copies, bytes;
     const char *why;
 };
 
@@ -210,6 +210,8 @@ static bool verify(void *ctx, const struct object_key *key, const struct object_
     for (uint32_t i = 0; !l->why && record.length && i < record.copy_count; i++)
         l->why = copy_fault(l->cluster, &record, i);
     l->chunks++;
+    l->copies += l->why ? 0 : record.copy_count;
+    l->bytes += l->why ? 0 : record.length;
     return !l->why;
 }
 
@@ -294,6 +296,20 @@ static bool is_listed(void *ctx, const char *path, uint64_t size)
     return false;
 }
 
+static const char *miscount(const struct cluster_node *primary, const struct looking *l)
+{
+    struct chunk_overview overview;
+    uint64_t copies = 0;
+    if (!chunk_keeper_overview(chunks_keeper(primary->manager), &overview) || !overview.current ||
+        overview.counts.missing || overview.clones)
+        return "the primary still counts missing copies";
+    for (uint32_t i = 0; i < overview.disk_count; i++)
+        copies += overview.disks[i].counted.copies;
+    return copies != l->copies || overview.counts.bytes != l->bytes
+               ? "the primary's counts are not those of the records"
+               : NULL;
+}
+
 static const char *unrest(struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster_primary(cluster);
@@ -302,7 +318,6 @@ static const char *unrest(struct cluster *cluster)
     struct store_walk walk = {.from = {.kind = OBJECT_BLOCK}, .at = STAMP_MAX, .most = UINT32_MAX};
     struct object_key dead = {0};
     struct chunk_status status;
-    struct chunk_overview overview;
     if (!primary)
         return "no node serves";
     struct looking l = verify_all(cluster, primary->store);
@@ -315,9 +330,8 @@ static const char *unrest(struct cluster *cluster)
                &dead);
     if (dead.kind && !retains)
         return "a dead chunk is not collected";
-    if (!l.why && (!chunk_keeper_overview(chunks_keeper(primary->manager), &overview) ||
-                   !overview.current || overview.counts.missing || overview.clones))
-        return "the primary still counts missing copies";
+    if (!l.why)
+        l.why = miscount(primary, &l);
     for (uint32_t i = 0; i < data_nodes_total(nodes) && !l.why; i++) {
         l.node = data_nodes_number(nodes, i);
         sim_disk_list(data_nodes_disk(nodes, l.node), is_listed, &l);

@@ -15,6 +15,8 @@ test('chunk_repair', executable('chunk_repair_test', chunk_repair_sources, depen
 chunk_repair_instrumented = executable('chunk_repair_instrumented', chunk_repair_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 
+test('chunk_id_set', executable('chunk_id_set_test', 'id_set_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
+
 chunk_cold_sources = files('cold_test.c', 'world.c')
 test('chunk_cold', executable('chunk_cold_test', chunk_cold_sources, dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])

@@ -110,8 +110,25 @@ static uint32_t good_copies(uint32_t chunk)
     return good;
 }
 
+static void disks_are_counted_right(void)
+{
+    struct chunk_overview o = overview();
+    for (const struct chunk_peer *disk = o.disks; disk < o.disks + o.disk_count; disk++) {
+        uint64_t copies = 0;
+        for (uint32_t chunk = 0; chunk < chunks; chunk++) {
+            struct chunk_record record = record_of(chunk);
+            for (uint32_t i = 0; i < record.copy_count; i++)
+                copies +=
+                    record.copies[i].node == disk->node && record.copies[i].disk == disk->disk;
+        }
+        assert_int_equal(disk->counted.copies, copies);
+        assert_int_equal(disk->counted.bytes, copies * SIZE);
+    }
+}
+
 static void all_are_whole(void)
 {
+    disks_are_counted_right();
     for (uint32_t chunk = 0; chunk < chunks; chunk++) {
         struct chunk_record record = record_of(chunk);
         assert_int_equal(record.copy_count, w->copies);
@@ -239,6 +256,29 @@ static void a_stray_is_the_last_source(void **state)
     world_settle(w);
     all_are_whole();
     reads_all();
+}
+
+static void a_failed_disk_costs_only_its_own_records(void **state)
+{
+    uint64_t own = 0;
+    (void)state;
+    w->servers[3].leaves = true;
+    write_chunks(60);
+    w->servers[3].leaves = false;
+    write_chunks(8);
+    for (uint32_t i = 0; i < chunks; i++) {
+        struct chunk_record record = record_of(i);
+        for (uint32_t c = 0; c < record.copy_count; c++)
+            own += record.copies[c].node == 4;
+    }
+    assert_in_range(own, 1, 8);
+    const uint64_t before = status().reviewed;
+    w->servers[3].deaf = true;
+    sim_advance(w->sim, REPLACE);
+    assert_int_equal(overview().counts.missing, own);
+    world_settle(w);
+    all_are_whole();
+    assert_in_range(status().reviewed - before, own, 5 * own);
 }
 
 /* --- writing while nodes are away --- */
@@ -612,6 +652,7 @@ int main(int argc, char **argv)
         TEST(the_fewest_copies_come_first),
         TEST(a_lost_copy_stays_listed_until_all_are_replaced),
         TEST(a_stray_is_the_last_source),
+        TEST(a_failed_disk_costs_only_its_own_records),
         TEST(chunks_get_fewer_copies_until_the_node_returns),
         TEST(no_chunk_gets_fewer_copies_than_least),
         TEST(a_chunk_gets_as_many_copies_as_domains_answer),
