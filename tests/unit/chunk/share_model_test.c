@@ -15,6 +15,7 @@
 
 #include "../soak.h"
 #include "core/base/chance.h"
+#include "core/chunk/private.h"
 #include "core/fs/snapshots.h"
 #include "world.h"
 
@@ -244,6 +245,7 @@ static void play(void)
     struct chunk_status status;
     chance_seed(&chance, seed);
     world_new(w);
+    w->keeper->options.site.limits.small_pages = seed % 2 ? 20 : 0; /* defragmentation */
     for (uint32_t i = 0; i < FILES; i++) {
         make_file(i);
         overwrite(&now.files[i]);
@@ -255,6 +257,11 @@ static void play(void)
     for (uint32_t i = 0; i < SNAPSHOTS; i++)
         if (snapshots[i].time)
             toggle_snapshot(i);
+    if (seed % 3 == 0) {
+        w->returns = true;
+        world_settle(w);
+        assert_int_equal(count_of(CHUNK_RECORD_INO), count_of(CHUNK_TOMBSTONE_INO));
+    }
     tidy();
     compare_all(&now);
     for (uint32_t i = 0; i < FILES; i++)
