@@ -78,8 +78,8 @@ static bool remove_one(void *ctx, const char *name)
     snprintf(path, sizeof path, "%s/%s", (const char *)ctx, name);
     if (unlink(path) == 0 || rmdir(path) == 0)
         return true;
-    static const char *const inner[] = {"data.mdb", "lock.mdb", "deep"};
-    for (size_t i = 0; i < 3; i++) {
+    static const char *const inner[] = {"data.mdb", "lock.mdb", "suspected", "deep"};
+    for (size_t i = 0; i < sizeof inner / sizeof *inner; i++) {
         snprintf(deeper, sizeof deeper, "%s/%s", path, inner[i]);
         unlink(deeper);
     }
