@@ -68,7 +68,7 @@ static bool take_component(struct walk *walk, char name[NAME_MAX + 1])
  * errno stays as it was. */
 static bool expand_link(struct walk *walk, const char *name)
 {
-    char target[2 * PATH_MAX];
+    char target[2 * PATH_MAX + 1];
     struct stat st;
     int number = errno, link = openat(walk->dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     bool is_link = link >= 0 && fstat(link, &st) == 0 && S_ISLNK(st.st_mode);
@@ -77,7 +77,7 @@ static bool expand_link(struct walk *walk, const char *name)
     errno = is_link ? ELOOP : number;
     if (len <= 0 || link_is_foreign(st.st_uid) || walk->links_left-- == 0)
         return false;
-    snprintf(target + len, PATH_MAX, "/%s", walk->rest);
+    snprintf(target + len, PATH_MAX + 1, "/%s", walk->rest);
     errno = ENAMETOOLONG;
     if (strlen(target) >= sizeof walk->rest)
         return false;
