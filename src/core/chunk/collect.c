@@ -103,20 +103,29 @@ static struct stamp born(const struct chunk_record *record)
 
 /* --- garbage collection --- */
 
+/* Since the chunk was lent, at least. Its id may be from a clock that was ahead; but an earlier
+ * primary has lent it before this reign began. */
+static uint64_t age_of(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct env *env = k->options.env;
+    uint64_t age_ns = env->ops->wall_ns(env) - stamp_wall_ns(born(record));
+    uint64_t reigned_ns = keeper_now(k) - k->collector.began_ns;
+    bool inherited = !k->first_id || record->id < k->first_id;
+    return inherited && reigned_ns > age_ns ? reigned_ns : age_ns;
+}
+
 /* A client's first append makes the copies' files. If it arrived after their deletion, they would
  * stay until the next inventory. It may be on a slow link, or in a server that is paused. */
 static bool may_be_made_late(struct chunk_keeper *k, const struct chunk_record *record)
 {
-    struct env *env = k->options.env;
     uint64_t failover_ns = k->options.failover_ns;
-    uint64_t age_ns = env->ops->wall_ns(env) - stamp_wall_ns(born(record));
     INVARIANT(!record->length);
     if (!record->session)
         return false;
     for (uint32_t i = 0; i < record->copy_count; i++)
         if (keeper_disk(k, &record->copies[i])->reach == DISK_AWAY)
             k->collector.settled_ns = keeper_now(k) + 2 * failover_ns;
-    return age_ns < LATE_FOR * failover_ns || keeper_now(k) < k->collector.settled_ns;
+    return age_of(k, record) < LATE_FOR * failover_ns || keeper_now(k) < k->collector.settled_ns;
 }
 
 /* K5. A chunk that was never closed has never had an extent. */
@@ -432,6 +441,8 @@ void collect_tick(struct chunk_keeper *k)
 {
     if (!store_has_chunks(k->options.store) || !keeper_acts(k))
         return;
+    if (!k->collector.began_ns)
+        k->collector.began_ns = keeper_now(k);
     if (k->collector.count < DOOMED_AMPLE) {
         collect_dead(k);
         list_next(k);

@@ -113,6 +113,7 @@ struct collector {
     uint32_t count, room;
     struct chunk_call deletion, listing;
     uint32_t shard;      /* of the listing */
+    uint64_t began_ns;   /* its first tick in this reign */
     uint64_t settled_ns; /* unused loans stay until then: one of their disks was away */
     bool surveyed;       /* this reign has listed the disks that answer */
     uint64_t foreign;    /* the latest foreign chunk that it has found there; 0: none */
