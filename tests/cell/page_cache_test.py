@@ -62,12 +62,19 @@ def walk(top):
         return sum(walk(entry.path) if entry.is_dir(follow_symlinks=False) else os.lstat(entry.path).st_nlink for entry in entries)
 
 
+def with_long_leases(test):
+    """Names time out with the lease under which they were cached. With the usual one, a count would depend on the machine's speed."""
+    test.contract_keys = 'lease = 1m\n'
+    return test
+
+
 @unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
 class PageCache(Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(2)
-        self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT.format('on'))
+        keys = getattr(getattr(self, self._testMethodName), 'contract_keys', '')
+        self.good(self.nodes[0], 'volume-create', name='v', contract=CONTRACT.format('on') + keys)
         self.writer, self.reader = (self.mount(node) for node in self.nodes)
         self.written, self.read = (os.path.join(mount.where, 'file') for mount in self.mounts)
         write(self.written, b'a' * SIZE, 'wb')
@@ -107,11 +114,24 @@ class PageCache(Mounting):
         finally:
             print(f'{what}: {counts[:1]} requests at first, {counts[-3:]} at last', flush=True)
 
-    def test_requests(self):
+    def plant(self):
+        """A tree that has rested: its top, its folders and its files."""
         top = os.path.join(self.reader.where, 'tree')
         folders = [f'{top}/{number}' for number in range(4)]
         files = [f'{folders[number % 4]}/m{number}.py' for number in range(FILES)]
+        for folder in folders:
+            os.makedirs(folder)
+        os.symlink('0', f'{top}/link')
+        for path in files:
+            write(path, b'x = 1\n', 'wb')
+        self.rest(self.reader.where, top, *folders, *files)
+        return top, folders, files
 
+    def read_all(self, files):
+        self.assertEqual({read(path) for path in files}, {b'x = 1\n'})
+
+    @with_long_leases
+    def test_requests(self):
         def unpack():
             """The calls of tar."""
             folder = os.open(tempfile.mkdtemp(dir=self.reader.where), os.O_PATH)
@@ -131,28 +151,24 @@ class PageCache(Mounting):
                     os.path.exists(f'{folder}/{os.path.basename(path)}c')
                 read(path)
 
-        def read_all():
-            self.assertEqual({read(path) for path in files}, {b'x = 1\n'})
-
-        def read_after_a_pause():
-            ended = time.monotonic() + LEASE_S
-            self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
-            read_all()
-
-        for folder in folders:
-            os.makedirs(folder)
-        os.symlink('0', f'{top}/link')
-        for path in files:
-            write(path, b'x = 1\n', 'wb')
         self.assert_requests('unpacking', unpack, 9 * FILES + 20)
-        self.rest(self.reader.where, top, *folders, *files)
+        top, folders, files = self.plant()
         self.assert_requests('a tree', lambda: self.assertEqual(walk(top), FILES + 1), 2 * 5 + 2)
         self.assert_requests('a symbolic link', lambda: os.stat(f'{top}/link/m0.py'), 0)
         fd = self.open()
         with mmap.mmap(fd, SIZE, prot=mmap.PROT_READ) as mapping:
             self.assert_requests('a large file', lambda: (os.pread(fd, SIZE, 0), [os.pread(fd, 9, at * 40009) for at in range(99)], mapping[:]), 0)
-        self.assert_requests('small files', read_all, 2 * FILES + 2)
+        self.assert_requests('small files', lambda: self.read_all(files), 2 * FILES + 2)
         self.assert_requests('imports', imports, 2 * FILES + 2)
+
+    def test_requests_after_a_pause(self):
+        def read_after_a_pause():
+            ended = time.monotonic() + LEASE_S
+            self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
+            self.read_all(files)
+
+        _, _, files = self.plant()
+        self.read_all(files)
         self.assert_requests('small files after a pause', read_after_a_pause, 3 * FILES + 20)
 
     def test_reads_across_the_pieces_that_were_read_ahead(self):
