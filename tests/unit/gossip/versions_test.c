@@ -6,6 +6,7 @@
 #include "../reconcile/rows.h"
 #include "scripted.h"
 
+#include "core/fs/inode.h"
 #include "core/replica/open_version.h"
 #include "core/replica/reconcile/trace.h"
 
@@ -366,6 +367,36 @@ static void a_write_does_not_pay_for_old_copies(void **state)
     }
 }
 
+/* The objects and pages that a replica reads to send a small update, which a larger one follows. */
+static uint32_t cost_of_message(size_t following_bytes)
+{
+    static uint8_t data[1u << 19];
+    struct replica *sender = &w.replicas[0];
+    struct fs_op create = {.code = FS_MKNOD,
+                           .ino = FS_ROOT_INO,
+                           .name = {(const uint8_t *)"f", 1},
+                           .mode = FS_REG | 0644};
+    scripted_begin(&w, 0, 2);
+    assert_int_equal(replica_do(sender, &create), OK);
+    memset(data, 'x', sizeof data);
+    struct fs_op write = {.code = FS_WRITE,
+                          .ino = sender->result.attr.ino,
+                          .value = {data, following_bytes},
+                          .length = following_bytes};
+    assert_int_equal(replica_do(sender, &write), OK);
+    const uint32_t before = sender->supplied;
+    replica_tell(sender, &w.replicas[1], 4096);
+    const uint32_t cost = sender->supplied - before;
+    world_end(&w);
+    return cost;
+}
+
+static void an_update_that_does_not_fit_is_not_read(void **state)
+{
+    (void)state;
+    assert_int_equal(cost_of_message(1u << 19), cost_of_message(1u << 14));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -380,6 +411,7 @@ int main(void)
         cmocka_unit_test(a_resent_write_is_no_conflict),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),
         cmocka_unit_test(a_write_does_not_pay_for_old_copies),
+        cmocka_unit_test(an_update_that_does_not_fit_is_not_read),
         cmocka_unit_test(no_version_is_mixed_or_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,20 +11,32 @@ static bool is_lacking(const struct record *record, const struct past *has)
     return !record->plan.fresh && !past_has(has, record->id);
 }
 
-/* Whoever waits for an object begins anew, so the updates of one message are asked for together. */
+/* The updates of one message: so many lacking ones, from the record `first` on. */
+struct batch {
+    uint32_t first, count;
+};
+
+/* Chooses by the lengths, so an update that does not fit is not read. A request that waits for an
+ * object begins anew, so all are asked for together. */
 static enum err fetch(struct journal *j, struct workspace *ws, const struct past *has,
-                      uint32_t first, uint32_t most)
+                      uint32_t most, struct batch *batch)
 {
-    uint32_t count = 0, unread = 0;
+    uint32_t unread = 0;
     size_t bytes = 0;
-    for (uint32_t i = first; i < j->count && bytes <= most; i++) {
+    for (uint32_t i = batch->first; i < j->count && bytes <= most; i++) {
         if (!is_lacking(j->records[i], has))
             continue;
-        enum err err = blob_want(j, ws, blob_key(BLOB_UPDATE, j->records[i]->seq), &bytes);
+        const struct object_key key = blob_key(BLOB_UPDATE, j->records[i]->seq);
+        struct blob blob;
+        enum err err = blob_peek(j, ws, key, 0, &blob);
+        if (err == OK && batch->count && bytes + blob.body.len > most)
+            break;
+        if (err == OK)
+            err = blob_want(j, ws, key, &bytes);
         if (err != OK && err != ERR_NEED)
             return err;
         unread += err == ERR_NEED;
-        if (++count == UPDATES_MOST || unread == UNREAD_MOST)
+        if (++batch->count == UPDATES_MOST || unread == UNREAD_MOST)
             break;
     }
     return unread ? ERR_NEED : OK;
@@ -33,28 +45,25 @@ static enum err fetch(struct journal *j, struct workspace *ws, const struct past
 enum err journal_give(struct journal *j, struct workspace *ws, const struct past *has,
                       uint32_t most, struct fs_result *result)
 {
-    uint32_t first = 0;
-    size_t bytes = 0;
+    struct batch batch = {0};
     *result = (struct fs_result){0};
-    while (first < j->count && !is_lacking(j->records[first], has))
-        first++;
-    enum err err = fetch(j, ws, has, first, most);
+    while (batch.first < j->count && !is_lacking(j->records[batch.first], has))
+        batch.first++;
+    enum err err = fetch(j, ws, has, most, &batch);
     if (err != OK)
         return err;
-    struct updates updates = {.list = ARENA_ARRAY(&ws->arena, struct bytes, UPDATES_MOST)};
-    for (uint32_t i = first; i < j->count && updates.count < UPDATES_MOST; i++) {
+    struct updates updates = {.list = ARENA_ARRAY(&ws->arena, struct bytes, batch.count + 1)};
+    for (uint32_t i = batch.first; updates.count < batch.count; i++) {
         struct blob blob;
+        INVARIANT(i < j->count);
         if (!is_lacking(j->records[i], has))
             continue;
         err = blob_get(j, ws, blob_key(BLOB_UPDATE, j->records[i]->seq), &blob);
         if (err != OK)
             return err;
-        if (updates.count && bytes + blob.body.len > most)
-            break;
-        bytes += blob.body.len;
         updates.list[updates.count++] = blob.body;
     }
-    INVARIANT(updates.count || first == j->count);
+    INVARIANT(updates.count || batch.first == j->count);
     result->value = updates_pack(&updates, &ws->arena);
     result->update_count = updates.count;
     return OK;
