@@ -5,6 +5,7 @@ import errno
 import os
 import pathlib
 import signal
+import time
 import unittest
 
 from harness import cell
@@ -12,6 +13,7 @@ from harness.cell import Mounting
 from page_cache_test import OLD_KERNEL, walk
 
 FILES = 60
+LEASE_S = 0.8
 TOKEN = 'system.pactfs.token'
 
 
@@ -138,6 +140,40 @@ class Near(Mounting):
             folder = pathlib.Path(reader.where) / 'd'
             self.wait_for('all files', lambda folder=folder: folder.exists() and [len(row[2]) > 0 for row in read_all(folder).values()] == [True] * FILES)
             self.check_rereading(reader, folder, most)
+
+    @unittest.skipIf(OLD_KERNEL, 'needs Linux 6.6')
+    def test_missing_names_on_config(self):
+        self.cell_of(2)
+        writer, reader = self.sites('config', 'preset = config\npage-cache = on')
+        here, there = (pathlib.Path(mount.where) for mount in (writer, reader))
+        for name, creator in (('far', here), ('near', there)):
+            self.wait_for('the kernel caches the missing name', lambda name=name: self.count(reader, lambda: [(there / name).exists() for _ in range(20)],
+                                                                                             'kernel_requests') < 10)
+            (creator / name).touch()
+            (there / f'after-{name}').touch()  # all changes have one order
+            self.assertTrue((there / name).exists())
+
+    def test_a_listing_revalidates_kept_files(self):
+        self.cell_of(2)
+        writer, reader = self.sites('v', 'preset = strong\npage-cache = off')
+        here, there = (pathlib.Path(mount.where) / 'd' for mount in (writer, reader))
+        fill(here)
+        files = [os.open(path, os.O_RDONLY) for path in there.iterdir()]
+        for fd in files:
+            self.addCleanup(os.close, fd)
+
+        def list_and_read():
+            os.listdir(there)
+            return {os.pread(fd, 100, 0) for fd in files}
+
+        def requests_after_a_lease():
+            ended = time.monotonic() + LEASE_S
+            self.wait_for('the lease has run out', lambda: time.monotonic() > ended)
+            return self.count(reader, list_and_read)
+        list_and_read()
+        self.wait_for('few requests', lambda: requests_after_a_lease() < FILES // 2)
+        (here / 'f0').write_text('FILE 0')
+        self.assertIn(b'FILE 0', list_and_read())
 
 
 if __name__ == '__main__':

@@ -129,9 +129,9 @@ void ahead_doubt(struct ahead *ahead, uint64_t ino)
         known->until_ns = 0;
 }
 
-static void know(struct ahead *ahead, const struct request *request, uint32_t began)
+static void know(struct ahead *ahead, const struct request *request, const struct fs_attr *attr,
+                 uint32_t began)
 {
-    const struct fs_attr *attr = &request->result.attr;
     struct known *known = &ahead->known[hash(attr->ino, 0) & (KNOWN - 1)];
     if (request->err != OK || !S_ISREG(attr->mode) || request->keep_ns <= SLACK_NS ||
         !kernel_unchanged(&ahead->mount->cache, attr->ino, began))
@@ -220,10 +220,27 @@ static void keep_small(struct ahead *ahead, const struct call *call)
                                 .length = (uint32_t)result->length});
 }
 
+/* No LOOKUP follows a listing, so a kept file would be fetched again once its promise has ended.
+ * A listing has neither tokens (A6) nor the versions that sessions see. */
+static void revalidate_listed(struct ahead *ahead, const struct call *call)
+{
+    const struct request *request = &call->request;
+    if (!(request->op.flags & FS_READDIR_PLUS) || ahead->mount->options.editions)
+        return;
+    for (uint32_t i = 0; i < request->result.entry_count; i++) {
+        const struct fs_attr *attr = &request->result.entries[i].attr;
+        const struct piece *piece = attr->nlink ? piece_of(ahead, attr->ino, 0) : NULL;
+        if (piece && !piece->token.time)
+            know(ahead, request, attr, call->kernel.began);
+    }
+}
+
 void ahead_note(struct call *call)
 {
     struct ahead *ahead = call->mount->ahead;
-    know(ahead, &call->request, call->kernel.began);
+    know(ahead, &call->request, &call->request.result.attr, call->kernel.began);
+    if (call->request.op.code == FS_READDIR && call->request.err == OK)
+        revalidate_listed(ahead, call);
     if (call->request.op.code == FS_READ && call->request.err == OK)
         keep_small(ahead, call);
 }
@@ -336,7 +353,7 @@ static void fetched(struct fetch *fetch)
     uint64_t ino = fetch->ino, index = fetch->index;
     if (fetch->request.err == OK && result->length == PIECE)
         read_window_fetched(&ahead->window, fetch->asked_ns, now_ns(ahead), waiting != NULL);
-    know(ahead, &fetch->request, fetch->began);
+    know(ahead, &fetch->request, &result->attr, fetch->began);
     if (fetch->request.err == OK && result->length > 0)
         keep(ahead, &(struct piece){.ino = ino,
                                     .index = fetch->index,

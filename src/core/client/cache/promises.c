@@ -27,6 +27,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/remote_private.h"
+#include "core/fs/snapshots.h"
 
 #define KEEP  UINT64_C(500000000)
 #define CALM  UINT64_C(100000000)
@@ -53,6 +54,13 @@ static bool may_promise(const struct remote *remote, uint64_t now)
     return remote->options.recalled && !memo->promises.token && now < memo->until &&
            now - memo->since >= CALM && stamp_compare(memo->newest, remote->seen) >= 0 &&
            now >= memo->promises.paused_until && !is_changing(remote);
+}
+
+/* A name stays missing until its directory is written. Versions and snapshots have no such inode. */
+static bool follows_from_inodes(const struct request *request)
+{
+    return request->err == OK || (request->err == ERR_NOENT && request->op.code == FS_LOOKUP &&
+                                  request->op.ino < FS_VERSIONS_INO);
 }
 
 /* PM4. A wrong clock costs only speed. */
@@ -87,8 +95,8 @@ void promises_give(struct remote *remote, struct request *request)
 {
     struct promises *promises = &remote->memo.promises;
     uint64_t now = remote_now(remote);
-    if (request == &promises->request || request->err != OK || !may_promise(remote, now) ||
-        !has_rested(remote, request))
+    if (request == &promises->request || !follows_from_inodes(request) ||
+        !may_promise(remote, now) || !has_rested(remote, request))
         return; /* PM2 ends when nobody has kept anything for KEEP */
     if (!note_all(promises, request)) {
         promises_recall(remote);
