@@ -11,7 +11,6 @@ import random
 import select
 import struct
 import subprocess
-import sys
 import threading
 import time
 from pathlib import Path
@@ -22,7 +21,6 @@ from systems import run
 NEAR_MS, FAR_MS = 1, 10
 LIMIT_S, TIMED_OUT = 20, 124
 REST_S = 2.2  # some caches take only files that have stopped changing
-PAUSED = 'paused'
 CLIENTS = '10.99.0.2'
 AT_CLIENTS = ['nsenter', '--net=/run/netns/clients']
 TUNSETIFF, TUN_WITHOUT_HEADER = 0x400454ca, 0x1001
@@ -97,7 +95,6 @@ def main() -> None:
     parser = systems.arguments(__doc__)
     parser.add_argument('--files', type=int, default=600)
     parser.add_argument('--large', type=int, default=128, metavar='MIB')
-    parser.add_argument('--pause', action='store_true', help=f'before the steps that mostly wait, print "{PAUSED}" and read the input to its end')
     options = parser.parse_args()
     systems.isolate(options.top)
     link, large = Link(), Path('/run/large')
@@ -117,9 +114,6 @@ def main() -> None:
     run('sync', first)
     time.sleep(REST_S)
     for link.round_trip_ms, both in places.items():
-        if options.pause and link.round_trip_ms == FAR_MS:
-            print(PAUSED, flush=True)
-            sys.stdin.read()
         small_files(link, *both, options.files)
 
 

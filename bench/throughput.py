@@ -44,60 +44,49 @@ COSTS = {'write_stream_cpu': 'processor seconds/GB written', 'read_stream_cold_c
 PARALLEL = {'create': 'create and sync, files/s', 'write': 'write, MB/s', 'read': "read another client's files, MB/s"}
 
 
-class Run:
+def output_of(options: argparse.Namespace, name: str, system: str, command: list[str]) -> list[str]:
     """One benchmark on a fresh set-up of one system. Its output is stored when it has succeeded, for --resume."""
+    stored: Path = options.work / f'{name}.{system}.txt'
+    if options.resume and stored.exists():
+        return stored.read_text().splitlines()
+    stored.unlink(missing_ok=True)
+    contract, program = ('strong', options.release) if system == RELEASE else (system, options.pactfs)
+    lines = []
+    with (tempfile.TemporaryDirectory(dir=options.work, ignore_cleanup_errors=True) as folder,
+          subprocess.Popen([sys.executable, command[0], contract, folder, program, *command[1:]],
+                           cwd=TOP, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as process):
+        while line := next_line(process):
+            print(f'{stored.stem}: {line}', file=sys.stderr)
+            lines.append(line)
+    if process.returncode:
+        options.failures.append(f'{stored.stem} ended with {process.returncode}')
+    else:
+        stored.write_text('\n'.join(lines) + '\n')
+    return lines
 
-    def __init__(self, options: argparse.Namespace, name: str, system: str, command: list[str]) -> None:
-        self.options, self.system, self.stored = options, system, options.work / f'{name}.{system}.txt'
-        self.lines = self.stored.read_text().splitlines() if options.resume and self.stored.exists() else []
-        self.process: subprocess.Popen[str] | None = None
-        if self.lines:
-            return
-        self.stored.unlink(missing_ok=True)
-        self.folder = tempfile.TemporaryDirectory(dir=options.work, ignore_cleanup_errors=True)
-        contract, program = ('strong', options.release) if system == RELEASE else (system, options.pactfs)
-        self.process = subprocess.Popen([sys.executable, command[0], contract, self.folder.name, program, *command[1:]],
-                                        cwd=TOP, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
-    def read(self) -> None:
-        """Until the benchmark pauses or ends."""
-        while self.process and self.process.stdout:
-            watchdog = threading.Timer(STUCK_S, self.process.kill)
-            watchdog.daemon = True
-            watchdog.start()
-            line = self.process.stdout.readline().strip()
-            watchdog.cancel()
-            if line in ('', distance.PAUSED):
-                return
-            print(f'{self.stored.stem}: {line}', file=sys.stderr)
-            self.lines.append(line)
-
-    def go_on(self) -> None:
-        if self.process and self.process.stdin:
-            self.process.stdin.close()
-
-    def finish(self, results: Results) -> None:
-        self.read()
-        if self.process:
-            if self.process.wait():
-                self.options.failures.append(f'{self.stored.stem} ended with {self.process.returncode}')
-            else:
-                self.stored.write_text('\n'.join(self.lines) + '\n')
-            self.folder.cleanup()
-        for line in self.lines:
-            results[self.system, line.split()[0]].append(float(line.split()[1]))
+def next_line(process: subprocess.Popen[str]) -> str:
+    """Empty at the end. A process that is stuck is killed."""
+    assert process.stdout
+    watchdog = threading.Timer(STUCK_S, process.kill)
+    watchdog.daemon = True
+    watchdog.start()
+    line: str = process.stdout.readline()
+    watchdog.cancel()
+    return line.strip()
 
 
 def available(options: argparse.Namespace, systems: Iterable[str]) -> list[str]:
     return [system for system in systems if (system != RELEASE or options.release) and system not in options.without]
 
 
-def measure(options: argparse.Namespace, name: str, commands: dict[str, list[str]]) -> Results:
+def measure(options: argparse.Namespace, name: str, commands: dict[str, list[str]], once: bool = False) -> Results:
     results: Results = collections.defaultdict(list)
-    for number in range(options.rounds):
+    for number in range(1 if once else options.rounds):
         for system in available(options, commands)[::-1 if number % 2 else 1]:
             os.sync()
-            Run(options, f'{name}.{number + 1}', system, commands[system]).finish(results)
+            for line in output_of(options, f'{name}.{number + 1}', system, commands[system]):
+                results[system, line.split()[0]].append(float(line.split()[1]))
     return results
 
 
@@ -154,19 +143,11 @@ def beside_peers(options: argparse.Namespace) -> list[str]:
 
 def distant(options: argparse.Namespace) -> list[str]:
     files, large, _ = options.sizes
-    results: Results = collections.defaultdict(list)
-    runs: list[Run] = []
-    for system in available(options, (RELEASE, 'strong', 'glusterfs', 'moosefs', 'cephfs')):  # the last is the busiest when idle
-        runs.append(Run(options, 'distance', system, ['bench/distance.py', f'--files={files}', f'--large={large}', '--pause']))
-        runs[-1].read()
-    for run in runs:
-        run.go_on()
-    for run in runs:
-        run.finish(results)
+    results = measure(options, 'distance', dict.fromkeys(COMPARED, ['bench/distance.py', f'--files={files}', f'--large={large}']), once=True)
     rows = {f'{step}_{trip}_ms': f'{trip} ms: {label}, ms' for trip in (distance.FAR_MS, distance.NEAR_MS)
             for step, label in distance.labels(files, large).items()}
     return ['`bench/distance.py`; one round. Two clients are a round trip of 10 or 1 ms away from the replicas. One writes; the other reads, walks and\n'
-            'changes; the first removes. Both create files in one directory. At 10 ms the systems ran the small-file rows at the same time.',
+            'changes; the first removes. Both create files in one directory.',
             table(results, rows, COMPARED)]
 
 
