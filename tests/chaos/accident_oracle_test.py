@@ -6,6 +6,7 @@ import random
 import tempfile
 import unittest
 
+import stored
 from accident.oracle import BLOCK, GRACE_S, Finding, Oracle, raw_bytes
 
 
@@ -58,6 +59,14 @@ class Verdicts(unittest.TestCase):
         with self.oracle.destroying():
             pass
         self.assert_owed()
+
+    def test_any_four_fragments_stand_for_all_six(self):
+        fragments = [stored.HEADER.pack(b'PFSCHUNK', 7, number, 4, 3) + bytes(stored.FRAME) for number in range(6)]
+        decoder = stored.Decoder()
+        for files in fragments, fragments[2:]:
+            self.assertCountEqual(decoder.complete(files), fragments)
+        too_few = [fragments[2][:-1], fragments[3], *fragments[3:]]
+        self.assertCountEqual(decoder.complete(too_few), too_few)
 
     def test_healthy_is_false_after_the_grace(self):
         for now in 0, GRACE_S:

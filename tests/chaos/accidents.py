@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from accident.administrator import Administrator
 from accident.catalogue import ACCIDENTS, ANY_TIME
-from accident.world import KINDS, World, say
+from accident.world import CHUNKED, KINDS, World, say
 from harness import PACTFS, case, machines, supervisor
 
 
@@ -31,7 +31,7 @@ def parse_round(text):
 
 
 def parse():
-    listed = '\n'.join(f'  {name:18} {accident.__doc__}{" (chunks)" * (len(accident.kinds) == 1)}' for name, accident in ACCIDENTS.items())
+    listed = '\n'.join(f'  {name:18} {accident.__doc__}{" (chunks)" * (accident.kinds == CHUNKED)}' for name, accident in ACCIDENTS.items())
     parser = argparse.ArgumentParser(description=__doc__, epilog=f'kinds: {", ".join(KINDS)}\n\naccidents:\n{listed}',
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
@@ -39,6 +39,7 @@ def parse():
     add('--doctor', type=os.path.abspath, metavar='PROGRAM', help='takes the advice from another program, for a release without doctor')
     add('--seed', type=int, default=random.randrange(1 << 20), help='default: a random one')
     add('--rounds', type=int, default=100, help='each accident alone, then pairs (default: 100)')
+    add('--kinds', type=lambda text: text.split(','), default=list(KINDS), help='with commas (default: all); `coded` has rs(4+2)')
     add('--cells', type=int, default=2, help='rounds at a time (default: 2)')
     add('--recovery', type=int, default=180, metavar='S', help='a recovery may take so long (default: 180)')
     add('--logs', metavar='DIR', help='keep the transcripts and logs of rounds with findings there')
@@ -49,6 +50,8 @@ def parse():
         parser.error(f'{options.pactfs} is no program; run make, or give --pactfs')
     if options.rounds < 1 or options.cells < 1:
         parser.error('--rounds and --cells must be at least 1')
+    for kind in set(options.kinds) - set(KINDS):
+        parser.error(f'there is no kind {kind}; there are: {", ".join(KINDS)}')
     for text in options.named:
         try:
             parse_round(text)
@@ -57,12 +60,15 @@ def parse():
     return options
 
 
-def schedule(seed):
+def schedule(seed, kinds):
     """Endless. Each pass has every accident in random order: alone in the first, and with a random partner in the others."""
     rng, seeds = random.Random(seed), itertools.count(seed)
     for turn in itertools.count():
         for name in rng.sample(list(ACCIDENTS), len(ACCIDENTS)):
-            kind = rng.choice(ACCIDENTS[name].kinds)
+            possible = [kind for kind in ACCIDENTS[name].kinds if kind in kinds]
+            if not possible:
+                continue
+            kind = rng.choice(possible)
             partners = [other for other, accident in ACCIDENTS.items() if other != name and kind in accident.kinds]
             yield f'{kind}:{name}{"+" + rng.choice(partners) if turn else ""}:{next(seeds)}'
 
@@ -85,6 +91,7 @@ def play(world, accidents, options):
         accident.check(world)
     world.write_files()
     world.read_files()
+    world.wait_coded()
     world.find_members()
     return administrator.steps
 
@@ -129,7 +136,7 @@ def main():
         return run_round(options, options.named[0])
     if obstacle := machines.why_not():
         case.skip_all(obstacle)
-    rounds = options.named or list(itertools.islice(schedule(options.seed), options.rounds))
+    rounds = options.named or list(itertools.islice(schedule(options.seed, options.kinds), options.rounds))
     with ThreadPoolExecutor(options.cells) as pool:
         failed = [text for text, clean in zip(rounds, pool.map(lambda text: spawn_round(options, text), rounds)) if not clean]
     if failed:

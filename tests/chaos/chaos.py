@@ -35,7 +35,7 @@ def parse():
     add = parser.add_argument
     add('--pactfs', default=mm.BINARY, help='the program to test (default: $PACTFS, or build/pactfs)')
     add('--seed', type=int, default=random.randrange(1 << 30), help='default: a random one')
-    add('--presets', type=lambda text: text.split(','), help='with commas (default: all that the program has)')
+    add('--presets', type=lambda text: text.split(','), help='with commas (default: all that the program has, and `coded`, which is `large` with rs(4+2))')
     add('--contract', action='append', default=[], metavar='KEY=VALUE', help='a key on top of each preset, as data=chunks (then the default preset is strong)')
     add('--faults', type=lambda text: text.split(','), default=list(faults.FAULTS), help='FAULT or FAULT:TARGET, with commas (default: all)')
     add('--duration', type=float, metavar='S', help='share so many seconds among the presets, with faults in random order (default: each fault once)')
@@ -51,7 +51,7 @@ def parse():
     if not os.access(options.pactfs, os.X_OK):
         parser.error(f'{options.pactfs} is no program; run make, or give --pactfs')
     mm.BINARY = os.path.abspath(options.pactfs)
-    known = presets.names(mm.BINARY)
+    known = presets.names(mm.BINARY) + list(presets.VARIANTS)
     options.presets = options.presets or (['strong'] if options.contract else known)
     if options.contract and presets.LOCAL in options.presets:
         parser.error(f'the preset {presets.LOCAL} takes no --contract')
@@ -146,7 +146,7 @@ class Campaign:
 
     def table(self):
         rows = {}
-        for preset in self.options.presets:
+        for preset in (name for name in self.options.presets if name not in presets.VARIANTS):
             with deployments.running(preset, self.options.recovery, keys=self.options.contract) as deployment:
                 rows[preset] = features.row(deployment)
             for name in CHORES:

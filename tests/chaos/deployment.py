@@ -12,6 +12,7 @@ import subprocess
 
 import presets
 import shell
+import stored
 
 from harness import machines as mm
 
@@ -40,6 +41,7 @@ class Deployment:
         self.scratch = os.path.join(machines.top, 'scratch')
         os.mkdir(self.scratch)
         self.numbers = itertools.count(1)
+        self.fragments = 0  # of each chunk, once it is erasure coded
         self.nodes, self.users, self.abroad = [], [], []  # abroad: the nodes of another cell
 
     def command(self, machine, *words, seconds=shell.DEADLINE_S):
@@ -65,8 +67,32 @@ class Deployment:
                 found[os.path.basename(path).split('-')[0]].add(node.name)
         return found
 
+    def chunk_fragments(self):
+        """For each chunk, its files as (node, number of the fragment). A replica or an incomplete fragment has the number None."""
+        found = collections.defaultdict(list)
+        for node in self.nodes:
+            for path in glob.glob(f'{node.home}/chunks/*/*/*'):
+                fragment = stored.fragment_at(path)
+                found[os.path.basename(path).split('-')[0]].append((node.name, fragment and fragment.number))
+        return found
+
+    def coded_chunks(self):
+        """Those that have each fragment once, each on another node, and no other file."""
+        return {chunk for chunk, files in self.chunk_fragments().items()
+                if len(files) == len(dict(files)) == self.fragments and set(dict(files).values()) == set(range(self.fragments))}
+
+    def wait_chunks_coded(self):
+        def lacking():
+            coded = self.coded_chunks()
+            return {chunk: files for chunk, files in self.chunk_fragments().items() if chunk not in coded}
+        if not shell.within(self.recovery_s, lambda: not lacking()):
+            raise Unsettled(f'not within {self.recovery_s} s: every chunk has its {self.fragments} fragments; these have not: {lacking()}')
+
     def wait_chunks_whole(self):
-        """Lost copies are back, and the remains of failed writes are gone."""
+        """Lost copies and fragments are back, and the remains of failed writes are gone."""
+        if self.fragments:
+            self.wait_chunks_coded()
+
         def lacking():
             return {chunk: nodes for chunk, nodes in self.chunk_copies().items() if len(nodes) < self.promise.chunk_copies}
         if not shell.within(self.recovery_s, lambda: not lacking()):
@@ -87,10 +113,12 @@ class Cell(Deployment):
 
     def start(self, preset, disks, keys):
         self.preset = preset
-        self.nodes, clients = self.machines.cell(NODES, 2, disk=disks)
+        contract = (*presets.VARIANTS.get(preset, [preset]), *keys)
+        self.fragments = presets.fragments(contract)
+        self.nodes, clients = self.machines.cell(max(NODES, self.fragments + 1), 2, disk=disks)
         first = self.nodes[0]
         self.expect('the registry has three members', self.registry_is_whole)
-        self.command(first, 'volume', 'create', self.volume, '--contract', preset, *keys)
+        self.command(first, 'volume', 'create', self.volume, '--contract', *contract)
         self.read_promise()
         self.wait_healthy()
         for key in glob.glob(f'{first.home}/tls/owner.key'):

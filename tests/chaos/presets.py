@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 LOCAL = 'local'
+VARIANTS = {'coded': ('strong', 'data=chunks', 'cold=rs(4+2)', 'cold-after=1s')}  # tested like presets
 
 
 def names(program):
@@ -30,6 +31,12 @@ class Promise:
     tolerates_disk_loss: bool  # at any moment, an acknowledged change is on two disks
     replaces: bool  # a replica that stays away is replaced
     chunk_copies: int  # of each chunk; 0: the volume keeps its data in the log
+
+
+def fragments(keys):
+    """Of each chunk, with these KEY=VALUE words; 0: chunks are not erasure coded."""
+    code = re.search(r'rs\((\d+)\+(\d+)\)', ' '.join(keys))
+    return int(code[1]) + int(code[2]) if code else 0
 
 
 def promise(explanation, contract):

@@ -13,7 +13,7 @@ from chores import Chores, Refused
 from commands import Commands, Divergence
 from deployment import TROUBLE, Unsettled
 from programs import Git, SQLite
-from streams import Appender, Browser, LargeFiles
+from streams import Appender, Browser, CodedFile, LargeFiles
 
 DIVERGENCES = 40
 LEAD_S = 0.5  # programs work for so long before the fault, and after it
@@ -64,6 +64,8 @@ class Round:
         self.add(Git, 'git', first)
         self.add(SQLite, 'sqlite', first)
         self.add(LargeFiles, LARGE, users[:1])
+        if self.deployment.fragments:
+            self.add(CodedFile, 'coded', users[-1:])
         self.add(Browser, 'browser', users[-1:])
         names = [name for name in chores if self.suits(name)]
         if 'emigrate' in names:  # beside the other chores, so that the fault strikes this one each time
@@ -86,7 +88,8 @@ class Round:
             fault = self.fault
             node_fails = fault.target in ('primary', 'backup') and not (fault.harmless or fault.forgets or fault.at_rest)
             return self.calm or (node_fails and self.deployment.promise.tolerates_disk_loss)
-        return chore != 'relocate' or (self.calm and not self.deployment.promise.multi_writer)
+        # --on also confines the chunks, so it is refused with fewer nodes than fragments.
+        return chore != 'relocate' or (self.calm and not self.deployment.promise.multi_writer and not self.deployment.fragments)
 
     def may_fail(self, user):
         if self.fault.harmless or self.diverges:

@@ -42,6 +42,25 @@ class LargeFiles(Activity):
             yield 'lost (nothing had failed)', f'{name} holds {found.get(name, "nothing")} of at least {20 << 20} bytes'
 
 
+class CodedFile(Activity):
+    """A file is erasure coded before the fault, and is read during it."""
+    pause_s = 0.5
+
+    def prepare(self):
+        before = set(self.deployment.chunk_copies())
+        source, self.version = self.new_version(3 << 20)
+        self.sh(f'dd if={source} of=file bs=1M conv=fsync status=none; sync .')
+        self.deployment.expect('a new chunk is erasure coded', lambda: self.deployment.coded_chunks() - before)
+
+    def step(self):
+        found = content.Version(self.sh('dd if=file bs=1M iflag=direct status=none'))
+        if found != self.version:
+            raise Wrong('wrong read', f'the file holds {found} instead of {self.version}')
+
+    def verify(self, copy, strays):
+        yield from oracle.differences({'file': self.version}, content.tree(copy))
+
+
 class Appender(Activity):
     """Its steps also show whether the volume takes changes."""
     survives_errors = True

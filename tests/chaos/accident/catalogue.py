@@ -15,7 +15,7 @@ from harness import site, until
 from harness.processes import run, signal_all
 
 from .oracle import BLOCK, Finding
-from .world import KINDS, say
+from .world import CHUNKED, KINDS, say
 
 ACCIDENTS = {}
 # In a pair, the lower stage comes first. An accident before ANY_TIME needs a cell that works.
@@ -100,7 +100,7 @@ class ReplicasLost(Accident, name='replicas-lost'):
 
 class ColdRescue(ReplicasLost, name='cold-rescue'):
     """only a replica that missed the chunks' move to S3 is left"""
-    kinds = ('chunks',)
+    kinds = CHUNKED
 
     def meanwhile(self, world):
         world.make_cold()
@@ -108,7 +108,7 @@ class ColdRescue(ReplicasLost, name='cold-rescue'):
 
 class DisksOrphaned(Accident, name='disks-orphaned'):
     """the nodes of all data disks are lost, and the disks are intact"""
-    kinds, nodes = ('chunks',), 5
+    kinds, nodes = CHUNKED, 5
 
     def strike(self, world):
         world.lose(list(world.disks.values()))
@@ -231,7 +231,7 @@ class ReadOnlyDisk(Accident, name='read-only-disk'):
 
 class DiskRemoved(Accident, name='disk-removed'):
     """the data disks are removed while the volume is deleted, and then it is restored"""
-    stage, kinds = LEAVES_IT_WORKING, ('chunks',)
+    stage, kinds = LEAVES_IT_WORKING, CHUNKED
 
     def strike(self, world):
         def remove(disk):
@@ -261,11 +261,11 @@ class NameTaken(Accident, name='name-taken'):
 
 class LostObject(Accident, name='lost-object'):
     """S3 loses an object, and the cell must say so"""
-    stage, kinds = BREAKS_IT, ('chunks',)
+    stage, kinds = BREAKS_IT, CHUNKED
 
     def strike(self, world):
         world.make_cold()
-        key = world.rng.choice(sorted(key for key, data in list(world.buckets[0].objects.items()) if b'synced-block' in data))
+        key = world.rng.choice(sorted(key for key, data in world.objects(world.buckets[0]).items() if b'synced-block' in data))
         with world.oracle.destroying():
             for bucket in world.buckets:
                 bucket.objects.pop(key, None)
@@ -275,7 +275,7 @@ class LostObject(Accident, name='lost-object'):
 
 class IncompleteBucket(Accident, name='incomplete-bucket'):
     """the store is pointed at a copy of its bucket that lacks the newest objects"""
-    stage, kinds = LEAVES_IT_WORKING, ('chunks',)
+    stage, kinds = LEAVES_IT_WORKING, CHUNKED
 
     def strike(self, world):
         world.make_cold()

@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: MIT
 """A cell with one volume of synced files, and what can be done to its machines."""
+import collections
 import contextlib
 import glob
 import os
+import pathlib
 import re
 import subprocess
 import time
 
+import stored
 from harness import s3_server, site, until
 from harness.processes import detach, free_port, run
 
-from .oracle import Oracle, raw_bytes
+from .oracle import BLOCK, Oracle, raw_bytes
 
-KINDS = {'strong': [], 'mirror': ['--contract', 'mirror', 'failover=2s'], 'chunks': ['data=chunks']}
+KINDS = {'strong': [], 'mirror': ['--contract', 'mirror', 'failover=2s'], 'chunks': ['data=chunks'], 'coded': ['data=chunks']}
+CHUNKED = ('chunks', 'coded')
+CODE, FRAGMENTS = ('cold=rs(4+2)', 'cold-after=1s'), 6
 REPLICAS = 3  # with a witness
 LARGE = 400   # blocks of a file that gets a chunk
 READ_S = 60
@@ -29,7 +34,9 @@ class World(site.Site):
         self.nodes, self.strays = [], []  # the surviving machines; copies of their homes
         self.disks, self.buckets = {}, []  # each surviving data disk, with its first node; S3 servers
         self.unreadable = set()           # files that exist, and whose last read failed
-        self.key_backup = self.path('ca.key')  # the only backup; the manual asks for it
+        self.key_backup = self.path('ca.key')  # the manual asks for this backup,
+        self.store_key = self.path('far.key')  # and for this one
+        self.decoder = stored.Decoder()
         self.oracle = Oracle(rng, self.read_disks)
 
     # --- building ---
@@ -50,7 +57,7 @@ class World(site.Site):
             self.new_node().init()
         if not os.path.exists(self.key_backup):
             run('cp', f'{self.nodes[0].home}/tls/ca.key', self.key_backup)
-        while len(self.nodes) < count:
+        while len(self.nodes) < max(count, FRAGMENTS if self.kind == 'coded' else 0):
             self.new_node().join(self.nodes[0])
         self.find_members()
 
@@ -66,15 +73,28 @@ class World(site.Site):
         """On the last nodes, so that a large cell has replicas and registry apart. Chunks prefer the data disks, which are larger."""
         first = self.nodes[0]
         first.wait_for_nodes(len(self.nodes))
-        for node in [first, *self.nodes[-2:]] if self.kind == 'chunks' else ():
+        for node in [first, *self.nodes[-2:]] if self.kind in CHUNKED else ():
             disk = self.disk(f'disk-{node.name}', '50g')
             self.disks[disk] = node
             node.run('disk', 'add', disk)
         first.create(self.volume, *KINDS[self.kind], *keys, '--on', ','.join(node.name for node in self.nodes[-REPLICAS:]))
-        first.run('volume', 'set', self.volume, '--on', 'any')
+        first.run('volume', 'set', self.volume, '--on', 'any', *CODE if self.kind == 'coded' else ())
         self.uuid = first.json('volume', 'show', self.volume)['uuid']
         self.write_files(6)
+        self.wait_coded()
         assert self.oracle.on_disks() == set(self.oracle.pieces), 'the oracle does not find the files on the disks'
+
+    def wait_coded(self):
+        """Each chunk that can be read has all its fragments, unless S3 has taken their place."""
+        def numbers():
+            found = collections.defaultdict(set)
+            for path in site.chunk_files(*(f'{folder}/chunks' for folder in [node.home for node in self.nodes] + list(self.disks))):
+                if fragment := stored.fragment_at(path):
+                    found[fragment.chunk].add(fragment.number)
+            return found.values()
+        if self.kind == 'coded' and not self.buckets:
+            large = [name for name, data in self.oracle.files.items() if len(data) == LARGE * BLOCK and name not in self.oracle.destroyed]
+            until('all large files have all their fragments', lambda: sum(len(some) == FRAGMENTS for some in numbers()) >= len(large), 150)
 
     def new_bucket(self):
         self.buckets.append(s3_server.Server())
@@ -83,10 +103,12 @@ class World(site.Site):
     def make_cold(self):
         """Returns when the running nodes have moved their chunks to S3."""
         if not self.buckets:
-            self.any_node().add_store('far', self.new_bucket(), '--no-encryption')  # the oracle searches the objects' bytes
+            self.any_node().add_store('far', self.new_bucket())
+            until('the key is known', lambda: pathlib.Path(self.store_key).write_text(self.any_node().run('s3', 'key', 'far', code=None).stdout))
             until('the volume takes the store', lambda: self.any_node().succeeds('volume', 'set', self.volume, 'cold=s3(far)', 'cold-after=1s'))
         folders = [node.home for node in self.running()] + [disk for disk, node in self.disks.items() if node.pid]
         until('all chunks are cold', lambda: not site.chunk_files(*(f'{folder}/chunks' for folder in folders)))
+        assert any(b'synced-block' in data for data in self.objects(self.buckets[0]).values()), 'the oracle cannot read the objects'
 
     # --- looking ---
 
@@ -107,11 +129,15 @@ class World(site.Site):
         """The directories that an administrator would show to `doctor`."""
         return [machine.home for machine in self.nodes + self.strays] + list(self.disks)
 
+    def objects(self, bucket):
+        """Decrypted."""
+        key = bytes.fromhex(pathlib.Path(self.store_key).read_text())
+        return {path: stored.decrypt(key, path, data) for path, data in list(bucket.objects.items())}
+
     def read_disks(self):
-        for folder in self.survivors():
-            yield from raw_bytes(folder)
+        yield from self.decoder.complete(raw for folder in self.survivors() for raw in raw_bytes(folder))
         for bucket in self.buckets:
-            yield from list(bucket.objects.values())
+            yield from self.objects(bucket).values()
 
     def note_defects(self):
         serving = sum(os.path.isdir(self.store(node)) for node in self.running())
@@ -149,7 +175,7 @@ class World(site.Site):
     def write_files(self, count=2, where=None):
         with contextlib.nullcontext(where) if where else self.mounted() as folder:
             for number in range(count):
-                name, data = self.oracle.new_file(LARGE if self.kind == 'chunks' and number % 3 == 0 else self.rng.randint(2, 8))
+                name, data = self.oracle.new_file(LARGE if self.kind in CHUNKED and number % 3 == 0 else self.rng.randint(2, 8))
                 site.write(f'{folder}/{name}', data)
 
     def read_files(self, where=None):
