@@ -66,6 +66,9 @@ The presets *vm* and *bft* are experimental.
 *vm*
 	strong for disk images: write-through, and on disk at each flush. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=synced
 
+*large*
+	strong with data = chunks: large files are spread over all nodes. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, data=chunks, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
+
 ; end generated presets
 # KEYS
 ; begin generated keys (scripts/contract_keys.py)
@@ -310,7 +313,7 @@ With *byzantine* they cannot be overwritten, and a change of the size restarts t
 
 - *log*: every replica holds all data.
 - *chunks*: the data of files above 128 KiB migrates to chunks with *replicas* copies on any nodes.
-  It is experimental, and needs *replicate = primary*.
+  It needs *replicate = primary*.
 
 ## cold
 

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 LOCAL = 'local'
-VARIANTS = {'coded': ('strong', 'data=chunks', 'cold=rs(4+2)', 'cold-after=1s')}  # tested like presets
+VARIANTS = {'coded': ('large', 'cold=rs(4+2)', 'cold-after=1s')}  # tested like presets
 
 
 def names(program):

@@ -50,7 +50,7 @@ class Demo(volume.Case):
                     self.assertNotRegex(said, 'upgrade|version of PactFS')
         self.bad('txn', *self.alpha, self.mount, self.top + '/edge0', '--', 'true', says=["'edge'", 'several volumes'])
 
-        presets = ['local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm']
+        presets = ['local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm', 'large']
         self.bad('volume', 'create', 'x', '--contract', 'elephant', *self.alpha, says=presets)
         for text in ('', '\n  # only a comment\n'):
             with open(self.top + '/empty', 'w', encoding='utf-8') as file:

@@ -16,7 +16,7 @@ import unittest
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PACTFS = os.path.abspath(sys.argv[1])
 SOAK = int(os.environ.get('PACTFS_SOAK') or 0)
-PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm')
+PRESETS = ('local', 'strong', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'bft', 'calendar', 'vm', 'large')
 SETTINGS = (
     'share=session conflict=keep-both',
     'share=transaction versions=close(1d)',

@@ -48,6 +48,12 @@ enum err chunks_check(struct reading *r)
 {
     if (check_cold(r) != OK)
         return ERR_CONTRACT;
+    if (r->contract.data == DATA_CHUNKS && r->contract.replicate != REPLICATE_PRIMARY) {
+        r->number = r->where[KEY_REPLICATE];
+        return contract_refuse(r,
+                               "'replicate' is not legal here: the chunks of preset large need a "
+                               "primary; the nearest legal line is 'replicate = primary'");
+    }
     const char *why = r->contract.data == DATA_CHUNKS ? obstacle(&r->contract) : NULL;
     if (!why)
         return OK;
@@ -88,7 +94,7 @@ void chunks_explain(struct speaker *s, const struct contract *c)
         return;
     say(s,
         "The data of files above 128 KiB migrates from the replicas' logs into chunks, each with "
-        "%u copies on any nodes of the cell (data = chunks, experimental). A read fails when no "
+        "%u copies on any nodes of the cell (data = chunks). A read fails when no "
         "copy of its chunk answers, even if the volume has a primary. Lost and damaged "
         "copies are replaced from the others; data is lost when all %u are lost before that.",
         c->replicas, c->replicas);

@@ -107,6 +107,14 @@ static const struct contract presets[PRESETS] = {
                    .least = 2,
                    .failover_ns = 2 * DURATION_S,
                    .replace_ns = 10 * DURATION_M},
+    [PRESET_LARGE] = {.preset = PRESET_STRONG,
+                      .replicate = REPLICATE_PRIMARY,
+                      .cache = CACHE_WRITE_BACK,
+                      .data = DATA_CHUNKS,
+                      .replicas = 3,
+                      .least = 2,
+                      .failover_ns = 2 * DURATION_S,
+                      .replace_ns = 10 * DURATION_M},
 };
 
 struct timing contract_timing(const struct contract *contract)
@@ -149,6 +157,8 @@ const char *contract_preset_name(enum contract_preset preset)
 
 const char *contract_name(const struct contract *contract)
 {
+    if (contract->preset == PRESET_STRONG && contract->data == DATA_CHUNKS)
+        return contract_preset_name(PRESET_LARGE);
     return presets[contract->preset].replicate == contract->replicate
                ? contract_preset_name(contract->preset)
                : rules[KEY_REPLICATE].values[contract->replicate];

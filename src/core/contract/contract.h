@@ -48,6 +48,7 @@ enum contract_preset {
     PRESET_BFT,
     PRESET_CALENDAR,
     PRESET_VM,
+    PRESET_LARGE, /* only a name: its contract has PRESET_STRONG, which release 0.3 can read */
     PRESETS
 };
 /* How the copies agree; one copy agrees with itself. */

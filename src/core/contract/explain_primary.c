@@ -466,5 +466,5 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     if (contract->cold.kind == COLD_S3)
         say(s, "Old chunks move to S3, and are then as durable as that store.");
     if (contract->data == DATA_CHUNKS)
-        say(s, "Large files are in chunks (experimental), spread over the nodes.");
+        say(s, "Large files are in chunks, spread over the nodes.");
 }

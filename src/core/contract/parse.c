@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/settings.h"
+#include "core/contract/chunks.h"
 #include "core/contract/duration.h"
 #include "core/contract/keys.h"
 #include "core/contract/lease.h"
@@ -692,6 +693,8 @@ static enum err compose(struct reading r, struct bytes text, const char *const *
     enum err err = read_all(&r, text, words);
     if (err == OK && r.scheme->together)
         err = r.scheme->together(&r);
+    if (err == OK && r.contract.replicate != REPLICATE_PRIMARY)
+        err = chunks_check(&r); /* the preset may have set `data` */
     if (err == OK)
         err = check_pages(&r);
     if (err == OK)

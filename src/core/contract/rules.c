@@ -13,7 +13,7 @@ const struct rule rules[RULES] = {
                     "the values that all other keys start from",
                     RULE_WORD,
                     {"local", "strong", "mirror", "fast-read", "config", "offline", "edge", "bft",
-                     "calendar", "vm"},
+                     "calendar", "vm", "large"},
                     {NULL}},
     [KEY_REPLICATE] = {"replicate",
                        "the replication scheme",
@@ -178,6 +178,7 @@ const char *const preset_meanings[PRESETS] = {
     [PRESET_BFT] = "Byzantine fault tolerance (PBFT): one of four replicas may be faulty",
     [PRESET_CALENDAR] = "edge, with one commit order (Bayou)",
     [PRESET_VM] = "strong for disk images: write-through, and on disk at each flush",
+    [PRESET_LARGE] = "strong with data = chunks: large files are spread over all nodes",
 };
 
 static const struct scheme *const schemes[] = {[REPLICATE_ONE] = &scheme_one,

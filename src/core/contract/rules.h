@@ -12,7 +12,7 @@
 #include "core/contract/explain.h"
 #include "core/contract/reading.h"
 
-#define RULE_VALUES 11u
+#define RULE_VALUES 12u
 #define RULE_KNOWN  10u
 
 enum rule_kind {
@@ -66,7 +66,7 @@ struct scheme {
 /* Reasons that several schemes give. */
 #define PRESETS_BUILT                                           \
     "local, strong, mirror, fast-read, config, offline, edge, " \
-    "bft, calendar and vm are what is built"
+    "bft, calendar, vm and large are what is built"
 #define VERSIONS_KEPT                                            \
     "only the newest version of a file is kept, or (write(7d)) " \
     "each for so long after another took its place, or "         \

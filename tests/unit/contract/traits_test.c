@@ -141,6 +141,14 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
         assert_int_equal(contract_change_legal(&chunks, &c, &fault), ERR_CONTRACT);
         assert_false(compose(obstacles[i], "data=chunks", &c));
     }
+    struct contract large;
+    char text[CONTRACT_PRINT_MAX], expected[CONTRACT_PRINT_MAX];
+    assert_false(compose("preset = large", "replicate=available", &large));
+    assert_true(compose("preset = large", "guests=none", &large));
+    contract_print(&large, text, sizeof text);
+    contract_print(&chunks, expected, sizeof expected);
+    assert_string_equal(text, expected); /* release 0.3 does not know the name */
+    assert_string_equal(contract_name(&chunks), "large");
     assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
     assert_int_equal(contract_change_legal(&chunks, &log, &fault), OK);
     assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
