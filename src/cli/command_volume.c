@@ -511,14 +511,14 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     json_t *volume =
         cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
     const char *text = answer_text(volume, "contract");
-    char returned[RETURNING_TEXT_MAX];
+    char returned[CONTRACT_PRINT_MAX];
     int code = EXIT_DONE;
     if (!answer_ok(volume))
         code = complain_answer(volume);
     else if (!volume_contract(volume, &before))
         code = complain("the volume's contract was written by a newer version of PactFS; change "
                         "it with that");
-    else if (contract_text_returns(text)) /* only data=chunks ends the return */
+    else if (json_object_get(volume, "return")) /* only data=chunks ends the return */
         text = contract_print_returned(&before, returned);
     if (code == EXIT_DONE)
         code = keeps_scheme(&before, arguments->words + 2);

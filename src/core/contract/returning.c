@@ -4,26 +4,17 @@
  */
 #include "core/contract/returning.h"
 
-#include <string.h>
-
 #include "core/contract/pages.h"
 
-bool contract_text_returns(const char *text)
-{
-    size_t len = strlen(text), line = strlen("\n" RETURNING_LINE);
-    return len >= line && strcmp(text + len - line, "\n" RETURNING_LINE) == 0;
-}
-
-const char *contract_print_returning(const struct contract *contract, char out[RETURNING_TEXT_MAX])
+const char *contract_print_returning(const struct contract *contract, char out[CONTRACT_PRINT_MAX])
 {
     struct contract during = *contract;
     during.data = DATA_CHUNKS;
-    size_t used = contract_print_portable(&during, out, CONTRACT_PRINT_MAX);
-    memcpy(out + used, RETURNING_LINE, sizeof RETURNING_LINE);
+    contract_print_portable(&during, out, CONTRACT_PRINT_MAX);
     return out;
 }
 
-const char *contract_print_returned(const struct contract *contract, char out[RETURNING_TEXT_MAX])
+const char *contract_print_returned(const struct contract *contract, char out[CONTRACT_PRINT_MAX])
 {
     struct contract after = *contract;
     after.data = DATA_LOG;

@@ -278,6 +278,7 @@ struct bytes record_encode_volume(const struct record_volume *volume, struct are
     m.move_to = volume->move.to;
     m.move_primary = volume->move.primary;
     m.move_cancelled = volume->move.cancelled;
+    m.returns_to_log = volume->returns_to_log;
     m.chunks_held = volume->chunks_held;
     return packed(&m.base, arena);
 }
@@ -297,6 +298,7 @@ static bool volume_of(const Pactfs__VolumeRecord *m, struct record_volume *out)
     out->made_by = m->made_by;
     out->charter = (struct bytes){m->charter.data, m->charter.len};
     out->move = (struct replica_move){m->move_from, m->move_to, m->move_primary, m->move_cancelled};
+    out->returns_to_log = m->returns_to_log != 0;
     out->chunks_held = m->chunks_held != 0;
     return move_sound(&out->move) && take_name(&m->name, out->name) &&
            take_uuid(&m->uuid, out->identity.uuid);

@@ -71,7 +71,8 @@ struct record_volume {
     /* A node of release 0.2 that rewrites the record leaves this out; placement then drops the
      * surplus replica. */
     struct replica_move move;
-    bool chunks_held; /* it was rescued, and deletes no copy of a chunk */
+    bool chunks_held;    /* it was rescued, and deletes no copy of a chunk */
+    bool returns_to_log; /* its contract keeps data = chunks until no chunk remains */
 };
 
 struct record_invite {

@@ -51,6 +51,9 @@ enum wire_scope {
     X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
     X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \
     X(HANDOVER, 4, PEER, "cannot hand a mount over to another process")                \
+    X(CHUNK_IMPORT, 4, CELL, "cannot move chunks between cells")                       \
+    X(RETURN_TO_LOG, 4, CELL, "cannot return a volume to data = log")                  \
+    X(S3_SECRETS, 4, CELL, "can use neither encryption nor session tokens")            \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

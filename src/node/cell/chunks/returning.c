@@ -15,6 +15,7 @@
 #include "node/cell/chunks/report.h"
 #include "node/cell/registry/edit.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/places.h"
 
 #define MIB         (UINT64_C(1) << 20)
 #define SPARE_BYTES (64 * MIB) /* that a log needs beside the data, */
@@ -25,7 +26,7 @@
 
 bool cell_returns(const struct cell_volume *volume)
 {
-    return cell_has_chunks(volume) && contract_text_returns(volume->text);
+    return cell_has_chunks(volume) && volume->record.returns_to_log;
 }
 
 void cell_return_report(struct cell *cell, const struct cell_volume *volume, json_t *line)
@@ -100,9 +101,8 @@ static bool replica_fits(const struct check *check, const struct cell_volume *vo
                  "whether it has the space. Start that node, or move its replica.",
                  name);
     else if (!json_object_get(answer, "home_available"))
-        ask_fail(ask, ERR_NOTSUP,
-                 "The replica on %s cannot return to data = log: it is not open yet, or its node "
-                 "runs an older version of PactFS. Upgrade that to 0.4 or later.",
+        ask_fail(ask, ERR_BUSY,
+                 "The replica on %s cannot return to data = log: it is not open yet. Try again.",
                  name);
     else if (available < needed)
         ask_fail(ask, ERR_NOSPC,
@@ -181,8 +181,7 @@ static bool begins(const struct ask *ask, const struct cell_volume *volume, stru
     const char *text = json_get_string(ask->json, "contract");
     struct contract_fault fault;
     return cell_has_chunks(volume) && !cell_returns(volume) && text &&
-           contract_parse(bytes_from(text), after, &fault) == OK &&
-           (after->data == DATA_LOG || contract_text_returns(text)) &&
+           contract_parse(bytes_from(text), after, &fault) == OK && after->data == DATA_LOG &&
            contract_change_legal(&volume->contract, after, &fault) == OK;
 }
 
@@ -195,6 +194,11 @@ void cell_return_check(struct ask *ask, void (*then)(struct ask *ask))
         return;
     if (!begins(ask, volume, &after)) {
         then(ask);
+        return;
+    }
+    struct store_error why;
+    if (places_all_have(cell, WIRE_FEATURE_RETURN_TO_LOG, &why) != OK) {
+        ask_fail(ask, ERR_NOTSUP, "%s", why.text);
         return;
     }
     if (volume->view.number && volume->view.primary != cell->file.node) {
@@ -221,7 +225,7 @@ static bool is_led_here(const struct cell *cell, const struct cell_volume *volum
 }
 
 /* The text that the volume's contract has to get; NULL: it stays. */
-static const char *due_text(const struct cell_volume *volume, char out[RETURNING_TEXT_MAX])
+static const char *due_text(const struct cell_volume *volume, char out[CONTRACT_PRINT_MAX])
 {
     struct contract during;
     struct contract_fault fault;
@@ -248,11 +252,12 @@ static enum err reword(struct edit *edit)
 {
     const uint8_t *uuid = ((struct rewording *)edit)->uuid;
     const struct cell_volume *volume = volume_of(edit->cell, uuid);
-    char key[REGISTRY_KEY_MAX + 1], text[RETURNING_TEXT_MAX];
+    char key[REGISTRY_KEY_MAX + 1], text[CONTRACT_PRINT_MAX];
     if (!is_led_here(edit->cell, volume) || !due_text(volume, text))
         return OK;
     struct record_volume record = volume->record;
     record.contract = bytes_from(text);
+    record.returns_to_log = !cell_has_chunks(volume); /* RN3; else RN2 */
     edit_expect(edit, record_key_uuid(key, "view", uuid), volume->view_revision);
     edit_expect(edit, record_key_uuid(key, "volume", uuid), volume->revision);
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
@@ -267,7 +272,7 @@ static void reworded(struct edit *edit, enum err err)
 
 void cell_return_tick(struct cell *cell, uint64_t ticks)
 {
-    char text[RETURNING_TEXT_MAX];
+    char text[CONTRACT_PRINT_MAX];
     for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
         if (!is_led_here(cell, v) || (!cell_returns(v) && ticks % LOOK_EVERY) || !due_text(v, text))
             continue;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT
  *
  * returning.h: the node's part in a volume's return to data = log. The primary moves the data
- * (core/chunk/returning.h), and the contract's text has the state (core/contract/returning.h).
+ * (core/chunk/returning.h), and the volume's record has the state (core/contract/returning.h).
  *
  * Invariants
- *   RN1  A return begins only if every replica has answered, and has space for the data.
+ *   RN1  A return begins only if every replica has answered, and has space for the data. All
+ *        nodes must know the record's field: an older one would drop it.
  *   RN2  Only the primary's node ends it, when its keeper says so, and if neither the record nor
  *        the view has changed since.
  *   RN3  If a primary has chunks nevertheless, as after a rescue, the return begins again.

@@ -178,15 +178,14 @@ static bool is_skipped(const struct defining *d)
 static enum err check_nodes(struct defining *d)
 {
     const struct cell *cell = d->edit.cell;
+    struct store_error why;
     for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
         if (n->record.number != cell->file.node &&
-            versions_of(&cell->versions, n->record.number) < SINCE_0_4)
+            wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_S3_SECRETS,
+                         n->record.name, &why) != OK)
             return err_say(&d->error, ERR_NOTSUP,
-                           "Node %s runs an older version of PactFS, which can use neither "
-                           "encryption nor session tokens. Upgrade it to 0.4 or later, or add the "
-                           "store with --no-encryption and long-term keys. A node that has just "
-                           "joined needs a few seconds to report its version.",
-                           n->record.name);
+                           "%.400s Or add the store with --no-encryption and long-term keys.",
+                           why.text);
     return OK;
 }
 

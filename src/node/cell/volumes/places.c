@@ -85,6 +85,17 @@ enum err places_have_racks(const struct cell *cell, const struct contract *contr
 
 /* --- nodes that a contract names --- */
 
+enum err places_all_have(const struct cell *cell, enum wire_feature feature,
+                         struct store_error *why)
+{
+    enum err err = OK;
+    for (uint32_t i = 0; err == OK && i < cell->node_count; i++) {
+        const struct record_node *node = &cell->nodes[i].record;
+        err = wire_require(node->wire_version, feature, node->name, why);
+    }
+    return err;
+}
+
 bool places_speaks(const struct contract *contract, const struct record_node *node)
 {
     return wire_has(node->wire_version, wire_record_feature(contract));

@@ -14,6 +14,9 @@ bool places_speaks(const struct contract *contract, const struct record_node *no
 /* Can all nodes that have a replica of the volume? Others would stop theirs. `why` names one. */
 enum err places_read(const struct cell *cell, const struct contract *contract,
                      const struct record_volume *record, struct store_error *why);
+/* Have all nodes of the cell that feature? `why` names one that has not. */
+enum err places_all_have(const struct cell *cell, enum wire_feature feature,
+                         struct store_error *why);
 /* Has the cell the nodes that the contract names, new enough, and among those of `on`? `why` says
  * what is wrong. */
 enum err places_sound(const struct cell *cell, const struct contract *contract,

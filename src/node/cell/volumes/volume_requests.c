@@ -525,8 +525,10 @@ static enum err set_make(struct edit *edit)
         err = contract_change_legal(&volume->contract, &contract, &fault);
     if (err != OK)
         return refuse(order, err, "%s", fault.text);
-    if (volume->sound && volume->contract.data == DATA_CHUNKS && contract.data == DATA_LOG) {
-        char *text = arena_alloc(&edit->arena, RETURNING_TEXT_MAX);
+    record.returns_to_log =
+        volume->sound && volume->contract.data == DATA_CHUNKS && contract.data == DATA_LOG;
+    if (record.returns_to_log) {
+        char *text = arena_alloc(&edit->arena, CONTRACT_PRINT_MAX);
         record.contract = bytes_from(contract_print_returning(&contract, text));
         contract.data = DATA_CHUNKS;
     }
