@@ -206,12 +206,19 @@ static void show_progress(const json_t *state, char last[32])
 static json_t *outcome(const struct moving *moving, const char *phase)
 {
     const char *here = moving->home->file.name;
-    bool moved = strcmp(phase, "done") == 0, left = moved || strcmp(phase, "decided") == 0;
+    bool moved = strcmp(phase, "done") == 0, imports = strcmp(phase, "importing") == 0;
+    bool left = moved || imports || strcmp(phase, "decided") == 0;
     bool stays = strcmp(phase, "cancelled") == 0;
     struct store_error why;
     if (stays)
         err_say(&why, ERR_CONFLICT, "The move was cancelled; '%s' stays in the cell '%s'.",
                 moving->name, here);
+    else if (imports)
+        err_say(&why, ERR_TIMEOUT,
+                "'%s' has left for the cell '%s', which still needs chunks from here, and makes no "
+                "progress. Keep this cell running. The move continues without this command; see: "
+                "pactfs where %s",
+                moving->name, moving->cell, moving->name);
     else if (left)
         err_say(&why, ERR_TIMEOUT,
                 "'%s' has left for the cell '%s', which has all its data, but has not confirmed "

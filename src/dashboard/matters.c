@@ -559,11 +559,12 @@ static void judge_migrations(struct judge *judge, const char *list)
         const char *name = answer_text(volume, "name"), *phase = answer_text(migration, "phase");
         if (!migration || strcmp(phase, "done") == 0 || strcmp(phase, "cancelled") == 0)
             continue;
-        bool arrives = strcmp(phase, "arriving") == 0, left = strcmp(phase, "decided") == 0;
+        bool arrives = strcmp(answer_text(migration, "direction"), "in") == 0;
+        bool left = strcmp(phase, "decided") == 0;
         json_t *json = matter(judge, left ? LEVEL_WAITS : LEVEL_LESS, "%s is moving %s the cell %s",
                               name, arrives ? "here from" : "to", answer_text(migration, "cell"));
         say(json, 0, "State: %s", answer_text(migration, "text"));
-        if (!arrives && !left)
+        if (!arrives && !left && strcmp(phase, "importing") != 0)
             step_on(json, "To stop it:", "volume move --cancel", name);
     }
 }

@@ -54,3 +54,5 @@ foreach name : ['calls', 'cold', 'seaweedfs', 'stalled_disk', 'threads']
   test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), depends: [cell_tool, pactfs], timeout: 600,
     env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 endforeach
+test('cell_chunk_import', python, suite: 'cell', args: files('chunk_import_test.py'), depends: pactfs, timeout: 600,
+  env: environment({'PACTFS': pactfs.full_path()}))

@@ -165,7 +165,7 @@ def emigrate(chores, _folder):
     """A second volume moves to another cell. However the command ends, one of the cells has the volume in the end, and whole."""
     deployment, name = chores.deployment, chores.own
     here, there = chores.user.machine, deployment.other_cell()
-    chores.pactfs('volume', 'create', name, admin=True)
+    chores.pactfs('volume', 'create', name, '--contract', deployment.preset, admin=True)
     mount = deployment.new_path('emigrant')
     chores.pactfs('mount', name, mount)
     try:

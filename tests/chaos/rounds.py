@@ -81,8 +81,8 @@ class Round:
         """A move must not take the primary out of the fault, or hide an expulsion."""
         if chore == 'move':
             return self.fault.target != 'primary' and not self.fault.keeps_view
-        if chore == 'emigrate':  # the other volume is `strong` whatever this one is, so one preset is enough
-            return self.deployment.preset == 'strong' and self.fault.target in ('primary', 'backup') and not (
+        if chore == 'emigrate':  # the other volume has the same preset
+            return self.deployment.preset in ('strong', 'large') and self.fault.target in ('primary', 'backup') and not (
                 self.fault.harmless or self.fault.forgets or self.fault.at_rest)
         if chore == 'migrate':  # it takes seconds, so the fault strikes before the primary changes
             fault = self.fault

@@ -79,6 +79,7 @@ static void begin(struct chunk_keeper *k)
     c->counting = (struct chunk_counts){.chunks = c->counting.chunks,
                                         .bytes = c->counting.bytes,
                                         .coded_bytes = c->counting.coded_bytes,
+                                        .origin_bytes = c->counting.origin_bytes,
                                         .s3_bytes = c->counting.s3_bytes};
     for (uint32_t i = 0; i < k->client.peer_count; i++) {
         k->client.peers[i].reviewed = k->client.peers[i].changed;
@@ -129,10 +130,11 @@ static bool count(struct chunk_keeper *k, const struct chunk_record *record, voi
 {
     struct chunk_counts *n = ctx;
     bool lacks = health_judges(record) && !health_is_whole(k, record);
+    bool lost = !health_judges(record) && health_is_unreadable(k, record);
     k->status.reviewed++;
     if (!k->repair.ledger.complete)
         ledger_enter(k, record);
-    if (lacks || record->object_lost) /* LG2 */
+    if (lacks || lost) /* LG2 */
         id_set_add(&k->repair.ledger.suspects, record->id);
     else
         id_set_remove(&k->repair.ledger.suspects, record->id);
@@ -141,7 +143,7 @@ static bool count(struct chunk_keeper *k, const struct chunk_record *record, voi
     if (record->encoding == CHUNK_IN_S3)
         cold_note_store(k->cold, record->store);
     n->lost_objects += record->object_lost;
-    if (record->object_lost)
+    if (lost)
         count_unreadable(n, record->ino);
     return true;
 }

@@ -195,9 +195,8 @@ static bool is_worth_compacting(struct chunk_keeper *k, uint64_t chunk, struct c
     struct store *store = k->options.store;
     struct object_version version;
     return store_get(store, chunk_key(CHUNK_RECORD_INO, chunk), STAMP_MAX, &version) == OK &&
-           version.present && chunk_record_decode(chunk, version.value, record) == OK &&
-           chunk_is_sparse(record) && keeper_has_rested(k, version.stamp) &&
-           !keeper_uses(k, chunk) &&
+           chunk_record_get(store, chunk, record) == OK && chunk_is_sparse(record) &&
+           keeper_has_rested(k, version.stamp) && !keeper_uses(k, chunk) &&
            !snapshots_need(store, key_extent(0, 0).kind, born(record), STAMP_MAX);
 }
 
@@ -356,6 +355,8 @@ static void delete_next(struct chunk_keeper *k)
 
 static bool is_cold_and_short(struct chunk_keeper *k, const struct chunk_record *record)
 {
+    if (record->encoding == CHUNK_IN_ORIGIN)
+        return health_is_unreadable(k, record);
     return record->object_lost || (record->encoding == CHUNK_CODED &&
                                    bits_in(health_of(k, record, 0).readable) < record->copy_count);
 }

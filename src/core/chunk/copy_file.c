@@ -85,16 +85,21 @@ enum err copy_disk_present(const struct copy_files *files)
 
 /* --- writing --- */
 
+struct env_space copy_space_within(struct env_space disk)
+{
+    uint64_t reserve = disk.total / 10 < RESERVE_MOST ? disk.total / 10 : RESERVE_MOST;
+    uint64_t available = disk.available < disk.total ? disk.available : disk.total;
+    disk.total -= reserve;
+    disk.available = available > reserve ? available - reserve : 0;
+    return disk;
+}
+
 enum err copy_space(const struct copy_files *files, struct env_space *out)
 {
     enum err err = files->env->ops->dir_space(files->env, files->disk, out);
-    if (err != OK)
-        return err;
-    uint64_t reserve = out->total / 10 < RESERVE_MOST ? out->total / 10 : RESERVE_MOST;
-    uint64_t available = out->available < out->total ? out->available : out->total;
-    out->total -= reserve;
-    out->available = available > reserve ? available - reserve : 0;
-    return OK;
+    if (err == OK)
+        *out = copy_space_within(*out);
+    return err;
 }
 
 static enum err make_directories(const struct copy_files *files, uint32_t shard)

@@ -35,6 +35,8 @@ enum err copy_disk_present(const struct copy_files *files);
 
 /* What the disk has for chunks. They leave a tenth of it free, but at most 2 GiB. */
 enum err copy_space(const struct copy_files *files, struct env_space *out);
+/* The same, of a file system with that space. */
+struct env_space copy_space_within(struct env_space disk);
 #define COPY_APPENDS_MAX 8u
 /* The request has the pages of the same copy that follow those of `before`. */
 bool copy_continues(const struct chunk_packet *before, const struct chunk_packet *request);

@@ -101,6 +101,8 @@ bool health_is_whole(struct chunk_keeper *k, const struct chunk_record *record)
 
 bool health_is_unreadable(struct chunk_keeper *k, const struct chunk_record *record)
 {
+    if (record->encoding == CHUNK_IN_ORIGIN)
+        return record->length && !k->origin.keeps;
     if (!health_judges(record))
         return record->object_lost;
     return bits_in(health_of(k, record, 0).readable) < health_needed(record);
@@ -123,6 +125,7 @@ struct scanning {
     void *ctx;
     uint32_t count;
     bool stopped;
+    struct stamp arrival;
 };
 
 /* A record that cannot be decoded is for the structural check to report. */
@@ -132,7 +135,7 @@ static bool scan_one(void *ctx, const struct object_key *key, const struct objec
     struct chunk_record record;
     s->scan->from = key->sub + 1;
     s->stopped = ++s->count == SCAN_STEP;
-    if (chunk_record_decode(key->sub, version->value, &record) == OK)
+    if (chunk_record_read(key->sub, version, s->arrival, &record) == OK)
         s->stopped |= !s->each(s->keeper, &record, s->ctx);
     return !s->stopped;
 }
@@ -143,6 +146,8 @@ bool record_scan_step(struct chunk_keeper *k, struct record_scan *scan,
 {
     struct scanning s = {.keeper = k, .scan = scan, .each = each, .ctx = ctx};
     INVARIANT(scan->runs);
+    if (store_arrival(k->options.store, &s.arrival) != OK)
+        return false;
     enum err err = store_scan(k->options.store, OBJECT_SESSION, CHUNK_RECORD_INO, scan->from,
                               UINT64_MAX, STAMP_MAX, scan_one, &s);
     if (err == OK && !s.stopped)
@@ -188,6 +193,8 @@ bool record_choice_step(
     if (!k->repair.ledger.complete)
         return record_scan_step(k, scan, each, ctx);
     struct scanning s = {.keeper = k, .scan = scan, .each = each, .ctx = ctx};
+    if (store_arrival(k->options.store, &s.arrival) != OK)
+        return false;
     struct head *heads = zalloc((k->client.peer_count + 1) * sizeof *heads);
     uint32_t count = find_heads(k, choice, scan->from, heads);
     INVARIANT(scan->runs);

@@ -154,6 +154,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
 {
     keeper_follow_reign(k);
     chunk_client_tick(&k->client);
+    chunk_client_tick(&k->origin.client);
     if (!k->reign)
         return;
     placement_tick(k);
@@ -309,7 +310,9 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
     k->cold = cold_new(k);
     arena_init(&k->arena);
     chunk_client_init(&k->client, options->env, options->net, store_identity(options->store)->uuid);
+    origin_begin(k);
     k->reader = (struct chunk_reader){.client = &k->client,
+                                      .origin = &k->origin,
                                       .buckets = options->site.buckets,
                                       .failover_ns = options->failover_ns,
                                       .leads = leads,
@@ -337,6 +340,7 @@ void chunk_keeper_free(struct chunk_keeper *k)
     placement_end(k);
     queue_clear(&k->queue);
     chunk_client_free(&k->client);
+    chunk_client_free(&k->origin.client);
     arena_free(&k->arena);
     free(k);
 }

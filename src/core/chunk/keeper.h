@@ -72,6 +72,8 @@ struct chunk_servers {
     bool replica_away;                 /* K10 */
     bool returns;                      /* to data = log: returning.h */
     struct cold_policy cold;
+    bool origin_keeps; /* the volume has moved here, and its origin is not released: origin.h */
+    uint32_t gateway;  /* the node there that reads objects for it; 0: none answers */
 };
 
 /* What the node contributes. */
@@ -84,6 +86,9 @@ struct chunk_site {
      * listing names them again. May be NULL. */
     void (*quarantine)(void *ctx, const char *store, const struct chunk_name *names,
                        uint32_t count);
+    uint8_t cell[16];
+    /* As net_ops.send, to a node of the origin. May be NULL. */
+    enum err (*to_origin)(void *ctx, uint32_t to, const struct env_iov *pieces, int count);
 };
 
 /* What the replica manager contributes. */

@@ -25,6 +25,7 @@ static void tally(struct chunk_keeper *k, const struct chunk_record *record, boo
     add(&n->chunks, record->length > 0, enters);
     add(&n->bytes, record->length, enters);
     add(&n->coded_bytes, record->encoding == CHUNK_CODED ? record->length : 0, enters);
+    add(&n->origin_bytes, record->encoding == CHUNK_IN_ORIGIN ? record->length : 0, enters);
     add(&n->s3_bytes, record->encoding == CHUNK_IN_S3 ? record->length : 0, enters);
     for (uint32_t i = 0; i < record->copy_count; i++) {
         struct chunk_peer *peer = keeper_disk(k, &record->copies[i]);

@@ -13,6 +13,7 @@
 struct chunk_counts {
     uint64_t chunks, bytes;         /* bytes: of one copy of each */
     uint64_t coded_bytes, s3_bytes; /* of those: erasure coded; in S3 stores */
+    uint64_t origin_bytes;          /* of those: not imported yet (origin.h) */
     uint64_t missing; /* copies that the contract wants, and that cannot be read now */
     uint64_t missing_bytes;
     uint64_t damaged;      /* copies that are marked so */

@@ -73,6 +73,8 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     m.chunk_pages = packet->form.pages;
     m.data_fragments = packet->form.data;
     m.fragment = packet->form.fragment;
+    if (packet->store)
+        m.store = (char *)(uintptr_t)packet->store;
     m.ids = arena_alloc(arena, sizeof *m.ids * 2 * packet->name_count);
     for (uint32_t i = 0; i < packet->name_count; i++) {
         m.ids[m.n_ids++] = packet->names[i].chunk;
@@ -94,6 +96,7 @@ static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
            m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
            m->n_disks <= CHUNK_DISKS_MAX && m->n_chain <= CHUNK_COPIES_MAX &&
            m->capacity <= CHUNK_PAGES_MAX && chunk_form_is_sound(form_of(m)) &&
+           (!m->store[0] || cold_store_sound(m->store)) &&
            (payload.len == 0 || payload.len == (size_t)m->pages * CHUNK_FRAME);
 }
 
@@ -130,6 +133,7 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
         .capacity = m->capacity,
         .condition = {.read_only = m->disk_read_only != 0, .ahead = m->disk_ahead != 0},
         .form = form_of(m),
+        .store = m->store[0] ? m->store : NULL,
         .payload = payload};
     if (m->source)
         out->source = (struct chunk_copy){

@@ -35,6 +35,7 @@ enum chunk_op {
     /* servers of release 0.3 answer NOTSUP */
     CHUNK_QUARANTINE, /* as DELETE, but a READ, VERIFY or CHECK brings the copy back */
     CHUNK_FIND, /* chunk, copy, names to skip -> name and form of its next copy by id. NOENT */
+    CHUNK_READ_OBJECT, /* as READ, from `store`: to a node of the origin (origin.h) */
 };
 
 enum chunk_disk_state {
@@ -88,6 +89,7 @@ struct chunk_packet {
     uint32_t capacity; /* pages */
     struct chunk_disk_condition condition;
     struct chunk_form form; /* of an append: zero unless it writes a fragment */
+    const char *store;      /* NULL, or a sound name */
     struct bytes payload;   /* `pages` frames, or nothing */
 };
 

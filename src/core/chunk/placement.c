@@ -116,6 +116,7 @@ void placement_tick(struct chunk_keeper *k)
     k->replica_away = servers.replica_away;
     follow_hold(k, servers.holds);
     returning_follow(k, servers.returns);
+    origin_follow(k, servers.origin_keeps, servers.gateway);
     cold_set_policy(k->cold, &servers.cold);
     for (uint32_t i = 0; i < servers.count; i++) {
         INVARIANT(i == 0 || servers.nodes[i - 1] < servers.nodes[i]);

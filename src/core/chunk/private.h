@@ -11,6 +11,7 @@
 #include "core/chunk/cold/cold.h"
 #include "core/chunk/defrag.h"
 #include "core/chunk/keeper.h"
+#include "core/chunk/origin.h"
 #include "core/chunk/reader.h"
 #include "core/chunk/repair.h"
 #include "core/chunk/returning.h"
@@ -130,6 +131,7 @@ struct search;
 struct chunk_keeper {
     struct chunk_keeper_options options;
     struct chunk_client client;
+    struct origin_link origin;
     struct chunk_reader reader;
     struct arena arena; /* of one commit */
     struct env_timer timer;

@@ -14,6 +14,7 @@
 #include "core/base/mark.h"
 #include "core/chunk/coalesce.h"
 #include "core/chunk/cold/read.h"
+#include "core/chunk/origin.h"
 
 #define WINDOW      8u /* parts of one read that are under way */
 #define PART_MOST   ((CHUNK_IO_PAGES - 1) * PAGE_BYTES)
@@ -29,6 +30,7 @@ struct part {
     struct chunk_call call;
     struct chunk_fetch *fetch;
     struct chunk_span span;
+    bool in_origin;          /* the copies below are those of another cell */
     uint8_t *buffer;         /* for the bytes of a cold span with several pieces */
     uint32_t copy;           /* the one that is asked, by its place in the record */
     uint32_t tried, refused; /* bits of copies: in this round; for good */
@@ -170,6 +172,12 @@ static enum err plan(struct chunk_fetch *f, const struct store_range *range)
 
 /* --- asking the servers --- */
 
+static struct chunk_client *client_of(const struct part *part)
+{
+    const struct chunk_reader *reader = part->fetch->reader;
+    return part->in_origin ? &reader->origin->client : reader->client;
+}
+
 static void fetch_free(struct chunk_fetch *f)
 {
     free(f->ranges);
@@ -198,7 +206,7 @@ static void fail(struct chunk_fetch *f, enum err err)
     if (f->err == OK)
         f->err = err;
     for (uint32_t i = 0; i < f->started; i++) {
-        chunk_call_cancel(f->reader->client, &f->parts[i].call);
+        chunk_call_cancel(client_of(&f->parts[i]), &f->parts[i].call);
         cold_read_cancel(f->parts[i].cold);
         end_cold(&f->parts[i]);
     }
@@ -207,13 +215,14 @@ static void fail(struct chunk_fetch *f, enum err err)
 
 static void say(struct chunk_reader *reader, const struct part *part, const char *what)
 {
-    char line[400], place[24] = "its S3 store";
+    char line[400], place[40] = "its S3 store";
     uint64_t now = chunk_client_now(reader->client);
     if (reader->said_ns && now - reader->said_ns < SAY_EVERY * reader->failover_ns)
         return;
     reader->said_ns = now;
     if (part->call.node)
-        snprintf(place, sizeof place, "node %u", part->call.node);
+        snprintf(place, sizeof place, "node %u%s", part->call.node,
+                 part->in_origin ? " of the old cell" : "");
     snprintf(line, sizeof line, "chunk %016" PRIx64 " cannot be read from %s: %s", part->span.chunk,
              place, what);
     reader->say(reader->ctx, line);
@@ -249,7 +258,7 @@ static bool choose(struct part *part, const struct chunk_record *record)
     for (uint32_t i = 0; i < record->copy_count; i++) {
         if (record->copies[i].pending || ((part->tried | part->refused) >> i & 1))
             continue;
-        uint64_t cost = cost_of(part->fetch->reader->client, &record->copies[i]);
+        uint64_t cost = cost_of(client_of(part), &record->copies[i]);
         if (cost < best) {
             best = cost;
             part->copy = i;
@@ -267,8 +276,28 @@ static bool may_wait(const struct chunk_fetch *f)
 
 static uint64_t timeout_of(const struct part *part)
 {
+    if (part->in_origin) /* the link between cells may be slow, and each retry adds to its load */
+        return part->fetch->reader->failover_ns << (part->round ? 2 : 1);
     return part->fetch->reader->failover_ns / 4
            << (part->round < DOUBLINGS ? part->round : DOUBLINGS);
+}
+
+/* The record, with the copies that can be asked now. */
+static enum err look_up(struct part *part, struct chunk_record *record)
+{
+    const struct chunk_reader *reader = part->fetch->reader;
+    enum err err = chunk_record_get(part->fetch->store, part->span.chunk, record);
+    INVARIANT(!part->call.active);
+    part->in_origin = false;
+    if (err != OK || record->encoding != CHUNK_IN_ORIGIN)
+        return err;
+    if (!reader->leads(reader->ctx))
+        return ERR_MOVED;
+    if (!reader->origin || !reader->origin->keeps)
+        return ERR_CHUNK;
+    part->in_origin = true;
+    *record = origin_copies(reader->origin, record);
+    return OK;
 }
 
 /* D3 */
@@ -277,7 +306,7 @@ static enum err next_copy(struct part *part, struct chunk_record *record)
     const struct chunk_fetch *f = part->fetch;
     const struct chunk_reader *reader = f->reader;
     bool leads = reader->leads(reader->ctx);
-    enum err err = chunk_record_get(f->store, part->span.chunk, record);
+    enum err err = look_up(part, record);
     if (err == ERR_NOENT && stamp_compare(f->read->at, STAMP_MAX) != 0)
         return ERR_SNAPSHOT_GONE;
     if (err == ERR_NOENT)
@@ -301,7 +330,6 @@ static void ask_cold(struct part *part, const struct chunk_record *record);
 
 static void ask(struct part *part)
 {
-    const struct chunk_reader *reader = part->fetch->reader;
     struct chunk_record record;
     enum err err = next_copy(part, &record);
     if (err == ERR_SNAPSHOT_GONE && MUTANT(chunk_gone_is_zeros)) {
@@ -318,7 +346,8 @@ static void ask(struct part *part)
         return;
     }
     const struct chunk_copy *copy = &record.copies[part->copy];
-    struct chunk_packet request = {.op = CHUNK_READ,
+    struct chunk_packet request = {.op = record.object ? CHUNK_READ_OBJECT : CHUNK_READ,
+                                   .store = record.object ? record.store : NULL,
                                    .disk = copy->disk,
                                    .name = {part->span.chunk, copy->id},
                                    .page = part->span.offset / PAGE_BYTES,
@@ -329,7 +358,7 @@ static void ask(struct part *part)
     part->call.node = copy->node;
     part->call.timeout_ns = timeout_of(part);
     part->call.done = answered;
-    chunk_call(reader->client, &part->call, &request);
+    chunk_call(client_of(part), &part->call, &request);
 }
 
 static void ask_more(struct chunk_fetch *f)
@@ -404,7 +433,7 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
         if (err != ERR_TIMEOUT && err != ERR_AGAIN && !passes) {
             part->refused |= 1u << part->copy;
             say(f->reader, part, err_text(err));
-            if (answer->total) /* else the disk itself is not there */
+            if (answer->total && !part->in_origin) /* no size: the disk itself is not there */
                 f->reader->report(f->reader->ctx, part->span.chunk, &part->asked, err);
         }
         ask(part);
@@ -420,6 +449,8 @@ static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, 
     struct chunk_reader *reader = part->fetch->reader;
     part->call.node = copy ? copy->node : 0;
     say(reader, part, why);
+    if (part->in_origin)
+        return;
     if (copy)
         reader->report(reader->ctx, part->span.chunk, copy, err);
     else if (err != ERR_NOENT && err != ERR_CORRUPT)
@@ -440,8 +471,7 @@ static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
     end_cold(part);
     if (err == OK) {
         arrived(part);
-    } else if (chunk_record_get(f->store, part->span.chunk, &now) != OK ||
-               !chunk_same_copies(&now, used)) {
+    } else if (look_up(part, &now) != OK || !chunk_same_copies(&now, used)) {
         ask(part);
     } else if (!f->reader->leads(f->reader->ctx)) {
         fail(f, ERR_MOVED);
@@ -460,7 +490,7 @@ static void ask_cold(struct part *part, const struct chunk_record *record)
     INVARIANT(!part->cold && !part->buffer && !part->call.active);
     if (part->span.count > 1)
         part->buffer = allocated(malloc(part->span.length));
-    const struct cold_request request = {.client = reader->client,
+    const struct cold_request request = {.client = client_of(part),
                                          .buckets = reader->buckets,
                                          .offset = part->span.offset,
                                          .length = part->span.length,

@@ -20,9 +20,11 @@
 struct chunk_fetch;
 struct cached_page;
 struct buckets;
+struct origin_link;
 
 struct chunk_reader {
     struct chunk_client *client;
+    struct origin_link *origin; /* may be NULL */
     struct buckets *buckets;
     uint64_t failover_ns;
     bool (*leads)(void *ctx);

@@ -85,7 +85,35 @@ enum err extents_scan(struct store *store, const struct extent_range *range,
 
 /* --- records --- */
 
-struct bytes chunk_record_encode(const struct chunk_record *record, struct arena *arena)
+static void leave_in_origin(struct chunk_record *record)
+{
+    struct chunk_origin *origin = &record->origin;
+    INVARIANT(record->encoding != CHUNK_IN_ORIGIN);
+    origin->encoding = record->encoding;
+    origin->copy_count = record->copy_count;
+    origin->object = record->object;
+    memcpy(origin->copies, record->copies, sizeof origin->copies);
+    memcpy(origin->store, record->store, sizeof origin->store);
+    record->encoding = CHUNK_IN_ORIGIN;
+    record->copy_count = 0;
+    record->object = 0;
+    record->object_lost = false;
+    memset(record->store, 0, sizeof record->store);
+}
+
+struct chunk_record chunk_record_at_origin(const struct chunk_record *record)
+{
+    struct chunk_record there = *record;
+    INVARIANT(record->encoding == CHUNK_IN_ORIGIN);
+    there.encoding = record->origin.encoding;
+    there.copy_count = record->origin.copy_count;
+    there.object = record->origin.object;
+    memcpy(there.copies, record->origin.copies, sizeof there.copies);
+    memcpy(there.store, record->origin.store, sizeof there.store);
+    return there;
+}
+
+static struct bytes encode(const struct chunk_record *record, bool in_origin, struct arena *arena)
 {
     Pactfs__Chunk__Record message = PACTFS__CHUNK__RECORD__INIT;
     Pactfs__Chunk__Copy copies[CHUNK_COPIES_MAX], *list[CHUNK_COPIES_MAX];
@@ -100,6 +128,7 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
         copies[i].damaged = record->copies[i].damaged;
         list[i] = &copies[i];
     }
+    message.in_origin = in_origin;
     message.ino = record->ino;
     message.open = record->open;
     message.session = record->session;
@@ -118,6 +147,14 @@ struct bytes chunk_record_encode(const struct chunk_record *record, struct arena
     return (struct bytes){out, pactfs__chunk__record__pack(&message, out)};
 }
 
+struct bytes chunk_record_encode(const struct chunk_record *record, struct arena *arena)
+{
+    if (record->encoding != CHUNK_IN_ORIGIN)
+        return encode(record, false, arena);
+    const struct chunk_record there = chunk_record_at_origin(record);
+    return encode(&there, true, arena);
+}
+
 static bool encoding_is_sound(const Pactfs__Chunk__Record *m)
 {
     if (m->encoding == CHUNK_IN_S3)
@@ -125,7 +162,7 @@ static bool encoding_is_sound(const Pactfs__Chunk__Record *m)
     if (m->encoding == CHUNK_CODED && (!m->length || !m->data || m->data >= m->n_copies ||
                                        m->n_copies - m->data > COLD_PARITY_MAX))
         return false;
-    return m->n_copies > 0 && !m->object && !m->store[0];
+    return m->encoding != CHUNK_IN_ORIGIN && m->n_copies > 0 && !m->object && !m->store[0];
 }
 
 static bool is_sound(const Pactfs__Chunk__Record *m)
@@ -160,7 +197,18 @@ enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_recor
         out->copies[out->copy_count++] = (struct chunk_copy){
             copy->id, copy->node, copy->disk, copy->pending != 0, copy->damaged != 0};
     }
+    if (err == OK && m->in_origin)
+        leave_in_origin(out);
     pactfs__chunk__record__free_unpacked(m, NULL);
+    return err;
+}
+
+enum err chunk_record_read(uint64_t id, const struct object_version *version, struct stamp arrival,
+                           struct chunk_record *out)
+{
+    enum err err = chunk_record_decode(id, version->value, out);
+    if (err == OK && out->encoding != CHUNK_IN_ORIGIN && stamp_compare(version->stamp, arrival) < 0)
+        leave_in_origin(out);
     return err;
 }
 
@@ -179,8 +227,11 @@ bool chunk_same_copies(const struct chunk_record *a, const struct chunk_record *
 enum err chunk_record_get(struct store *store, uint64_t id, struct chunk_record *out)
 {
     struct object_version version;
-    enum err err = store_get(store, chunk_key(CHUNK_RECORD_INO, id), STAMP_MAX, &version);
+    struct stamp arrival;
+    enum err err = store_arrival(store, &arrival);
+    if (err == OK)
+        err = store_get(store, chunk_key(CHUNK_RECORD_INO, id), STAMP_MAX, &version);
     if (err != OK)
         return err;
-    return version.present ? chunk_record_decode(id, version.value, out) : ERR_NOENT;
+    return version.present ? chunk_record_read(id, &version, arrival, out) : ERR_NOENT;
 }

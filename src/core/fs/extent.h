@@ -71,6 +71,8 @@ enum chunk_encoding {
     CHUNK_REPLICATED, /* each copy has all bytes */
     CHUNK_CODED,      /* copies[i] is fragment i of an erasure code */
     CHUNK_IN_S3,      /* it is one object, and has no copies */
+    /* Still in the cell that the volume has left (core/chunk/origin.h). Not stored as a number. */
+    CHUNK_IN_ORIGIN = 255,
 };
 
 struct chunk_copy {
@@ -78,6 +80,14 @@ struct chunk_copy {
     uint32_t node, disk; /* disk 0: the node's home */
     bool pending;        /* it is being written, and is not read */
     bool damaged;        /* missing or corrupt, or never verified: the last source to try */
+};
+
+/* These members of a record, as the origin had them. */
+struct chunk_origin {
+    uint32_t encoding, copy_count;
+    struct chunk_copy copies[CHUNK_COPIES_MAX];
+    uint64_t object;
+    char store[COLD_STORE_MAX];
 };
 
 struct chunk_record {
@@ -95,6 +105,7 @@ struct chunk_record {
     uint64_t object;            /* IN_S3: its id, as that of a copy; else 0 */
     char store[COLD_STORE_MAX]; /* IN_S3 */
     bool object_lost;           /* IN_S3: it was found missing or corrupt; reads still try it */
+    struct chunk_origin origin; /* IN_ORIGIN */
 };
 
 /* Of each copy, or of the object. */
@@ -122,6 +133,11 @@ static inline bool chunk_is_sparse(const struct chunk_record *record)
 struct bytes chunk_record_encode(const struct chunk_record *record, struct arena *arena);
 /* CORRUPT: the value is no record. */
 enum err chunk_record_decode(uint64_t id, struct bytes value, struct chunk_record *out);
+/* Likewise of a stored version; `arrival` is that of store_arrival. */
+enum err chunk_record_read(uint64_t id, const struct object_version *version, struct stamp arrival,
+                           struct chunk_record *out);
+/* Of a chunk IN_ORIGIN: its record with the encoding and the copies there. */
+struct chunk_record chunk_record_at_origin(const struct chunk_record *record);
 /* The current record. NOENT: there is none; CORRUPT; errors of the store. */
 enum err chunk_record_get(struct store *store, uint64_t id, struct chunk_record *out);
 

@@ -146,8 +146,11 @@ static void report(struct arrival *a)
                                       .ticket = a->record.ticket,
                                       .serial = ++a->serial,
                                       .attempt = a->vote,
-                                      .node = a->options.self,
-                                      .serving = migration_decided(&a->record)};
+                                      .node = a->options.self};
+    if (migration_decided(&a->record) && a->options.import)
+        packet.import = a->options.import(a->options.ctx);
+    bool imports = packet.import.stage != IMPORT_NONE; /* every node of the source is told that */
+    packet.serving = migration_decided(&a->record) && !imports; /* MG6 */
     memcpy(message.volume, a->record.other.subject, sizeof message.volume);
     if (a->store) {
         struct store_status status;
@@ -158,7 +161,7 @@ static void report(struct arrival *a)
         packet.copied = a->copied || arrival_is_whole(a);
         packet.full = status.full;
     }
-    bool direct = a->primary && now - a->primary_heard < timing->suspect;
+    bool direct = !imports && a->primary && now - a->primary_heard < timing->suspect;
     if (direct)
         migration_packet_send(a->options.net, a->primary, &message, &packet);
     if ((direct && now - a->primary_heard < timing->heartbeat) || now < a->next_round)

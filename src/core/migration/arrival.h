@@ -11,6 +11,7 @@
 #define PACTFS_CORE_MIGRATION_ARRIVAL_H
 
 #include "core/migration/migration.h"
+#include "core/migration/packet.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"
 
@@ -26,6 +27,8 @@ struct arrival_options {
     struct timing timing;
     void (*say)(void *ctx, const char *line);
     void (*failed)(void *ctx, enum err err); /* the store has */
+    /* Asked for each report after the decision. NULL: the volume has no chunks. */
+    struct migration_import (*import)(void *ctx);
     void *ctx;
 };
 

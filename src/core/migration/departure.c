@@ -45,6 +45,8 @@ struct departure {
     bool swapping;
     uint64_t swap_attempt; /* for which `swap` was sent */
     bool unsure;           /* a decision of this attempt may have been written, or may be yet */
+    struct migration_import import;
+    uint64_t import_heard, import_progressed;
 };
 
 static uint64_t now_of(const struct departure *d)
@@ -221,7 +223,8 @@ static void drain(struct departure *d, struct replica_manager *rm)
 static void copy(struct departure *d, struct replica_manager *rm)
 {
     bool copied = all(d, has_copied), close = copied && all(d, is_close);
-    if (close && now_of(d) >= d->next_freeze && !d->swapping && export_freeze(rm)) {
+    if (close && now_of(d) >= d->next_freeze && !d->swapping &&
+        export_freeze(rm, d->record.other.cell)) {
         enter(d, DEPARTURE_FREEZING);
     } else if (copied && !close) {
         for (uint32_t i = 0; i < d->record.count && d->phase != DEPARTURE_DRAINING; i++)
@@ -244,6 +247,8 @@ static void freeze(struct departure *d, struct replica_manager *rm, enum export_
     uint64_t waited = now_of(d) - d->since;
     if (stage == EXPORT_BLOCKED)
         give_up(d, rm, "a transaction was being committed");
+    else if (export_has_old_mount(rm))
+        give_up(d, rm, "a mount of release 0.3 cannot follow chunks; upgrade or unmount it");
     else if (stage == EXPORT_QUIESCING && waited > d->timing.failover)
         give_up(d, rm, "requests did not end in time");
     else if (stage == EXPORT_FROZEN && (all(d, has_voted) || MUTANT(move_without_votes)))
@@ -305,6 +310,28 @@ static void order_copying(struct departure *d, const struct migration_packet *re
     order->stamp = d->point.stamp;
 }
 
+static void note_import(struct departure *d, const struct migration_import *import)
+{
+    d->import_heard = now_of(d);
+    if (import->stage != IMPORT_COUNTED)
+        return;
+    if (import->left_bytes != d->import.left_bytes)
+        d->import_progressed = d->import_heard;
+    d->import = *import;
+}
+
+static void forget_import(struct departure *d)
+{
+    d->import = (struct migration_import){.stage = IMPORT_UNCOUNTED};
+    d->import_heard = d->import_progressed = now_of(d);
+}
+
+struct departure_import departure_import(const struct departure *d)
+{
+    return (struct departure_import){d->import, now_of(d) - d->import_heard,
+                                     now_of(d) - d->import_progressed};
+}
+
 void departure_deliver(struct departure *d, uint32_t from, const struct message *message)
 {
     const struct migration *record = &d->record;
@@ -326,6 +353,7 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
         order.stamp = record->stamp;
         order.view = record->other.number;
         order.lapse = record->lapse;
+        note_import(d, &report.import);
         if (report.serving)
             finish(d);
     }
@@ -355,6 +383,7 @@ void departure_update(struct departure *d, const struct migration *record, uint6
     }
     d->record = *record;
     d->revision = revision;
+    forget_import(d);
     enter(d, DEPARTURE_WAITING);
     d->options.env->ops->timer_start(d->options.env, &d->timer, 0);
 }
@@ -368,6 +397,7 @@ struct departure *departure_new(const struct departure_options *options,
     d->record = *record;
     d->revision = revision;
     d->timer.fire = tick;
+    forget_import(d);
     options->env->ops->timer_start(options->env, &d->timer, 0);
     return d;
 }

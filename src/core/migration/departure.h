@@ -8,6 +8,7 @@
 #define PACTFS_CORE_MIGRATION_DEPARTURE_H
 
 #include "core/migration/migration.h"
+#include "core/migration/packet.h"
 #include "core/replica/manager.h"
 
 struct departure;
@@ -52,5 +53,12 @@ struct departure_progress {
     const char *obstacle;       /* why the last one was, or what else hinders; static; or NULL */
 };
 void departure_progress(const struct departure *departure, struct departure_progress *out);
+
+/* After the decision. Both times are at most the age of the record on this node. */
+struct departure_import {
+    struct migration_import last; /* that was counted */
+    uint64_t silent_ns, idle_ns;  /* since the target's last report; since its last progress */
+};
+struct departure_import departure_import(const struct departure *departure);
 
 #endif

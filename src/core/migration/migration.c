@@ -139,8 +139,6 @@ const char *migration_refuses(const struct contract *contract)
         return "its replicas, and not the cell's registry, decide who serves it";
     if (contract->apart)
         return "offline clients keep changes that only this cell could reintegrate (apart = yes)";
-    if (contract->data == DATA_CHUNKS)
-        return "its chunks would stay behind (data = chunks)";
     if (contract_reads_alone(contract))
         return "a partitioned replica would go on answering reads (replicate = active, read = one)";
     return NULL;

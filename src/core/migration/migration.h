@@ -7,6 +7,7 @@
  *   freeze    the primary stops serving; each target replica votes when it has the last record
  *   decide    one compare-and-swap in the source's registry writes an away view and the pointer
  *   serve     a target replica hears of that, and makes the next view in the target's registry
+ *   import    with data = chunks, the target's primary copies the chunks (core/chunk/origin.h)
  *
  * departure.h is the source's side, and arrival.h the target's. Each cell has one record for the
  * volume's last move in each direction.
@@ -21,6 +22,7 @@
  *        UUID, inodes, sessions and kept replies stay. View numbers and stamps go on growing.
  *   MG5  A forwarding pointer is a hint, and grants nothing. Its number is that of the away view,
  *        and clients follow only growing numbers.
+ *   MG6  The move is done only when the target needs no chunk of the source.
  *
  * Sources: Clark et al., "Live migration of virtual machines" (2005), for pre-copy; Howard et al.,
  * "Scale and performance in a distributed file system" (1988), for moving volumes in AFS; Fowler,

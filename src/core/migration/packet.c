@@ -25,8 +25,25 @@ struct bytes migration_packet_encode(const struct migration_packet *packet,
     put_u32(&cursor, packet->node);
     put_u64(&cursor, packet->received);
     put_u64(&cursor, packet->live_bytes);
+    if (packet->import.stage != IMPORT_NONE) {
+        put_u8(&cursor, (uint8_t)packet->import.stage);
+        put_u64(&cursor, packet->import.left_bytes);
+        put_u64(&cursor, packet->import.all_bytes);
+    }
     INVARIANT(!cursor.bad);
     return (struct bytes){out, MIGRATION_PACKET_MAX - cursor_left(&cursor)};
+}
+
+/* Release 0.3 sends none. */
+static void get_import(struct cursor *cursor, struct migration_import *out)
+{
+    uint8_t stage = cursor_left(cursor) ? get_u8(cursor) : IMPORT_NONE;
+    if (stage != IMPORT_UNCOUNTED && stage != IMPORT_COUNTED)
+        return;
+    out->stage = (enum import_stage)stage;
+    out->left_bytes = get_u64(cursor);
+    out->all_bytes = get_u64(cursor);
+    cursor->bad = cursor->bad || out->left_bytes > out->all_bytes;
 }
 
 /* What follows the known fields is a later version's. */
@@ -50,6 +67,7 @@ enum err migration_packet_decode(struct bytes bytes, struct migration_packet *ou
     out->node = get_u32(&cursor);
     out->received = get_u64(&cursor);
     out->live_bytes = get_u64(&cursor);
+    get_import(&cursor, &out->import);
     bool numbered = out->word != MIGRATION_ORDER_SERVE || (out->view && out->view < INT64_MAX);
     return cursor.bad || !numbered ? ERR_DECODE : OK;
 }

@@ -19,6 +19,16 @@ enum migration_word {
     MIGRATION_ORDER_OVER,   /* cancelled, or the source knows that the target serves */
 };
 
+/* What a target replica knows of the chunks that are still in the source. */
+struct migration_import {
+    enum import_stage {
+        IMPORT_NONE,      /* no chunk is needed, or the move is not decided */
+        IMPORT_UNCOUNTED, /* this is not the primary, or it is counting */
+        IMPORT_COUNTED,
+    } stage;
+    uint64_t left_bytes, all_bytes; /* COUNTED */
+};
+
 struct migration_packet {
     enum migration_word word;
     uint64_t ticket;      /* of the move */
@@ -32,7 +42,8 @@ struct migration_packet {
     uint64_t live_bytes; /* of its store */
     bool copied;         /* its store has been whole */
     bool full;           /* its disk is */
-    bool serving;        /* its cell has a view */
+    bool serving;        /* its cell has a view, and needs no chunk of the source (MG6) */
+    struct migration_import import;
 };
 
 struct bytes migration_packet_encode(const struct migration_packet *packet,

@@ -29,9 +29,39 @@ void store_set_chunk_bytes(struct store *store, uint64_t bytes)
     store->chunked.bytes = bytes;
 }
 
+/* Above CHUNK_SHARED_SUB, and below the keys of core/chunk/issued.c. */
+struct object_key chunk_arrival_key(const uint8_t cell[16])
+{
+    return chunk_key(CHUNK_HEAD_INO, CHUNK_SHARED_SUB + 1 + (checksum64(cell, 16, 0) >> 8));
+}
+
+void store_set_cell(struct store *store, const uint8_t cell[16])
+{
+    store->chunked.arrival_sub = chunk_arrival_key(cell).sub;
+    store->chunked.arrival_known = false;
+}
+
+enum err store_arrival(struct store *store, struct stamp *out)
+{
+    struct chunked *c = &store->chunked;
+    struct object_version mark;
+    if (c->arrival_sub && !c->arrival_known) {
+        enum err err =
+            store_get(store, chunk_key(CHUNK_HEAD_INO, c->arrival_sub), STAMP_MAX, &mark);
+        if (err != OK)
+            return err;
+        c->arrival = mark.present ? mark.stamp : STAMP_ZERO;
+        c->arrival_known = true;
+    }
+    *out = c->arrival;
+    return OK;
+}
+
 void chunked_noted(struct store *store, const struct object_key *key)
 {
     bool shares = key->ino == CHUNK_HEAD_INO && key->sub == CHUNK_SHARED_SUB;
+    if (key->ino == CHUNK_HEAD_INO && key->sub == store->chunked.arrival_sub)
+        store->chunked.arrival_known = false;
     if (shares ? store->chunked.shared : store->chunked.used)
         return;
     store->chunked.used = true;

@@ -22,6 +22,9 @@ static inline struct object_key chunk_key(uint64_t ino, uint64_t chunk)
     return (struct object_key){OBJECT_SESSION, ino, chunk};
 }
 
+/* Its stamp says when the volume last left for that cell: OG1 of core/chunk/origin.h. */
+struct object_key chunk_arrival_key(const uint8_t cell[16]);
+
 static inline bool object_is_of_chunk(const struct object_key *key)
 {
     return key->kind == OBJECT_SESSION && key->ino >= CHUNK_HEAD_INO &&
@@ -34,6 +37,9 @@ struct chunked {
     bool used, shared;
     uint64_t bytes;
     struct chunk_reader *reader;
+    uint64_t arrival_sub; /* of this cell's chunk_arrival_key; 0: the store is in no cell */
+    bool arrival_known;
+    struct stamp arrival;
 };
 
 /* Has the volume ever had a chunk? */
@@ -43,6 +49,10 @@ bool store_shares_chunks(const struct store *store);
 /* Who reads its chunks; NULL, as in the beginning: nobody can. The store only keeps the pointer. */
 void store_set_chunk_reader(struct store *store, struct chunk_reader *reader);
 struct chunk_reader *store_chunk_reader(const struct store *store);
+
+void store_set_cell(struct store *store, const uint8_t cell[16]);
+/* When the volume moved to that cell; STAMP_ZERO: never. Errors of store_get. */
+enum err store_arrival(struct store *store, struct stamp *out);
 
 /* The size of the volume's chunks, which counts against store_set_most; 0 in the beginning. */
 void store_set_chunk_bytes(struct store *store, uint64_t bytes);

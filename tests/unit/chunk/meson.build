@@ -36,3 +36,5 @@ chunk_direct_instrumented = executable('chunk_direct_instrumented', chunk_direct
 
 test('chunk_recovery', executable('chunk_recovery_test', 'recovery_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])
+test('chunk_import', executable('chunk_import_test', 'import_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])

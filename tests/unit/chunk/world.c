@@ -11,6 +11,7 @@
 
 #include "core/chunk/copy_quarantine.h"
 #include "core/chunk/direct.h"
+#include "core/chunk/origin.h"
 #include "core/fs/check.h"
 #include "sim/network.h"
 
@@ -80,6 +81,7 @@ static void list_servers(void *ctx, struct chunk_servers *out)
                                   .holds = w->holds,
                                   .replica_away = w->replica_away,
                                   .returns = w->returns,
+                                  .origin_keeps = w->origin_keeps,
                                   .cold = w->cold};
     for (uint32_t i = 0; i < w->count && !w->logs; i++) {
         out->nodes[out->count] = i + 1;
@@ -116,6 +118,8 @@ static void to_keeper(void *ctx, uint32_t from, struct bytes bytes)
     struct chunk_keeper *keeper = ((struct world *)ctx)->keeper;
     if (message.kind == MESSAGE_CHUNK_LOAN)
         chunk_keeper_asked(keeper, from, &message);
+    else if (((struct world *)ctx)->moved && from > SERVERS)
+        chunk_keeper_origin_answered(keeper, from - SERVERS, &message);
     else
         chunk_keeper_answered(keeper, from, &message);
 }
@@ -178,6 +182,32 @@ void world_crash_servers(struct world *w, uint64_t seed)
     }
 }
 
+static enum err to_origin(void *ctx, uint32_t to, const struct env_iov *pieces, int count)
+{
+    struct net *net = ((struct world *)ctx)->net;
+    return net->ops->send(net, to + SERVERS, pieces, count);
+}
+
+void world_move(struct world *w)
+{
+    struct write mark = {.action = WRITE_PUT,
+                         .key = chunk_arrival_key((const uint8_t[16]){0}),
+                         .value = bytes_from("")};
+    for (struct server *here = w->servers; here < w->servers + SERVERS; here++) {
+        struct server *there = &w->servers[w->count];
+        sim_stop(here->env);
+        chunk_server_free(here->server);
+        *there = (struct server){.disk = here->disk, .leaves = true};
+        here->disk = sim_disk_new();
+        start_server(w, w->count - SERVERS);
+        start_server(w, w->count++);
+    }
+    assert_int_equal(commit(w, &(struct write_set){.items = &mark, .count = 1}), OK);
+    w->moved = w->origin_keeps = true;
+    w->reign++;
+    chunk_keeper_tick(w->keeper);
+}
+
 /* --- the world --- */
 
 void world_new(struct world *w)
@@ -201,7 +231,7 @@ void world_new_marking(struct world *w, uint64_t marker_ns)
     assert_int_equal(replica_new(w->env, w->store, SELF, 0, 0, &w->replica), OK);
     while (w->count < SERVERS)
         world_add_server(w, 0);
-    struct net *net = sim_net(w->env, SELF);
+    struct net *net = w->net = sim_net(w->env, SELF);
     struct chunk_limits limits = {.chunk_pages = 64,
                                   .append_pages = 24,
                                   .first_block = 1,
@@ -212,14 +242,20 @@ void world_new_marking(struct world *w, uint64_t marker_ns)
                                   .scrub_ns = 200 * FAILOVER,
                                   .scrub_slices = 4,
                                   .direct_bytes = 2 * PAGE_BYTES};
-    w->keeper = chunk_keeper_new(&(struct chunk_keeper_options){
-        w->env,
-        net,
-        w->store,
-        FAILOVER,
-        {list_servers, w, limits, sim_buckets_init(&w->buckets, &w->s3, w->env), keep_objects},
-        &owner,
-        w});
+    w->keeper = chunk_keeper_new(
+        &(struct chunk_keeper_options){w->env,
+                                       net,
+                                       w->store,
+                                       FAILOVER,
+                                       {list_servers,
+                                        w,
+                                        limits,
+                                        sim_buckets_init(&w->buckets, &w->s3, w->env),
+                                        keep_objects,
+                                        {0},
+                                        to_origin},
+                                       &owner,
+                                       w});
     replica_set_chunks(w->replica, w->keeper);
     net->ops->listen(net, to_keeper, w);
     tick(&w->tick);

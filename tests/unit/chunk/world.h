@@ -48,9 +48,11 @@ struct world {
     struct sim_buckets buckets;
     uint32_t kept_objects; /* that the last listing has put into quarantine */
     uint64_t reign;
-    struct stamp stable; /* ZERO: every commit is stable at once */
-    bool logs;           /* data = log */
-    bool returns;        /* to it */
+    struct stamp stable;      /* ZERO: every commit is stable at once */
+    bool logs;                /* data = log */
+    bool returns;             /* to it */
+    bool moved, origin_keeps; /* see world_move */
+    struct net *net;
     struct request request;
     struct chunk_direct *direct; /* of the next one */
 };
@@ -61,6 +63,8 @@ void world_new_marking(struct world *w, uint64_t marker_ns); /* see chunk_limits
 struct server *world_add_server(struct world *w, uint64_t bytes);
 /* Its process starts anew. */
 void world_restart(struct server *server);
+/* The volume has moved here. The servers get empty disks; the next SERVERS ones are the origin. */
+void world_move(struct world *w);
 void world_free(struct world *w);
 /* Long enough for migration, compaction, collection and an inventory. */
 void world_settle(struct world *w);

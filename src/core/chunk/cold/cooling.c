@@ -81,7 +81,7 @@ static bool conforms(const struct cold_policy *policy, const struct chunk_record
 }
 
 /* Without an age to reach, a clock that was set back delays nothing. */
-static bool is_young(const struct cold *cold, uint64_t chunk)
+bool cooling_is_young(const struct cold *cold, uint64_t chunk)
 {
     struct env *env = cold->k->options.env;
     uint64_t born = stamp_wall_ns((struct stamp){.time = chunk});
@@ -113,7 +113,7 @@ static bool look_at(struct cold *cold, uint64_t chunk)
         cooling_note(cold, chunk, TRANSCODE_SKIPPED);
         return true;
     }
-    enum cold_start start = transcode_begin(cold, &record);
+    enum cold_start start = transcode_begin(cold, &record, &cold->policy);
     if (start == COLD_NO_PLACE)
         cooling_note(cold, chunk, TRANSCODE_UNWRITABLE);
     return start != COLD_BUSY;
@@ -153,7 +153,7 @@ static void step(struct cold *cold)
     if (store_scan(cold->k->options.store, OBJECT_SESSION, CHUNK_RECORD_INO, c->from, UINT64_MAX,
                    STAMP_MAX, note_chunk, &found) != OK)
         return;
-    for (; i < found.count && !is_young(cold, found.chunks[i]); i++) {
+    for (; i < found.count && !cooling_is_young(cold, found.chunks[i]); i++) {
         if (!may_go_on(cold) || !look_at(cold, found.chunks[i]))
             return;
         INVARIANT(found.chunks[i] >= c->from);
@@ -195,6 +195,7 @@ void cold_end(struct cold *cold)
 {
     transcode_give_up(cold, false);
     objects_end(cold);
+    cold->import = (struct import){0};
     cold->cooling = (struct cooling){0};
 }
 

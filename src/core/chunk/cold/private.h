@@ -9,6 +9,7 @@
 #include "core/chunk/private.h"
 
 #define TRANSCODES    4u
+#define COOLING_JOBS  2u /* the others stay free for rebuilding */
 #define COLD_LINE_MAX 480u
 
 enum transcode_state {
@@ -55,6 +56,11 @@ struct cooling {
     struct backoff write;         /* of all jobs, while their targets fail */
     bool rests;                   /* it has reached the young chunks */
     char obstacle[COLD_LINE_MAX]; /* of the last job, if that has failed */
+};
+
+struct import {
+    struct record_scan scan;
+    uint64_t next_ns; /* the next pass */
 };
 
 struct dead_object {
@@ -112,6 +118,7 @@ struct cold {
     struct chunk_keeper *k;
     struct cold_policy policy;
     struct cooling cooling;
+    struct import import;
     struct transcode jobs[TRANSCODES];
     struct objects objects;
     uint64_t said_ns;
@@ -129,10 +136,18 @@ enum transcode_end { TRANSCODE_DONE, TRANSCODE_SKIPPED, TRANSCODE_UNWRITABLE };
 /* A job that changes the chunk's encoding has ended. */
 void cooling_note(struct cold *cold, uint64_t chunk, enum transcode_end end);
 
+bool cooling_is_young(const struct cold *cold, uint64_t chunk);
+
+/* --- import.c --- */
+
+/* Begins jobs, if some are free. */
+void import_advance(struct cold *cold);
+
 /* --- transcode.c --- */
 
 /* Gives the chunk the policy's encoding. */
-enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *record);
+enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *record,
+                                const struct cold_policy *policy);
 /* `forced`: the reader has forgotten its reads. */
 void transcode_give_up(struct cold *cold, bool forced);
 

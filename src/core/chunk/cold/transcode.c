@@ -13,7 +13,6 @@
 #include "core/chunk/cold/erasure.h"
 #include "core/chunk/cold/private.h"
 
-#define COOLING_JOBS 2u /* the others stay free for rebuilding */
 #define APPEND_TRIES 3u
 
 static struct chunk_place place_of(const struct transcode *job, uint32_t page)
@@ -239,6 +238,7 @@ bool cold_advance(struct cold *cold)
             begin_writing(job);
         waits |= job->state == TRANSCODE_ENCODED || job->state == TRANSCODE_WRITTEN;
     }
+    import_advance(cold);
     return waits;
 }
 
@@ -336,11 +336,11 @@ static enum cold_start begin(const struct transcode *plan)
     return COLD_STARTED;
 }
 
-enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *record)
+enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *record,
+                                const struct cold_policy *policy)
 {
     static const uint32_t encodings[] = {
         [COLD_NONE] = CHUNK_REPLICATED, [COLD_RS] = CHUNK_CODED, [COLD_S3] = CHUNK_IN_S3};
-    const struct cold_policy *policy = &cold->policy;
     struct transcode plan = {.cold = cold, .from = *record, .to = *record};
     if (cold_jobs(cold) >= COOLING_JOBS)
         return COLD_BUSY;

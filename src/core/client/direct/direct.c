@@ -135,6 +135,16 @@ void direct_lost(struct remote *remote, uint32_t node)
     remote_wake(remote, remote_now(remote));
 }
 
+void direct_relocate(struct remote *remote)
+{
+    if (!remote->direct)
+        return;
+    struct chunk_client *client = &remote->direct->client;
+    client->net = remote->net;
+    for (uint32_t i = 0; i < client->peer_count; i++)
+        chunk_client_lost(client, client->peers[i].node);
+}
+
 bool direct_deliver(struct remote *remote, uint32_t from, const struct message *message)
 {
     uint32_t kind = message->kind;

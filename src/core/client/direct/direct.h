@@ -38,6 +38,8 @@ void direct_close(struct remote *remote);
 void direct_free(struct remote *remote);
 void direct_tick(struct remote *remote);
 void direct_lost(struct remote *remote, uint32_t node);
+/* The volume is in another cell, which remote->net reaches. Calls that are under way fail. */
+void direct_relocate(struct remote *remote);
 /* False: the message is not about chunks. */
 bool direct_deliver(struct remote *remote, uint32_t from, const struct message *message);
 

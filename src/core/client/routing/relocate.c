@@ -5,6 +5,7 @@
 #include "core/client/routing/relocate.h"
 
 #include "core/base/assert.h"
+#include "core/client/direct/direct.h"
 #include "core/client/routing/locate.h"
 #include "core/membership/away.h"
 
@@ -26,6 +27,7 @@ void remote_relocate(struct remote *remote, struct net *net, uint64_t number, ui
     const struct view away = view_away(number, remote->route.view.lapse);
     INVARIANT(number > remote_passed(remote)); /* MG5 */
     remote->net = remote->options.net = net;
+    direct_relocate(remote);
     remote->options.near = near;
     remote->route.where_ns = 0;
     locate_learn(remote, &away);

@@ -31,8 +31,8 @@ static bool may_commit(void *ctx)
 {
     const struct primary *p = ctx;
     return p->agreement->serves(p) && p->group.view.count >= p->contract.least &&
-           !p->group.yields && !p->group.exports && store_has_room(p->store) &&
-           p->agreement->has_room(p) && all_know_chunks(p);
+           !p->group.yields && store_has_room(p->store) && p->agreement->has_room(p) &&
+           all_know_chunks(p);
 }
 
 static enum err commit(void *ctx, const struct write_set *writes)
@@ -147,6 +147,22 @@ bool chunks_deliver(struct primary *p, uint32_t from, const struct message *m)
     if (p->chunks && kind == MESSAGE_CHUNK_LOAN)
         chunk_keeper_asked(p->chunks, from, m);
     return kind == MESSAGE_CHUNK_ANSWER || kind == MESSAGE_CHUNK_LOAN;
+}
+
+bool chunks_mark_departure(struct primary *p, const uint8_t cell[16])
+{
+    struct write mark = {
+        .action = WRITE_PUT, .key = chunk_arrival_key(cell), .value = bytes_from("")};
+    struct object_version last;
+    if (!store_has_chunks(p->store))
+        return true;
+    if (store_get(p->store, mark.key, STAMP_MAX, &last) != OK)
+        return false;
+    if (last.present && stamp_equal(last.stamp, store_last_stamp(p->store)))
+        return true;
+    if (store_has_room(p->store) && p->agreement->has_room(p))
+        (void)commit(p, &(struct write_set){.items = &mark, .count = 1}); /* else: the next call */
+    return false;
 }
 
 struct chunk_keeper *chunks_keeper(struct replica_manager *rm)

@@ -22,4 +22,8 @@ bool chunks_deliver(struct primary *p, uint32_t from, const struct message *m);
 /* Of a replica manager of this engine; NULL: it has none. */
 struct chunk_keeper *chunks_keeper(struct replica_manager *rm);
 
+/* OG1 of core/chunk/origin.h, for a quiet primary. True: the last commit is the mark, or the
+ * volume needs none. Otherwise it commits one. */
+bool chunks_mark_departure(struct primary *p, const uint8_t cell[16]);
+
 #endif

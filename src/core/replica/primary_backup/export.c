@@ -3,6 +3,7 @@
  * export.c: see export.h.
  */
 #include "core/replica/primary_backup/private.h"
+#include "core/store/chunked.h"
 
 #define ALLOWANCE_MOST (INT64_C(4) << 20) /* an idle writer saves up no more */
 
@@ -43,7 +44,7 @@ void export_reset(struct primary *p)
 }
 
 /* Leases of the primary before this one have ended within `failover`. */
-bool export_freeze(struct replica_manager *rm)
+bool export_freeze(struct replica_manager *rm, const uint8_t cell[16])
 {
     struct primary *p = exporter(rm);
     if (!lease_serves(p) || p->group.yields || p->group.stopping ||
@@ -51,6 +52,7 @@ bool export_freeze(struct replica_manager *rm)
         return false;
     INVARIANT(p->export.stage == EXPORT_SERVING);
     p->export.stage = EXPORT_QUIESCING;
+    memcpy(p->export.cell, cell, sizeof p->export.cell);
     p->export.throttled = false;
     p->group.yields = true;
     return true;
@@ -73,7 +75,7 @@ enum export_stage export_step(struct replica_manager *rm, struct export_point *o
     struct primary *p = exporter(rm);
     bool quiet = p->export.stage == EXPORT_QUIESCING && is_quiet(p);
     bool blocked = quiet && clients_have_prepared(p->clients);
-    if (quiet && !blocked) {
+    if (quiet && !blocked && chunks_mark_departure(p, p->export.cell)) {
         p->export.stage = EXPORT_FROZEN;
         p->export.stamp = p->group.committed;
         p->group.yielded = true;
@@ -114,4 +116,20 @@ void export_clients(struct replica_manager *rm,
                     void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx)
 {
     clients_each_peer(exporter(rm)->clients, each, ctx);
+}
+
+static void note_old_mount(void *ctx, uint32_t peer, uint32_t version)
+{
+    (void)peer;
+    *(bool *)ctx |=
+        wire_has(version, WIRE_FEATURE_CHUNKS) && !wire_has(version, WIRE_FEATURE_CHUNK_IMPORT);
+}
+
+bool export_has_old_mount(struct replica_manager *rm)
+{
+    const struct primary *p = exporter(rm);
+    bool found = false;
+    if (p->contract.data == DATA_CHUNKS || store_has_chunks(p->store))
+        export_clients(rm, note_old_mount, &found);
+    return found;
 }

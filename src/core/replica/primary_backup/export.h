@@ -32,6 +32,7 @@ struct export
     bool throttled;
     int64_t allowance;  /* bytes that may still be recorded while throttled */
     struct stamp stamp; /* of the freeze */
+    uint8_t cell[16];   /* likewise */
     uint64_t founded;   /* see export_founded */
 };
 
@@ -47,8 +48,8 @@ void export_open(struct replica_manager *rm, bool open);
 /* Changes wait unless they fit into what has been granted since the last export_unthrottle. */
 void export_throttle(struct replica_manager *rm, uint64_t grant_bytes);
 void export_unthrottle(struct replica_manager *rm);
-/* Begins to quiesce. False: not now. */
-bool export_freeze(struct replica_manager *rm);
+/* Begins to quiesce, for a move to that cell. False: not now. */
+bool export_freeze(struct replica_manager *rm, const uint8_t cell[16]);
 /* Freezes if it has become quiet, and says where it stands. */
 enum export_stage export_step(struct replica_manager *rm, struct export_point *out);
 /* The caller guarantees that the frozen view will not be replaced by an away view. */
@@ -61,6 +62,9 @@ void export_founded(struct replica_manager *rm, uint64_t view);
 /* The peers that have a session here. */
 void export_clients(struct replica_manager *rm,
                     void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx);
+/* Is one of release 0.3, and may use direct I/O? It would follow, and go on using the old cell's
+ * transport for chunks. */
+bool export_has_old_mount(struct replica_manager *rm);
 
 /* For the primary's other files: its view or its part has changed (EX2). */
 void export_reset(struct primary *p);

@@ -90,8 +90,10 @@ void disk_purge_volume(const char *home, const struct copy_files *disk)
     snprintf(path, sizeof path, "%s/chunks/%s", disk->disk, uuid);
     if (copy_disk_present(disk) != OK || access(path, F_OK) != 0) /* DK1 */
         return;
+    char gone[COPY_PATH_MAX + 8]; /* the volume may move back here while this is being erased */
+    snprintf(gone, sizeof gone, "%s.gone", path);
     if (!disk_is_ahead(disk_generation_read(home, disk)))
-        quarantine_erase(path, ERASE_REQUESTED);
+        quarantine_erase(rename(path, gone) == 0 ? gone : path, ERASE_REQUESTED);
     else if (quarantine_put(disk->disk, &item, path, path + strlen(disk->disk) + 1, &error) != OK)
         journal_error("%s", error.text);
 }

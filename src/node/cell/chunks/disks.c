@@ -117,7 +117,7 @@ static void look_later(struct disk *disk)
     l->clears = disk->drained;
     l->deleted_count = 0;
     for (const struct cell_volume *v = disk->cell->volumes; v; v = v->next) {
-        if (!cell_has_chunks(v) || !v->record.deleted)
+        if (!cell_may_restore_chunks(v))
             continue;
         l->deleted = grow(l->deleted, l->deleted_count, &l->deleted_room, sizeof *l->deleted);
         memcpy(l->deleted[l->deleted_count++], v->record.identity.uuid, sizeof *l->deleted);
@@ -323,7 +323,7 @@ static void follow_label(struct disk *disk)
 static const struct cell_volume *restorable_on(const struct disk *disk)
 {
     const struct cell_volume *volume = volume_of(disk->cell, disk->seen.restorable);
-    return volume && cell_has_chunks(volume) && volume->record.deleted ? volume : NULL;
+    return volume && cell_may_restore_chunks(volume) ? volume : NULL;
 }
 
 static void follow_look(struct disk *disk)

@@ -182,7 +182,7 @@ json_t *drain_progress(const struct drained *drained)
 enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *why)
 {
     for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
-        if (cell_has_chunks(v) && v->record.deleted && node_alive(cell, node))
+        if (cell_may_restore_chunks(v) && node_alive(cell, node))
             return err_say(why, ERR_NO_VIEW,
                            "The node may have chunks of the deleted volume '%s', which can still "
                            "be restored. First run pactfs volume restore %s, so that they can "

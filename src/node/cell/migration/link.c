@@ -8,14 +8,17 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "core/chunk/origin.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/whole_file.h"
+#include "node/cell/chunks/report.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/volumes/host.h"
 
-#define PLACE_MAX (HOME_PATH_MAX + 128)
-#define GRACE_MS  100u
+#define PLACE_MAX  (HOME_PATH_MAX + 128)
+#define GRACE_MS   100u
+#define GATEWAY_NS (3000 * CELL_MS) /* of silence, until another node becomes the gateway */
 
 struct link {
     struct move *move;
@@ -25,6 +28,8 @@ struct link {
     struct arrival *arrival;
     struct arena arena;
     uint32_t first; /* a node of the source */
+    uint32_t gateway;
+    uint64_t gateway_heard;
 };
 
 static enum err link_send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
@@ -41,15 +46,55 @@ static struct net_flow link_flow(struct net *net, uint32_t peer)
 
 static const struct net_ops link_ops = {.send = link_send, .flow = link_flow};
 
+static void take_nodes(struct link *link, struct bytes text)
+{
+    struct cell_file *source = zalloc(sizeof *source);
+    json_t *nodes = json_loadb((const char *)text.data, text.len, 0, NULL);
+    bool sound = cell_nodes_read(nodes, source);
+    for (uint32_t i = 0; sound && i < source->node_count; i++)
+        transport_place(link->transport, source->nodes[i].number, source->nodes[i].address);
+    json_decref(nodes);
+    free(source);
+}
+
+static void note_heard(struct link *link, uint32_t from)
+{
+    uint64_t now = cell_now(link->move->cell);
+    if (!link->gateway || now - link->gateway_heard > GATEWAY_NS)
+        link->gateway = from;
+    if (link->gateway == from)
+        link->gateway_heard = now;
+}
+
+static void take_chunk(const struct link *link, uint32_t from, const struct message *message)
+{
+    const struct cell_volume *volume = volume_of(link->move->cell, link->move->uuid);
+    struct chunk_keeper *keeper = volume ? chunks_keeper_of(volume) : NULL;
+    if (keeper)
+        chunk_keeper_origin_answered(keeper, from, message);
+}
+
 static void deliver(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct link *link = ctx;
     const struct partition *partition = &link->move->cell->partition;
     struct message message;
     arena_reset(&link->arena);
-    if (link->arrival && !partition->deaf && wire_decode(bytes, &link->arena, &message) == OK &&
-        memcmp(message.volume, link->move->uuid, sizeof message.volume) == 0)
+    if (!link->arrival || partition->deaf || wire_decode(bytes, &link->arena, &message) != OK)
+        return;
+    bool ours = memcmp(message.volume, link->move->uuid, sizeof message.volume) == 0;
+    note_heard(link, from);
+    if (message.kind == MESSAGE_ANSWER)
+        take_nodes(link, message.call.text);
+    else if (ours && message.kind == MESSAGE_CHUNK_ANSWER)
+        take_chunk(link, from, &message);
+    else if (ours)
         arrival_deliver(link->arrival, from, &message);
+}
+
+static struct migration_import import_of(void *ctx)
+{
+    return import_progress(((const struct link *)ctx)->move);
 }
 
 static void says(void *ctx, const char *line)
@@ -106,6 +151,7 @@ static void begin_arrival(struct link *link, const struct cell_file *source)
         .timing = contract_timing(&volume_of(cell, move->uuid)->contract),
         .say = says,
         .failed = failed,
+        .import = import_of,
         .ctx = link};
     link->arrival = arrival_new(&options, &move->in, move->in_revision);
 }
@@ -157,6 +203,25 @@ void link_close(struct link *link)
 struct arrival *link_arrival(const struct link *link)
 {
     return link->arrival;
+}
+
+struct net *link_net(struct link *link)
+{
+    return &link->net;
+}
+
+uint32_t link_gateway(const struct link *link)
+{
+    return link->gateway;
+}
+
+void link_ask_for_nodes(struct link *link)
+{
+    struct message call = {.kind = MESSAGE_CALL};
+    call.call.text = bytes_from(ORIGIN_NODES);
+    arena_reset(&link->arena);
+    if (link->gateway) /* the next tick asks again */
+        (void)wire_send(&link->net, link->gateway, &call, NULL, 0, &link->arena);
 }
 
 const char *link_trouble(const struct link *link)

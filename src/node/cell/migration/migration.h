@@ -6,6 +6,7 @@
  *     link.c     a target node's connection to the source
  *     source.c   requests in the old cell       poll.c     can the volume's clients follow?
  *     target.c   requests in the new cell       report.c   what is said about a move
+ *     origin.c   chunks in the old cell         import.c   chunks in the new cell
  *     upkeep.c   the leader retires what has left, and publishes pointers in the ring
  *
  * The command carries the first words between the cells: migration-offer and migration-poll in the
@@ -14,9 +15,12 @@
  * Invariants
  *   MN1  Nothing changes in either cell before both have found that the move can succeed.
  *   MN2  The certificate that the source gives the target reads the log of this one volume during
- *        this one move, and asks how the move has ended. It permits nothing else.
+ *        this one move, and asks how the move has ended. From the decision until the move is done,
+ *        it reads the volume's chunks and the nodes' addresses. It permits nothing else.
  *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
  *        long as a deleted volume's after that. It keeps the pointer for good.
+ *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
+ *        is collected or moved, and no node or disk counts as drained.
  */
 #ifndef PACTFS_NODE_CELL_MIGRATION_H
 #define PACTFS_NODE_CELL_MIGRATION_H
@@ -42,6 +46,12 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
 struct arrival *migration_arrival(const struct cell_volume *volume, const struct cell *cell);
 /* Is the volume being copied to another cell? */
 bool migration_departs(const struct cell *cell, const struct cell_volume *volume);
+
+/* For chunk_servers: `origin_keeps`, which is also true while that is not known, and `gateway`. */
+bool migration_origin_keeps(const struct cell *cell, const struct cell_volume *volume,
+                            uint32_t *gateway);
+/* To the nodes of the cell that the volume has left, for this turn of the loop; or NULL. */
+struct net *migration_origin_net(const struct cell *cell, const struct cell_volume *volume);
 
 /* True: the request names a volume that has left, is arriving, or must not change while it moves;
  * and it has been failed. `volume` is the row that `name` finds, or NULL. */

@@ -12,6 +12,7 @@
 #include "io/json.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/places.h"
 
 /* --- rows --- */
 
@@ -136,15 +137,16 @@ bool move_possible(struct ask *ask)
                  cell->file.name);
         return false;
     }
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        const struct record_node *node = &cell->nodes[i].record;
-        struct store_error why;
-        if (wire_require(node->wire_version, WIRE_FEATURE_MIGRATION, node->name, &why) == OK)
-            continue;
-        ask_fail(ask, ERR_NOTSUP, "In the cell '%s': %s", cell->file.name, why.text);
-        return false;
-    }
-    return true;
+    return move_nodes_have(ask, WIRE_FEATURE_MIGRATION);
+}
+
+bool move_nodes_have(struct ask *ask, enum wire_feature feature)
+{
+    struct store_error why;
+    if (places_all_have(ask->cell, feature, &why) == OK)
+        return true;
+    ask_fail(ask, ERR_NOTSUP, "In the cell '%s': %s", ask->cell->file.name, why.text);
+    return false;
 }
 
 /* --- the source --- */
@@ -199,7 +201,10 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
         strncmp(identity->name, MIGRATION_SUBJECT, prefix) != 0 ||
         !record_uuid(identity->name + prefix, uuid))
         return false;
-    const struct move *move = move_of(cell, uuid);
+    struct move *move = move_of(cell, uuid);
+    if (move_lends_chunks(move) && identity->serial == move->out.serial &&
+        origin_deliver(move, from, message))
+        return true;
     if (memcmp(uuid, message->volume, sizeof uuid) != 0 || !migration_target_sends(message)) {
         cell->refused.rights++;
         return true;
@@ -250,6 +255,8 @@ static void settle_link(struct move *move)
     if (!move_in(move) || cell->stopping)
         return;
     bool wanted = move->in.state <= MIGRATION_DECIDED && has_replica(move);
+    if (move_imports(move)) /* that takes long enough for replicas to be replaced */
+        wanted = volume && !volume->record.deleted && (wanted || volume->host);
     if (link_is_current(move))
         arrival_update(link_arrival(move->link), &move->in, move->in_revision);
     if (move->link && volume)
@@ -309,8 +316,11 @@ static void caught_up(struct registry_watch *watch)
 
 void migration_tick(struct cell *cell)
 {
-    for (struct move *move = cell->migration->moves; move; move = move->next)
+    for (struct move *move = cell->migration->moves; move; move = move->next) {
         settle_link(move);
+        if (move->link && move_imports(move))
+            link_ask_for_nodes(move->link);
+    }
     if (leads_cell(cell) && cell->migration->known)
         moves_upkeep(cell);
 }
@@ -328,6 +338,7 @@ void migration_end(struct cell *cell)
 {
     cell->registry->ops->unwatch(cell->registry, &cell->migration->watch);
     for (struct move *move = cell->migration->moves; move; move = move->next) {
+        origin_end(move);
         departure_free(move->departure);
         move->departure = NULL;
         move->out_revision = 0;

@@ -5,6 +5,7 @@
 #ifndef PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 #define PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 
+#include "core/chunk/overview.h"
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
@@ -14,6 +15,7 @@
 #define MIGRATION_LINK    "migration/link"
 #define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in that certificate */
 #define MIGRATION_ASK_MS  5000u
+#define ORIGIN_NODES      "{\"request\":\"migration-nodes\"}" /* the target's only call */
 
 struct link;
 struct poll;
@@ -24,11 +26,13 @@ struct move {
     struct cell *cell;
     uint8_t uuid[16];
     struct migration out, in;
-    uint64_t out_revision, in_revision; /* 0: there is no such record */
-    json_t *credentials;                /* MIGRATION_LINK, or NULL */
-    struct departure *departure;        /* exactly with `out` */
-    struct link *link;                  /* this node has a replica in `in`, which is not over */
-    uint64_t published_by, published;   /* the ring's member, and the state that it was given */
+    uint64_t out_revision, in_revision;    /* 0: there is no such record */
+    json_t *credentials;                   /* MIGRATION_LINK, or NULL */
+    struct departure *departure;           /* exactly with `out` */
+    struct link *link;                     /* this node has a replica in `in`, which is not over */
+    uint64_t published_by, published;      /* the ring's member, and the state that it was given */
+    LIST_HEAD(, object_read) object_reads; /* origin.c */
+    uint32_t object_read_count;
 };
 
 struct cell_migration {
@@ -55,12 +59,30 @@ void move_store(struct edit *edit, const char *direction, const struct migration
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */
 bool move_possible(struct ask *ask);
+bool move_nodes_have(struct ask *ask, enum wire_feature feature); /* likewise */
 
 /* link.c. NULL: not now; the reason is logged. */
 struct link *link_open(struct move *move);
 void link_close(struct link *link);
 struct arrival *link_arrival(const struct link *link);
 const char *link_trouble(const struct link *link); /* why the source is not reached, or "" */
+struct net *link_net(struct link *link);
+uint32_t link_gateway(const struct link *link); /* a node that has lately answered; or 0 */
+void link_ask_for_nodes(struct link *link);
+
+/* origin.c. At the primary. False: the chunks cannot move now, and the request has been failed. */
+bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chunk_counts *out);
+/* Has the volume left, and may still need its chunks here? `move` may be NULL. */
+bool move_lends_chunks(const struct move *move);
+/* Then, a message with this move's certificate. False: it is not about chunks, or not permitted. */
+bool origin_deliver(struct move *move, uint32_t from, const struct message *message);
+void origin_end(struct move *move);
+
+/* import.c. Has the volume arrived, and may still need chunks of the source? `move` may be NULL. */
+bool move_imports(const struct move *move);
+struct migration_import import_progress(const struct move *move);
+/* Finishes a "volume-admit" with `answer`, which is consumed, or fails it for lack of space. */
+void import_answer_if_fits(struct ask *ask, const struct contract *contract, json_t *answer);
 
 /* report.c */
 json_t *move_json(const struct move *move);

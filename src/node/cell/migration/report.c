@@ -6,6 +6,7 @@
  *      "stalled"?, "bytes"?, "live_bytes"?, "replicas", "heard"?}
  *
  * Phases: waiting, copying, draining, freezing, deciding, decided, done, cancelled; arriving.
+ * With chunks, `importing` takes the place of `decided`, in both cells.
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 
 #define STALLED_NS (10000 * CELL_MS)
 #define RESCUE_MS  15000u
+#define LEFT_MAX   48u
 
 static json_t *line_of(const struct migration *record, const char *direction, const char *phase)
 {
@@ -81,6 +83,56 @@ static json_t *arriving_json(const struct move *move)
     return line;
 }
 
+static json_t *import_line(const struct migration *record, const char *direction,
+                           struct migration_import import, bool stalled)
+{
+    json_t *line = line_of(record, direction, "importing");
+    json_object_set_new(line, "stalled", json_boolean(stalled));
+    if (import.stage == IMPORT_COUNTED) {
+        json_object_set_new(line, "bytes", json_number(import.all_bytes - import.left_bytes));
+        json_object_set_new(line, "live_bytes", json_number(import.all_bytes));
+    }
+    return line;
+}
+
+static const char *chunks_left(struct migration_import import, char out[LEFT_MAX])
+{
+    snprintf(out, LEFT_MAX, "%llu MiB of chunks",
+             (unsigned long long)((import.left_bytes + (1u << 20) - 1) >> 20));
+    return import.stage == IMPORT_COUNTED ? out : "chunks";
+}
+
+static json_t *lending_json(const struct move *move)
+{
+    struct departure_import now = departure_import(move->departure);
+    json_t *line = import_line(&move->out, "out", now.last, now.idle_ns > STALLED_NS);
+    char left[LEFT_MAX];
+    json_object_set_new(line, "text",
+                        json_sprintf("moved to the cell '%s', which %sstill needs %s from here",
+                                     move->out.other.name,
+                                     now.silent_ns > STALLED_NS ? "is not heard, and " : "",
+                                     chunks_left(now.last, left)));
+    return line;
+}
+
+static bool is_importing(const struct move *move)
+{
+    return move_imports(move) && import_progress(move).stage != IMPORT_NONE;
+}
+
+static json_t *importing_json(const struct move *move)
+{
+    struct migration_import now = import_progress(move);
+    bool silent = move->link && arrival_silence(link_arrival(move->link)) > STALLED_NS;
+    json_t *line = import_line(&move->in, "in", now, silent);
+    char left[LEFT_MAX];
+    json_object_set_new(line, "text",
+                        json_sprintf("importing %s from the cell '%s'%s", chunks_left(now, left),
+                                     move->in.other.name,
+                                     silent ? ", which does not answer; they cannot be read" : ""));
+    return line;
+}
+
 /* Of the volume's last move into or out of this cell. */
 json_t *move_json(const struct move *move)
 {
@@ -89,6 +141,10 @@ json_t *move_json(const struct move *move)
         return arriving_json(move);
     if (out && out->state == MIGRATION_COPYING)
         return copying_json(move);
+    if (move_lends_chunks(move))
+        return lending_json(move);
+    if (is_importing(move))
+        return importing_json(move);
     bool left = out && (!in || move_forwards(move) || move->out_revision > move->in_revision);
     const struct migration *record = left ? out : in;
     INVARIANT(record != NULL);
@@ -111,7 +167,7 @@ void migration_report(const struct cell *cell, const struct cell_volume *volume,
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
     if ((move_in(move) || move_out(move)) &&
-        (view_is_away(&volume->view) || migration_departs(cell, volume)))
+        (view_is_away(&volume->view) || migration_departs(cell, volume) || is_importing(move)))
         json_object_set_new(line, "migration", move_json(move));
     if (!view_is_away(&volume->view))
         return;
@@ -145,6 +201,8 @@ static bool is_request(const struct ask *ask, const char *name)
  * nodes, only those with a replica can tell. */
 static bool is_in_touch(const struct move *move)
 {
+    if (move_lends_chunks(move))
+        return departure_import(move->departure).silent_ns <= STALLED_NS;
     if (!move_arrives(move))
         return move->out.state == MIGRATION_DONE || !is_overdue(move, &move->out);
     return !move->link || !is_overdue(move, &move->in) ||

@@ -68,18 +68,22 @@ struct cell_volume *move_at_primary(struct ask *ask)
 void request_migration_offer(struct ask *ask)
 {
     struct ring_location here;
+    struct chunk_counts chunks;
     struct arena arena;
     const struct cell_volume *volume = move_at_primary(ask);
-    if (!volume || !move_here(ask, volume->record.identity.uuid, &here))
+    if (!volume || !origin_offer(ask, volume, &chunks) ||
+        !move_here(ask, volume->record.identity.uuid, &here))
         return;
     arena_init(&arena);
     ask_finish(ask,
-               json_pack("{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:b}", "ok", 1, "name",
+               json_pack("{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o}", "ok", 1, "name",
                          volume->record.name, "source", pointer_json(&here), "record",
                          ring_hex(record_encode_volume(&volume->record, &arena)), "revision",
                          json_number(volume->revision), "view", json_number(volume->view.number),
                          "bytes", json_number(store_live_bytes(host_store(volume))), "versions",
-                         volume->contract.versions != VERSIONS_NONE));
+                         volume->contract.versions != VERSIONS_NONE, "chunk_bytes",
+                         json_number(chunks.bytes), "cold_bytes",
+                         json_number(chunks.coded_bytes + chunks.s3_bytes)));
     arena_free(&arena);
 }
 

@@ -11,6 +11,9 @@
 #include "node/cell/machines/certificates.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/migration/private.h"
+#include "node/cell/s3/s3.h"
+#include "node/cell/volumes/cold.h"
+#include "node/cell/volumes/places.h"
 #include "node/discovery/pointer.h"
 #include "node/discovery/ring_peer.h"
 
@@ -113,6 +116,30 @@ static enum err check_names(struct admission *admission)
     return OK;
 }
 
+/* `edit` NULL: nothing is to change. */
+static enum err check_chunks(struct admission *admission, struct edit *edit)
+{
+    struct cell *cell = admission->edit.cell;
+    const struct placement_on anywhere = {.count = 0};
+    struct store_error why;
+    enum err err = OK;
+    if (cell_s3_purges(cell, edit, admission->volume.identity.uuid))
+        err = err_say(&why, ERR_BUSY,
+                      "The objects of the volume's last stay are being deleted. Try "
+                      "again when the S3 stores have done that.");
+    else if (admission->contract.data != DATA_CHUNKS)
+        return OK;
+    if (err == OK)
+        err = places_all_have(cell, WIRE_FEATURE_CHUNK_IMPORT, &why);
+    if (err == OK)
+        err = places_have_racks(cell, &admission->contract, &anywhere, &why);
+    if (err == OK)
+        err = cold_possible(cell, &admission->contract, &anywhere, &why);
+    return err == OK ? OK
+                     : err_say(&admission->why, err, "In the cell '%s': %.400s", cell->file.name,
+                               why.text);
+}
+
 static enum err place(struct admission *admission, struct view *chosen)
 {
     const struct cell *cell = admission->edit.cell;
@@ -148,8 +175,9 @@ static void answer_check(struct admission *admission, const struct view *chosen)
         json_t *replicas = json_array();
         for (uint32_t i = 0; i < chosen->count; i++)
             json_array_append_new(replicas, json_number(chosen->members[i]));
-        ask_finish(admission->ask, json_pack("{s:b, s:o, s:o}", "ok", 1, "target",
-                                             pointer_json(&here), "replicas", replicas));
+        import_answer_if_fits(admission->ask, &admission->contract,
+                              json_pack("{s:b, s:o, s:o}", "ok", 1, "target", pointer_json(&here),
+                                        "replicas", replicas));
     }
     drop(admission);
 }
@@ -185,6 +213,8 @@ static enum err admit_make(struct edit *edit)
     const uint8_t *uuid = admission->volume.identity.uuid;
     char key[REGISTRY_KEY_MAX + 1];
     enum err err = check_names(admission);
+    if (err == OK)
+        err = check_chunks(admission, edit);
     if (err != OK)
         return err;
     char *credentials =
@@ -247,6 +277,8 @@ static void code_read(struct registry_read *read)
         err = read_offer(admission);
     if (err == OK)
         err = check_names(admission);
+    if (err == OK)
+        err = check_chunks(admission, NULL);
     if (err == OK)
         err = checks ? place(admission, &chosen) : read_move(admission);
     if (err != OK)

@@ -41,6 +41,15 @@ void cell_s3_purge(struct edit *edit, const struct cell_volume *volume, bool req
         edit_put_text(edit, record_key_uuid(key, "s3/purge", volume->record.identity.uuid), note);
 }
 
+bool cell_s3_purges(struct cell *cell, struct edit *edit, const uint8_t volume[16])
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    record_key_uuid(key, "s3/purge", volume);
+    if (edit)
+        edit_expect(edit, key, 0);
+    return mirror_get(&cell_s3_of(cell)->mirror, key)->revision != 0;
+}
+
 /* --- the note --- */
 
 static enum err forget_note(struct edit *edit)

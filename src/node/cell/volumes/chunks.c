@@ -5,12 +5,14 @@
 #include "node/cell/volumes/chunks.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
 #include "node/cell/chunks/returning.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
@@ -45,6 +47,11 @@ bool cell_has_chunks(const struct cell_volume *volume)
     return volume->sound && !volume->gone && volume->contract.data == DATA_CHUNKS;
 }
 
+bool cell_may_restore_chunks(const struct cell_volume *volume)
+{
+    return cell_has_chunks(volume) && volume->record.deleted && !view_is_away(&volume->view);
+}
+
 struct listing {
     const struct host *host;
     struct chunk_servers *out;
@@ -65,6 +72,7 @@ static void list_servers(void *ctx)
     struct cell_volume *volume = host->volume;
     if (!cell_has_chunks(volume))
         return;
+    out->origin_keeps = migration_origin_keeps(host->cell, volume, &out->gateway);
     out->returns = cell_returns(volume);
     out->replica_away = is_replica_away(volume);
     out->holds = hold_applies(host->cell, volume);
@@ -105,11 +113,37 @@ static void quarantine_objects(void *ctx, const char *store, const struct chunk_
     host_call(ctx, keep_objects, &(struct keeping){ctx, {store, names, count}});
 }
 
+struct sending {
+    const struct host *host;
+    uint32_t to;
+    const struct env_iov *pieces;
+    int count;
+    enum err err;
+};
+
+static void send_now(void *ctx)
+{
+    struct sending *s = ctx;
+    struct net *net = migration_origin_net(s->host->cell, s->host->volume);
+    if (net)
+        s->err = net->ops->send(net, s->to, s->pieces, s->count);
+}
+
+static enum err send_to_origin(void *ctx, uint32_t to, const struct env_iov *pieces, int count)
+{
+    struct sending sending = {ctx, to, pieces, count, ERR_UNREACHABLE};
+    host_call(ctx, send_now, &sending);
+    return sending.err;
+}
+
 struct chunk_site cell_chunks_site(struct host *host)
 {
-    return (struct chunk_site){.servers = ask_for_servers,
-                               .ctx = host,
-                               .limits = chunk_limits_default(),
-                               .buckets = relay_buckets(host->relay),
-                               .quarantine = quarantine_objects};
+    struct chunk_site site = {.servers = ask_for_servers,
+                              .ctx = host,
+                              .limits = chunk_limits_default(),
+                              .buckets = relay_buckets(host->relay),
+                              .quarantine = quarantine_objects,
+                              .to_origin = send_to_origin};
+    memcpy(site.cell, host->cell->file.uuid, sizeof site.cell);
+    return site;
 }

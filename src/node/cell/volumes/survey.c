@@ -15,6 +15,7 @@
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
+#include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -284,6 +285,14 @@ static void judge_leave(struct survey *survey)
 
 void survey_before_leave(struct ask *ask, uint32_t node, void (*then)(struct ask *ask))
 {
+    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next)
+        if (cell_has_chunks(v) && !v->record.deleted && view_is_away(&v->view)) {
+            ask_fail(ask, ERR_BUSY,
+                     "The volume '%s' is moving between cells, and its chunks may need this "
+                     "node. Wait for that; see: pactfs volume list",
+                     v->record.name);
+            return;
+        }
     struct inquiry *inquiry = inquiry_new(ask, judge_leave);
     inquiry->node = node;
     inquiry->then = then;
