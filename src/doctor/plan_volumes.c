@@ -226,15 +226,15 @@ json_t *plan_add_node(const json_t *facts)
         if (answer_number(volume, "deleted") || is_stranded(volume) ||
             !volume_contract(volume, &contract))
             continue;
-        if (usable >= contract.replicas &&
+        bool lacks_fragments = usable < contract.cold.data + contract.cold.parity;
+        if (usable >= contract.replicas && !lacks_fragments &&
             (!has_lost_witness(facts, &contract) || spare_for(facts, volume)))
             continue;
         if (key_heir(facts))
             return plan_without_key(facts);
-        json_t *step = step_new("add-node",
-                                "Add a machine for the replicas of %s. The first command "
-                                "prints CODE.",
-                                name_of(volume));
+        json_t *step =
+            step_new("add-node", "Add a machine for the %s of %s. The first command prints CODE.",
+                     lacks_fragments ? "fragments" : "replicas", name_of(volume));
         step_run_in_cell(step, facts, WORDS("invite"));
         return step_run(step, "new", WORDS("join", "CODE", "HOME", "--listen", "ADDRESS"));
     }

@@ -121,6 +121,11 @@ class Diagnosis(unittest.TestCase):
                 fault(cell := Cell())
                 self.check(cell, *expected)
 
+    def test_each_fragment_needs_a_node(self):
+        cell = Cell()
+        cell.volume.update(contract='preset = large\ncold = rs(4+2)', health='degraded', chunks={'unplaceable': 1})
+        self.check(cell, JOIN)
+
     def test_pairs_lose_nothing_early_or_silently(self):
         for pair in itertools.combinations(FAULTS, 2):
             cell = Cell(4)
