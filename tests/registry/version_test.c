@@ -85,8 +85,19 @@ static void option_by_version(void **state)
     receives("4.0.0", NEW);
 }
 
+static void the_learner_gets_the_new_name(void **state)
+{
+    const struct etcd_member members[] = {{.id = 1, .peer_url = "a"},
+                                          {.id = 2, .peer_url = "b", .learner = true}};
+    char *cluster = etcd_cluster(members, 2, "new");
+    (void)state;
+    assert_string_equal(cluster, "member-1=a,new=b");
+    free(cluster);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(option_by_version)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(option_by_version),
+                                       cmocka_unit_test(the_learner_gets_the_new_name)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

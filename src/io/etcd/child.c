@@ -534,17 +534,19 @@ int etcd_child_process(const struct etcd_child *child)
 char *etcd_cluster(const struct etcd_member *members, size_t count, const char *new_name)
 {
     struct text out = {0};
-    bool named = false;
+    size_t own = count; /* a member that was just promoted may not have published its name either */
+    for (size_t i = 0; i < count; i++)
+        if (!members[i].name[0] && (own == count || members[i].learner))
+            own = i;
     for (size_t i = 0; i < count; i++) {
         const char *separator = i ? "," : "";
         if (members[i].name[0])
             text_add(&out, "%s%s=%s", separator, members[i].name, members[i].peer_url);
-        else if (!named)
+        else if (i == own)
             text_add(&out, "%s%s=%s", separator, new_name, members[i].peer_url);
         else
             text_add(&out, "%smember-%llx=%s", separator, (unsigned long long)members[i].id,
                      members[i].peer_url);
-        named |= !members[i].name[0];
     }
     return out.data ? out.data : copy("");
 }

@@ -266,6 +266,7 @@ static void expel(struct registry_manager *manager)
             members_ask(manager, ETCD_MEMBERS_REMOVE, member->id);
         } else {
             expelled(manager, ERR_BUSY, &needed);
+            listed(manager); /* the leave may be waiting for this node's own member */
         }
         return;
     }
