@@ -42,6 +42,7 @@ class Deployment:
         os.mkdir(self.scratch)
         self.numbers = itertools.count(1)
         self.fragments = 0  # of each chunk, once it is erasure coded
+        self.uuid = ''  # of a cell's volume; one that has emigrated leaves chunks that nobody repairs
         self.nodes, self.users, self.abroad = [], [], []  # abroad: the nodes of another cell
 
     def command(self, machine, *words, seconds=shell.DEADLINE_S):
@@ -63,7 +64,7 @@ class Deployment:
         """For each chunk, the nodes that have a file of it on their disks."""
         found = collections.defaultdict(set)
         for node in self.nodes:
-            for path in glob.glob(f'{node.home}/chunks/*/*/*'):
+            for path in glob.glob(f'{node.home}/chunks/{self.uuid}/*/*'):
                 found[os.path.basename(path).split('-')[0]].add(node.name)
         return found
 
@@ -71,7 +72,7 @@ class Deployment:
         """For each chunk, its files as (node, number of the fragment). A replica or an incomplete fragment has the number None."""
         found = collections.defaultdict(list)
         for node in self.nodes:
-            for path in glob.glob(f'{node.home}/chunks/*/*/*'):
+            for path in glob.glob(f'{node.home}/chunks/{self.uuid}/*/*'):
                 fragment = stored.fragment_at(path)
                 found[os.path.basename(path).split('-')[0]].append((node.name, fragment and fragment.number))
         return found
@@ -119,6 +120,7 @@ class Cell(Deployment):
         first = self.nodes[0]
         self.expect('the registry has three members', self.registry_is_whole)
         self.command(first, 'volume', 'create', self.volume, '--contract', *contract)
+        self.uuid = self.show()['uuid']
         self.read_promise()
         self.wait_healthy()
         for key in glob.glob(f'{first.home}/tls/owner.key'):
