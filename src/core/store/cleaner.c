@@ -28,6 +28,7 @@
  *   G10 While a segment that is mostly dead has many deletions, such segments go oldest first, and
  *       that one after the files of the older ones. G4 would never reach it under steady churn, and
  *       the deletions of the others would be moved (V2), so that the index grew without end.
+ *   G11 While files are read, cleaning that is not urgent takes a tenth of the loop's time.
  */
 #include "core/store/cleaner.h"
 
@@ -53,6 +54,7 @@
 #define SWEEP_NS    UINT64_C(30000000000) /* between two sweeps, at least */
 #define EMPTY_NS    UINT64_C(15000000000) /* between two looks for empty segments beside commits */
 #define SWEEP_PART  16u /* or so much of the time for which versions are kept: each looks at all */
+#define YIELD_FOR   9u  /* G11: times as long as a step took */
 
 static void timer_fire(struct env_timer *timer)
 {
@@ -699,6 +701,24 @@ static void empty_late(struct store *store)
         rest_or_checkpoint(store, true);
 }
 
+void cleaner_note_read(struct store *store)
+{
+    store->cleaner->readers_until_ns = store->env->ops->mono_ns(store->env) + IDLE_NS;
+}
+
+/* G11. As work_through. */
+static bool work_beside_readers(struct cleaner *cleaner, enum need how)
+{
+    struct env *env = cleaner->store->env;
+    const uint64_t began = env->ops->mono_ns(env);
+    if (how != AT_ONCE && began < cleaner->readers_until_ns && began < cleaner->yields_until_ns)
+        return false;
+    const bool moved = work_through(cleaner);
+    const uint64_t ended = env->ops->mono_ns(env);
+    cleaner->yields_until_ns = ended + YIELD_FOR * (ended - began);
+    return moved;
+}
+
 void cleaner_kick(struct store *store)
 {
     struct cleaner *cleaner = store->cleaner;
@@ -748,7 +768,7 @@ void cleaner_kick(struct store *store)
             return; /* the next spare wakes it */
         start_victim(cleaner, victim);
     } else if (cleaner->next < cleaner->count || cleaner->end) {
-        if (!work_through(cleaner)) {
+        if (!work_beside_readers(cleaner, how)) {
             MARK(cleaner_waited);
             if (give_back_first(store))
                 rest_or_checkpoint(store, true);

@@ -54,8 +54,13 @@ struct cleaner {
     uint64_t returned, returned_ns; /* what cleaning gives back, as of then */
     uint64_t sweep_ns;              /* the next sweep for versions that have become too old */
     uint64_t late_ns;               /* then what is empty goes without a rest; 0: there was one */
+    uint64_t readers_until_ns;      /* G11: the store counts as being read until then */
+    uint64_t yields_until_ns;       /* G11: the end of the pause after its last step */
     bool untidy; /* files went: a small checkpoint at the end lets the index give space back too */
 };
+
+/* File data is being read. */
+void cleaner_note_read(struct store *store);
 
 /* Writes again what the index still refers to in one record; its bytes stay the caller's. */
 enum err move_record(struct cleaner *cleaner, const struct clean_record *record);

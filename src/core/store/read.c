@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/cleaner.h"
 #include "core/store/store_private.h"
 
 #define FIRST_PIECES 2u /* have their place in the job; most reads need no more */
@@ -322,6 +323,7 @@ static void read_waiting(struct read_job *job)
 bool store_read(struct store *store, struct store_read *read)
 {
     struct read_job *job = new_job(store, read);
+    cleaner_note_read(store);
     if (!store_readable(store, read->at))
         job->err = ERR_SNAPSHOT_GONE;
     for (uint32_t i = 0; i < read->count && !job->err; i++)

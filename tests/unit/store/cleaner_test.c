@@ -269,6 +269,60 @@ static void a_full_disk_can_be_emptied(void **state)
     }
 }
 
+static const struct env_ops *plain_ops;
+static uint64_t computed_ns;
+
+/* Simulated work takes no time, except on this clock. */
+static uint64_t busy_clock(struct env *env)
+{
+    return plain_ops->mono_ns(env) + computed_ns;
+}
+
+static enum err slow_seek(struct env_cursor *cursor, struct bytes key, struct bytes *found,
+                          struct bytes *value)
+{
+    computed_ns += 1000000;
+    return plain_ops->cursor_seek(cursor, key, found, value);
+}
+
+/* The percentage of the loop's time that the cleaner takes for its first four segments. */
+static uint64_t cleaning_share(bool reads, struct store_sync *request)
+{
+    struct world w;
+    world_new(&w, 1);
+    open_store(&w);
+    for (uint64_t i = 0; i < 8 * w.options.limits.segment_bytes / LIVE; i++) {
+        commit(&w, i % 2 ? 10 : 11 + i, 'x', LIVE);
+        assert_true(world_sync(&w));
+    }
+    open_again(&w);
+    struct env_ops ops = *(plain_ops = w.env->ops);
+    ops.mono_ns = busy_clock;
+    ops.cursor_seek = slow_seek;
+    w.env->ops = &ops;
+    computed_ns = 0;
+    if (request)
+        store_clean(w.store, request);
+    uint64_t free_ns = 0;
+    while (w.store->doomed + w.store->counters.segments_cleaned < 4) {
+        assert_true(sim_now(w.sim) < LONG_NS);
+        assert_true(!reads || store_read(w.store, &(struct store_read){.at = STAMP_MAX}));
+        sim_advance(w.sim, 1000000);
+        free_ns += computed_ns ? 1000000 : 0;
+    }
+    const uint64_t share = 100 * computed_ns / (computed_ns + free_ns + 1);
+    world_free(&w);
+    return share;
+}
+
+static void cleaning_yields_to_readers_unless_requested(void **state)
+{
+    (void)state;
+    assert_in_range(cleaning_share(true, NULL), 5, 15);
+    assert_in_range(cleaning_share(false, NULL), 50, 100);
+    assert_in_range(cleaning_share(true, &(struct store_sync){.done = cleaned}), 50, 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +331,7 @@ int main(void)
         cmocka_unit_test(a_full_disk_can_be_emptied),
         cmocka_unit_test(what_is_empty_goes_without_a_rest),
         cmocka_unit_test(churn_leaves_no_old_deletions),
+        cmocka_unit_test(cleaning_yields_to_readers_unless_requested),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
