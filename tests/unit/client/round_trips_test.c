@@ -540,6 +540,26 @@ static void no_client_sees_the_past(void **state)
     }
 }
 
+static void random_lookups_in_large_directories_prefetch_nothing(void **state)
+{
+    enum { FOLDERS = 3, ENTRIES = 128 };
+    uint64_t dirs[FOLDERS];
+    (void)state;
+    for (uint32_t i = 0; i < FOLDERS; i++) {
+        dirs[i] = change_name(A, FS_MKDIR, FS_ROOT_INO, numbered(i));
+        for (uint32_t k = 0; k < ENTRIES; k++)
+            change_name(A, FS_MKNOD, dirs[i], numbered(k));
+    }
+    sync_all(A);
+    begin_counting();
+    for (uint32_t i = 0; i < 60; i++)
+        assert_true(look_up(B, dirs[i % FOLDERS], numbered(i)).ino);
+    assert_int_equal(B->prefetched, 0);
+    for (uint32_t i = 0; i < ENTRIES; i++)
+        assert_true(look_up(B, dirs[0], numbered(i)).ino);
+    assert_true(B->prefetched > 0);
+}
+
 static int strong(void **state)
 {
     (void)state;
@@ -556,6 +576,7 @@ int main(void)
         TEST(other_orders_and_other_readers),
         TEST(old_clients_get_no_prefetch),
         TEST(prefetching_is_bounded),
+        TEST(random_lookups_in_large_directories_prefetch_nothing),
         TEST(two_clients_fill_one_directory),
         TEST(clients_that_moved_away_share_a_directory),
         TEST(an_occasional_file_costs_one_round_trip),

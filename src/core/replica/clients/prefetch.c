@@ -16,6 +16,8 @@
  *   PF4  Prefetching yields. It skips inodes that are wanted (H5) or contended, and stops while
  *        changes wait for the log, or data for the client's link. A scan pauses when one of its
  *        leases is recalled, and when it finds nothing.
+ *   PF5  A lookup that enters a large directory gets no prefetch. A scan misses there again, and
+ *        random access does not.
  */
 #include "core/replica/clients/prefetch.h"
 
@@ -27,6 +29,7 @@
 #define GAIN       8u
 #define VISITS     4u           /* names that are examined for each place in the window */
 #define IN_VAIN    64u          /* of them, without a find, pause a scan */
+#define LARGE_DIR  128u         /* entries */
 #define DEPTH_MAX  32u          /* directories that are climbed */
 #define QUEUED_MAX (256u << 10) /* bytes on their way to the client */
 
@@ -188,6 +191,15 @@ static bool observe_change(struct call *call, const struct session *session, str
     return writes.missed && call->able && !call->sequence;
 }
 
+/* PF5 */
+static bool enters_large_directory(struct call *call, uint64_t last_dir)
+{
+    const struct fs_op *op = &call->request.op;
+    struct inode dir;
+    return op->code == FS_LOOKUP && op->ino != last_dir &&
+           extras_read_directory(call, op->ino, &dir) && dir.entries >= LARGE_DIR;
+}
+
 struct scan *prefetch_observe(struct call *call, struct session *session)
 {
     struct clients *c = call->clients;
@@ -202,12 +214,14 @@ struct scan *prefetch_observe(struct call *call, struct session *session)
     const bool repeats = scan->root && miss.dir == scan->last.dir && miss.hash == scan->last.hash;
     if (!miss.dir || repeats || time_slices_is_shared(c, miss.dir))
         return NULL;
+    const uint64_t last_dir = scan->last.dir;
     const bool within = follow(call, session, scan, miss);
     if (call->change)
         add_evidence(scan, scan->evidence < CHANGES_LEAST);
     else
         add_evidence(scan, call->request.op.code == FS_READDIR ? OF_LISTING : OF_LOOKUP);
-    return within && scan->evidence >= (call->change ? CHANGES_LEAST : READS_LEAST) ? scan : NULL;
+    const bool due = within && scan->evidence >= (call->change ? CHANGES_LEAST : READS_LEAST);
+    return due && !enters_large_directory(call, last_dir) ? scan : NULL;
 }
 
 /* PF4 */
