@@ -40,6 +40,7 @@ struct chunk_peer {
     uint64_t away_ns;        /* since when its probes fail; 0: they do not */
     uint64_t probe_ns;       /* when it is asked for its space again */
     uint32_t loans;          /* lent chunks with a copy there */
+    uint32_t unwritten;      /* pages that these chunks can still take */
     uint64_t last_lent;      /* the chunk of its newest loan */
     uint64_t inventory_ns;   /* when its copies are listed again */
     uint64_t inventoried;    /* the incarnation whose copies were listed last */

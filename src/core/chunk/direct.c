@@ -155,9 +155,11 @@ enum err chunk_direct_commit(struct chunk_keeper *k, const struct chunk_operatio
     chunk_writes_record(&all, &before, &after);
     chunk_keeper_note(k, &logged.set);
     err = chunk_keeper_commit(k, &all.set, stamp, false);
-    if (err == OK)
-        census_resize(k, after.id, after.length - before.length);
-    return err;
+    if (err != OK)
+        return err;
+    census_resize(k, after.id, after.length - before.length);
+    loans_note_length(k, &after);
+    return OK;
 }
 
 /* --- a read --- */

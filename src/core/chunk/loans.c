@@ -17,6 +17,7 @@ struct loan {
     struct stamp allocated;
     uint32_t asker; /* waits for the answer; 0: nobody */
     uint64_t serial;
+    uint32_t unwritten; /* pages */
     uint32_t copy_count;
     struct chunk_copy copies[CHUNK_COPIES_MAX];
 };
@@ -47,6 +48,16 @@ bool loans_use(const struct chunk_keeper *k, uint64_t chunk)
 static void extend(struct chunk_keeper *k, struct loan *loan)
 {
     loan->until_ns = keeper_now(k) + LOAN_FOR * k->options.failover_ns;
+}
+
+static void set_unwritten(struct chunk_keeper *k, struct loan *loan, uint32_t pages)
+{
+    for (uint32_t i = 0; i < loan->copy_count; i++) {
+        struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
+        INVARIANT(peer->unwritten >= loan->unwritten);
+        peer->unwritten = peer->unwritten - loan->unwritten + pages;
+    }
+    loan->unwritten = pages;
 }
 
 /* --- answering --- */
@@ -103,6 +114,7 @@ static enum err lend(struct chunk_keeper *k, struct loan *loan, const struct chu
     loan->copy_count = record.copy_count;
     memcpy(loan->copies, record.copies, sizeof loan->copies);
     extend(k, loan);
+    set_unwritten(k, loan, k->options.site.limits.chunk_pages);
     for (uint32_t i = 0; i < loan->copy_count; i++) {
         struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
         peer->loans++;
@@ -120,6 +132,7 @@ static void end(struct chunk_keeper *k, struct loan *loan)
     struct loans *all = &k->loans;
     if (loan->asker)
         answer(k, loan, ERR_AGAIN);
+    set_unwritten(k, loan, 0);
     for (uint32_t i = 0; i < loan->copy_count; i++) {
         struct chunk_peer *peer = keeper_disk(k, &loan->copies[i]);
         INVARIANT(peer->loans > 0);
@@ -153,7 +166,7 @@ void loans_tick(struct chunk_keeper *k)
 void loans_end(struct chunk_keeper *k)
 {
     for (uint32_t i = 0; i < k->client.peer_count; i++)
-        k->client.peers[i].loans = 0;
+        k->client.peers[i].loans = k->client.peers[i].unwritten = 0;
     free(k->loans.items);
     k->loans = (struct loans){0};
 }
@@ -195,4 +208,12 @@ bool loans_admit(struct chunk_keeper *k, const struct chunk_record *record, uint
         }
     extend(k, loan);
     return true;
+}
+
+void loans_note_length(struct chunk_keeper *k, const struct chunk_record *record)
+{
+    struct loan *loan = find(k, record->id);
+    uint32_t capacity = k->options.site.limits.chunk_pages, pages = record->length / PAGE_BYTES;
+    if (loan)
+        set_unwritten(k, loan, pages < capacity ? capacity - pages : 0);
 }

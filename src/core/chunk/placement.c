@@ -312,7 +312,7 @@ static uint64_t load_of(const struct chunk_peer *peer, const struct chunk_wish *
     if (!wish->lent)
         return 0;
     return (uint64_t)(peer->node == wish->shunned) << 34 | (uint64_t)is_small << 33 |
-           (uint64_t)peer->loans << 1 | is_stranger;
+           (uint64_t)peer->unwritten << 1 | is_stranger;
 }
 
 /* By loans alone, a small home would fill as fast as the large data disk beside it. */

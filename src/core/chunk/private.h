@@ -250,7 +250,7 @@ void placement_tick(struct chunk_keeper *k);
 void placement_end(struct chunk_keeper *k);
 /* Gives the record its copies (K2), without ids. False: too few servers have the room. */
 bool placement_choose(struct chunk_keeper *k, uint64_t bytes, struct chunk_record *record);
-/* Likewise for a client: disks with few loans, and on the node `shunned` only if need be. */
+/* Likewise for a client: the least busy disks, and on the node `shunned` only if need be. */
 bool placement_lend(struct chunk_keeper *k, uint32_t shunned, struct chunk_record *record);
 /* How many copies that would have to find now. */
 uint32_t placement_lent_copies(const struct chunk_keeper *k);
@@ -265,7 +265,7 @@ struct chunk_wish {
     uint32_t apart;      /* bits of its copies, whose failure domains are taken */
     uint32_t pulls_most; /* a disk that more clones write to is left out */
     bool emptiest;       /* else at random, weighted by free space */
-    bool lent;           /* of the disks with the fewest loans */
+    bool lent;           /* of the disks with the fewest unwritten pages on loan */
     uint32_t shunned;    /* with `lent`: the last node to choose */
     uint64_t beside;     /* with `lent`: among equals, disks whose newest loan is this chunk */
 };
@@ -319,6 +319,8 @@ void loans_end(struct chunk_keeper *k);
 bool loans_use(const struct chunk_keeper *k, uint64_t chunk);
 /* May this session reference new bytes of the chunk? That extends the loan. */
 bool loans_admit(struct chunk_keeper *k, const struct chunk_record *record, uint64_t session);
+/* A write under its loan has made the chunk this long. */
+void loans_note_length(struct chunk_keeper *k, const struct chunk_record *record);
 
 /* --- collect.c --- */
 

@@ -225,6 +225,31 @@ static void an_append_waits_for_the_whole_chain_and_names_the_silent_copy(void *
     }
 }
 
+/* Returns the bits of its nodes. */
+static uint32_t borrow_copyset(void)
+{
+    uint32_t set = 0;
+    assert_int_equal(borrow(0), OK);
+    for (uint32_t i = 0; i < COPIES; i++)
+        set |= 1u << client.copies[i].node;
+    return set;
+}
+
+static void the_copyset_with_less_left_to_write_gets_the_next_chunk(void **state)
+{
+    (void)state;
+    while (w->count < 2 * COPIES)
+        world_add_server(w, 0);
+    sim_advance(w->sim, FAILOVER);
+    uint32_t behind = borrow_copyset(), ahead = borrow_copyset();
+    assert_int_equal(append(0), OK);
+    assert_int_equal(refer_at(0), OK);
+    for (uint32_t round = 0; round < 8; round++) {
+        assert_int_equal(borrow_copyset(), ahead);
+        assert_int_equal(borrow_copyset(), behind);
+    }
+}
+
 static void busy_disks_stay_in_their_copysets(void **state)
 {
     uint32_t sets[2] = {0};
@@ -233,10 +258,7 @@ static void busy_disks_stay_in_their_copysets(void **state)
         world_add_server(w, 0);
     sim_advance(w->sim, FAILOVER);
     for (uint32_t round = 0; round < 12; round++) {
-        uint32_t set = 0;
-        assert_int_equal(borrow(0), OK);
-        for (uint32_t i = 0; i < COPIES; i++)
-            set |= 1u << client.copies[i].node;
+        uint32_t set = borrow_copyset();
         if (round < 2)
             sets[round] = set;
         assert_true(set == sets[0] || set == sets[1]);
@@ -380,6 +402,7 @@ int main(int argc, char **argv)
         TEST(records_are_appended_at_any_offset_without_padding),
         TEST(a_chunk_is_lent_when_its_id_is_stable),
         TEST(an_append_waits_for_the_whole_chain_and_names_the_silent_copy),
+        TEST(the_copyset_with_less_left_to_write_gets_the_next_chunk),
         TEST(busy_disks_stay_in_their_copysets),
         TEST(appends_that_wait_share_a_sync),
         TEST(a_reference_needs_a_loan),
