@@ -8,6 +8,7 @@
 #include "../mutants.h"
 #include "core/chunk/packet.h"
 #include "core/chunk/reference.h"
+#include "core/client/remote_private.h"
 #include "managers.h"
 
 #define PAGES     4u /* of each read and write */
@@ -346,6 +347,26 @@ static void without_a_good_copy_the_primary_reads(void **state)
     assert_memory_equal(s->got, s->data, BYTES);
 }
 
+static void only_remote_copies_share_a_read(void **state)
+{
+    static uint8_t into[FS_IO_MAX];
+    (void)state;
+    s->all->remote->options.near = copies[1].node;
+    for (uint32_t i = 0; i < 2; i++) {
+        const struct chunk_reference reference = {0, FS_IO_MAX, 1, 1, 2 - i, copies};
+        s->asks[i].request.into = into;
+        ask_op(s->all, &s->asks[i],
+               &(struct fs_op){
+                   .code = FS_READ, .cred.checked = true, .ino = INO, .length = FS_IO_MAX});
+        settle();
+        reply(i, chunk_references_encode(&(struct chunk_references){FS_IO_MAX, 0, 1, &reference},
+                                         &s->arena));
+    }
+    assert_int_equal(s->calls[0].node, copies[1].node);
+    assert_int_equal(s->calls[0].packet.pages, CHUNK_IO_PAGES);
+    assert_int_equal(s->call_count, 1 + 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(int argc, char **argv)
@@ -357,6 +378,7 @@ int main(int argc, char **argv)
         TEST(a_small_file_goes_to_the_log),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),
+        TEST(only_remote_copies_share_a_read),
         TEST(neighbours_share_a_request),
         TEST(without_a_good_copy_the_primary_reads),
     };

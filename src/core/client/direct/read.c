@@ -172,18 +172,36 @@ static const struct chunk_reference *reference_to(const struct chunk_references 
     return reference;
 }
 
+static bool has_local_copy(const struct direct *d, const struct chunk_reference *reference)
+{
+    for (uint32_t i = 0; i < reference->copy_count; i++)
+        if (reference->copies[i].node == d->remote->options.near)
+            return true;
+    return false;
+}
+
+/* The copy on this machine would get all parts, so smaller ones only cost requests. */
+static uint32_t part_bytes(const struct direct *d, const struct chunk_references *all)
+{
+    for (uint32_t i = 0; i < all->count; i++)
+        if (!has_local_copy(d, &all->items[i]))
+            return PART_MOST;
+    return FS_IO_MAX;
+}
+
 static void plan(struct direct_read *read, const struct chunk_references *all)
 {
-    const struct chunk_span_limits limits = {PART_MOST, GAP_MOST};
-    uint32_t count = 0, most = all->count + FS_IO_MAX / PART_MOST;
+    const uint32_t part = part_bytes(read->direct, all);
+    const struct chunk_span_limits limits = {part, GAP_MOST};
+    uint32_t count = 0, most = all->count + FS_IO_MAX / part;
     struct chunk_piece *pieces = ARENA_ARRAY(&read->arena, struct chunk_piece, most);
     for (const struct chunk_reference *r = all->items; r < all->items + all->count; r++)
-        for (uint32_t done = 0; done < r->length; done += PART_MOST)
-            pieces[count++] = (struct chunk_piece){
-                .chunk = r->chunk,
-                .offset = r->offset + done,
-                .length = r->length - done < PART_MOST ? r->length - done : PART_MOST,
-                .into = read->slot->asked.request->into + r->at + done};
+        for (uint32_t done = 0; done < r->length; done += part)
+            pieces[count++] =
+                (struct chunk_piece){.chunk = r->chunk,
+                                     .offset = r->offset + done,
+                                     .length = r->length - done < part ? r->length - done : part,
+                                     .into = read->slot->asked.request->into + r->at + done};
     chunk_pieces_sort(pieces, count);
     read->parts = ARENA_ARRAY(&read->arena, struct part, count);
     for (uint32_t at = 0; at < count;) {
