@@ -15,6 +15,7 @@
 
 #define VERSION      1u
 #define RESERVE_MOST (UINT64_C(2) << 30)
+#define LARGE_APPEND (1u << 20)
 #define LIST_ENOUGH  4096u
 #define HEX_DIGITS   "0123456789abcdef"
 
@@ -141,20 +142,29 @@ static void make_header(const struct copy_files *files, const struct chunk_packe
     INVARIANT(!c.bad && cursor_left(&c) == 0);
 }
 
-static uint64_t offset_of(uint32_t page)
+uint64_t copy_offset(uint32_t page)
 {
     return COPY_HEADER + (uint64_t)(page % CHUNK_PAGES_MAX) * CHUNK_FRAME;
 }
 
 static bool is_first(const struct chunk_packet *request)
 {
-    return offset_of(request->page) == COPY_HEADER;
+    return copy_offset(request->page) == COPY_HEADER;
 }
 
 bool copy_continues(const struct chunk_packet *before, const struct chunk_packet *request)
 {
     return request->name.chunk == before->name.chunk && request->name.copy == before->name.copy &&
            request->page == before->page + before->pages && !is_first(request);
+}
+
+/* The env writes into preallocated space without the page cache. A failure is the write's to report. */
+static void preallocate(struct env *env, struct env_file *file, const struct chunk_packet *first,
+                        const struct chunk_packet *last)
+{
+    uint64_t end = copy_offset(last->page) + last->payload.len;
+    if (end - copy_offset(first->page) >= LARGE_APPEND)
+        (void)env->ops->file_reserve(file, end);
 }
 
 /* Only the first append makes the file, so a late one does not bring a deleted copy back. */
@@ -175,8 +185,9 @@ static enum err write_frames(const struct copy_files *files, const struct chunk_
     if (err != OK)
         return err;
     make_header(files, requests, header);
+    preallocate(files->env, file, requests, &requests[count - 1]);
     err = first ? ops->file_write(file, 0, iov, 1 + (int)count)
-                : ops->file_write(file, offset_of(requests->page), &iov[1], (int)count);
+                : ops->file_write(file, copy_offset(requests->page), &iov[1], (int)count);
     if (err == OK && !MUTANT(chunk_not_synced))
         err = ops->file_sync(file);
     ops->file_close(file);
@@ -224,7 +235,7 @@ enum err copy_read(const struct copy_files *files, const struct chunk_packet *re
     enum err err = ops->file_open(files->env, path, ENV_READ, &file);
     if (err != OK)
         return err;
-    err = ops->file_read(file, offset_of(request->page), into, len, &got);
+    err = ops->file_read(file, copy_offset(request->page), into, len, &got);
     ops->file_close(file);
     if (err != OK)
         return err;
@@ -283,7 +294,7 @@ static uint32_t good_pages(struct env *env, struct env_file *file, struct chunk_
     uint32_t count = 0;
     INVARIANT(place.page % CHUNK_PAGES_MAX == 0);
     for (size_t got = 0; count < CHUNK_PAGES_MAX; count++, place.page++)
-        if (env->ops->file_read(file, offset_of(count), frame, sizeof frame, &got) != OK ||
+        if (env->ops->file_read(file, copy_offset(count), frame, sizeof frame, &got) != OK ||
             got != sizeof frame || !chunk_frames_verify(&place, (struct bytes){frame, got}))
             break;
     return count;

@@ -25,6 +25,8 @@ struct copy_files {
 
 #define COPY_PATH_MAX (COPY_ROOT_MAX + 96u)
 void copy_path(const struct copy_files *files, struct chunk_name name, char out[COPY_PATH_MAX]);
+/* Where the page's frame begins in that file. */
+uint64_t copy_offset(uint32_t page);
 /* False: it is not the name of a copy's file. */
 bool copy_name_parse(const char *text, struct chunk_name *out);
 

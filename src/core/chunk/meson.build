@@ -1,7 +1,7 @@
 core_sources += files('account.c', 'blocks.c', 'client.c', 'collect.c', 'copy_file.c', 'keeper.c', 'migrate.c',
   'packet.c', 'placement.c', 'queue.c', 'reader.c', 'server.c')
 core_sources += files('coalesce.c', 'defrag.c', 'returning.c')
-core_sources += files('direct.c', 'loans.c', 'local.c')
+core_sources += files('direct.c', 'loans.c', 'local.c', 'loop_read.c')
 core_sources += files('share.c')
 core_sources += files('origin.c', 'cold/import.c')
 core_sources += files('audit.c', 'census.c', 'clone.c', 'health.c', 'planner.c', 'scrubber.c')

@@ -12,6 +12,7 @@
 #include "core/base/mark.h"
 #include "core/chunk/client.h"
 #include "core/chunk/copy_quarantine.h"
+#include "core/chunk/loop_read.h"
 #include "core/registry/records.h"
 
 #define HELD_MOST (UINT64_C(64) << 20)
@@ -56,7 +57,8 @@ struct disk {
     struct chunk_disk_condition condition;
     struct copy_quarantine quarantine;
     struct lane changes, reads;
-    struct works pulling; /* and appends that are `stored` */
+    struct works pulling;            /* and appends that are `stored` */
+    struct loop_reader *loop_reader; /* NULL: workers do all reads */
     uint64_t held;
     char path[];
 };
@@ -272,9 +274,16 @@ static void start(struct chunk_server *server, struct lane *lane)
     }
 }
 
+static struct loop_reader *loop_reader_for(const struct work *work)
+{
+    return work->request.op == CHUNK_READ ? work->disk->loop_reader : NULL;
+}
+
 /* S1 */
 static void finish(struct work *work)
 {
+    if (work->err == OK && loop_reader_for(work))
+        loop_reader_note(loop_reader_for(work), work->request.name.chunk);
     chunk_call_cancel(&work->server->client, &work->call);
     if (work->err == OK && work->next_err != OK) {
         work->err = work->next_err;
@@ -316,6 +325,23 @@ static void enqueue(struct work *work)
     work->lane = changes ? &work->disk->changes : &work->disk->reads;
     TAILQ_INSERT_TAIL(&work->lane->waiting, work, link);
     start(work->server, work->lane);
+}
+
+static bool reads_on_loop(struct work *work)
+{
+    struct loop_reader *reader = loop_reader_for(work);
+    return reader && loop_read_begin(reader, &work->files, &work->request, work);
+}
+
+/* S3 */
+static void loop_read_done(void *ctx, uint8_t *frames)
+{
+    struct work *work = ctx;
+    work->memory = frames;
+    if (frames)
+        finish(work);
+    else
+        enqueue(work);
 }
 
 /* A message's memory is not the server's to keep. */
@@ -501,7 +527,7 @@ void chunk_server_deliver(struct chunk_server *server, uint32_t from, const stru
         forward(work);
     if (work->request.op == CHUNK_PULL)
         pull(work);
-    else
+    else if (!reads_on_loop(work))
         enqueue(work);
 }
 
@@ -556,6 +582,13 @@ void chunk_server_set_workers(struct chunk_server *server,
     server->ctx = ctx;
 }
 
+void chunk_server_read_home_on_loop(struct chunk_server *server)
+{
+    struct disk *home = disk_of(server, 0);
+    INVARIANT(home && !home->loop_reader);
+    home->loop_reader = loop_reader_new(server->env, loop_read_done);
+}
+
 struct chunk_server *chunk_server_new(struct env *env, struct net *net, const char *home)
 {
     struct chunk_server *server = zalloc(sizeof *server);
@@ -591,6 +624,7 @@ void chunk_server_free(struct chunk_server *server)
         chunk_server_stop(server);
     for (struct disk *disk = LIST_FIRST(&server->disks), *next; disk; disk = next) {
         next = LIST_NEXT(disk, link);
+        loop_reader_free(disk->loop_reader);
         works_free(&disk->pulling);
         works_free(&disk->changes.waiting);
         works_free(&disk->changes.running);

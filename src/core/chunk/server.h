@@ -45,6 +45,10 @@ void chunk_server_set_workers(struct chunk_server *server,
                               void (*submit)(void *ctx, uint32_t disk, struct env_job *job),
                               void *ctx);
 
+/* Small reads of the home need no worker from now on (loop_read.h). For a node whose loop depends
+ * on that disk anyway; other disks keep their workers, for S4 and S5. */
+void chunk_server_read_home_on_loop(struct chunk_server *server);
+
 /* Is it a request to a chunk server, or the answer to one that a chunk server has made? */
 bool chunk_server_takes(const struct message *message);
 /* Such a message, of a node or a trusted client. */

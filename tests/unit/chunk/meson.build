@@ -38,3 +38,6 @@ test('chunk_recovery', executable('chunk_recovery_test', 'recovery_test.c', 'wor
   suite: ['unit', 'computing'])
 test('chunk_import', executable('chunk_import_test', 'import_test.c', 'world.c', dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'])
+
+test('chunk_server_io', executable('chunk_server_io_test', 'server_io_test.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])

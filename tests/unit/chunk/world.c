@@ -153,6 +153,7 @@ static void start_server(struct world *w, uint32_t i)
     struct net *net = sim_net(s->env, i + 1);
     s->server = chunk_server_new(s->env, net, "/");
     chunk_server_set_quarantine(s->server, &quarantine);
+    chunk_server_read_home_on_loop(s->server);
     net->ops->listen(net, to_server, s);
 }
 

@@ -253,6 +253,7 @@ enum err disks_open(struct cell *cell, struct store_error *error)
     cell->disks = zalloc(sizeof *cell->disks);
     cell->disks->home = thread_pool_new(&cell->loop, CHUNK_DISK_JOBS);
     chunk_server_set_workers(cell->chunks, submit, cell);
+    chunk_server_read_home_on_loop(cell->chunks);
     chunk_server_set_quarantine(cell->chunks, &disk_quarantine_ops);
     snprintf(path, sizeof path, "%s/disks", cell->home.path);
     char *text = whole_file_read(path, NULL);
