@@ -706,12 +706,21 @@ void cleaner_note_read(struct store *store)
     store->cleaner->readers_until_ns = store->env->ops->mono_ns(store->env) + IDLE_NS;
 }
 
+/* G11. Much dead data alone is no reason to hurry: without commits it does not grow. */
+static bool is_urgent(const struct store *store, uint64_t now)
+{
+    const bool commits = store->last_commit_ns && now < store->last_commit_ns + IDLE_NS;
+    return commits || store->clean_waiting || store->damage.discards || store->full ||
+           space_is_short(store);
+}
+
 /* G11. As work_through. */
-static bool work_beside_readers(struct cleaner *cleaner, enum need how)
+static bool work_beside_readers(struct cleaner *cleaner)
 {
     struct env *env = cleaner->store->env;
     const uint64_t began = env->ops->mono_ns(env);
-    if (how != AT_ONCE && began < cleaner->readers_until_ns && began < cleaner->yields_until_ns)
+    if (began < cleaner->readers_until_ns && began < cleaner->yields_until_ns &&
+        !is_urgent(cleaner->store, began))
         return false;
     const bool moved = work_through(cleaner);
     const uint64_t ended = env->ops->mono_ns(env);
@@ -768,7 +777,7 @@ void cleaner_kick(struct store *store)
             return; /* the next spare wakes it */
         start_victim(cleaner, victim);
     } else if (cleaner->next < cleaner->count || cleaner->end) {
-        if (!work_beside_readers(cleaner, how)) {
+        if (!work_beside_readers(cleaner)) {
             MARK(cleaner_waited);
             if (give_back_first(store))
                 rest_or_checkpoint(store, true);

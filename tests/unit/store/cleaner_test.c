@@ -285,13 +285,14 @@ static enum err slow_seek(struct env_cursor *cursor, struct bytes key, struct by
     return plain_ops->cursor_seek(cursor, key, found, value);
 }
 
-/* The percentage of the loop's time that the cleaner takes for its first four segments. */
-static uint64_t cleaning_share(bool reads, struct store_sync *request)
+/* The percentage of the loop's time that the cleaner takes for four half-dead segments. */
+static uint64_t cleaning_share(uint64_t segments, bool reads, struct store_sync *request)
 {
     struct world w;
     world_new(&w, 1);
     open_store(&w);
-    for (uint64_t i = 0; i < 8 * w.options.limits.segment_bytes / LIVE; i++) {
+    cleaner_stop(w.store);
+    for (uint64_t i = 0; i < segments * w.options.limits.segment_bytes / LIVE; i++) {
         commit(&w, i % 2 ? 10 : 11 + i, 'x', LIVE);
         assert_true(world_sync(&w));
     }
@@ -318,9 +319,10 @@ static uint64_t cleaning_share(bool reads, struct store_sync *request)
 static void cleaning_yields_to_readers_unless_requested(void **state)
 {
     (void)state;
-    assert_in_range(cleaning_share(true, NULL), 5, 15);
-    assert_in_range(cleaning_share(false, NULL), 50, 100);
-    assert_in_range(cleaning_share(true, &(struct store_sync){.done = cleaned}), 50, 100);
+    assert_in_range(cleaning_share(8, true, NULL), 5, 15);
+    assert_in_range(cleaning_share(240, true, NULL), 5, 15);
+    assert_in_range(cleaning_share(8, false, NULL), 50, 100);
+    assert_in_range(cleaning_share(8, true, &(struct store_sync){.done = cleaned}), 50, 100);
 }
 
 int main(void)
