@@ -158,7 +158,7 @@ bool copy_continues(const struct chunk_packet *before, const struct chunk_packet
            request->page == before->page + before->pages && !is_first(request);
 }
 
-/* The env writes into preallocated space without the page cache. A failure is the write's to report. */
+/* The env writes into preallocated space without the page cache. The write reports errors. */
 static void preallocate(struct env *env, struct env_file *file, const struct chunk_packet *first,
                         const struct chunk_packet *last)
 {

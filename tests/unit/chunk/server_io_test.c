@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * server_io_test.c: which reads of a chunk server need a worker, and which appends are preallocated.
+ * server_io_test.c: which reads of a chunk server need a worker, and which appends preallocate.
  */
 #include <setjmp.h>
 #include <stdarg.h>
