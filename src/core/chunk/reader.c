@@ -270,6 +270,7 @@ static bool choose(struct part *part, const struct chunk_record *record)
 /* D3 */
 static bool may_wait(const struct chunk_fetch *f)
 {
+    INVARIANT(f->reader); /* without one, no part is planned */
     uint64_t waited = chunk_client_now(f->reader->client) - f->progress_ns;
     return waited < PATIENCE * f->reader->failover_ns || waited < PATIENCE_NS;
 }

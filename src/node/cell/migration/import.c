@@ -122,9 +122,9 @@ bool migration_origin_keeps(const struct cell *cell, const struct cell_volume *v
                             uint32_t *gateway)
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
+    const struct migration *in = move_in(move);
     *gateway = move && move->link ? link_gateway(move->link) : 0;
-    return !cell->migration || !cell->migration->known ||
-           (move_in(move) && move->in.state <= MIGRATION_DECIDED);
+    return !cell->migration || !cell->migration->known || (in && in->state <= MIGRATION_DECIDED);
 }
 
 struct net *migration_origin_net(const struct cell *cell, const struct cell_volume *volume)
