@@ -56,7 +56,7 @@ static bool may_promise(const struct remote *remote, uint64_t now)
            now >= memo->promises.paused_until && !is_changing(remote);
 }
 
-/* A name stays missing until its directory is written. Versions and snapshots have no such inode. */
+/* A name stays missing until its directory is written. That does not hold for snapshots. */
 static bool follows_from_inodes(const struct request *request)
 {
     return request->err == OK || (request->err == ERR_NOENT && request->op.code == FS_LOOKUP &&
