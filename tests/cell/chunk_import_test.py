@@ -56,6 +56,10 @@ class Import(site.Case):
             os.fsync(file.fileno())
         self.files[name] = self.files[name][:2 * MIB] + bytes(4096) + self.files[name][2 * MIB + 4096:]
 
+    def wait_cold(self, kind, least):
+        """A write that has fallen back to the log rests there for a minute."""
+        until('all chunks are cold', lambda: (now := chunks(self.old[0])).get('bytes') == now.get(kind, 0) >= least, 3 * harness.PATIENCE_S)
+
     def move(self, source, target, **options):
         return source[0].run('volume', 'move', 'v', '--to', target[0].run('invite', '--volume').stdout.strip(), **options)
 
@@ -103,7 +107,7 @@ class Import(site.Case):
         self.create('cold=rs(2+1)', 'cold-after=0s')
         for name in 'kept', 'removed':
             self.write(name)
-        until('all chunks are coded', lambda: (now := chunks(self.old[0]))['bytes'] == now['coded_bytes'] >= 4 * MIB)
+        self.wait_cold('coded_bytes', 4 * MIB)
         self.old[0].run('volume', 'set', 'v', 'cold-after=1h')
         self.old[0].run('snapshot', 'v', 'before')
         os.unlink(f'{self.where}/removed')
@@ -135,7 +139,7 @@ class Import(site.Case):
         self.old[0].add_store('far', old_store)
         self.create('cold=s3(far)', 'cold-after=0s')
         self.write('cold')
-        until('the chunk is cold', lambda: (now := chunks(self.old[0]))['bytes'] == now['s3_bytes'] > 0)
+        self.wait_cold('s3_bytes', 2 * MIB)
         self.assertIn("In the cell 'new': There is no S3 store 'far'", self.move(self.old, self.new, code=1).stderr)
         self.new[0].add_store('far', new_store)
         new_store.fault = lambda verb, _: (403, 'AccessDenied') if verb == 'PUT' else None  # holds the import up
