@@ -6,6 +6,7 @@ import json
 import os
 import random
 import signal
+import socket
 import subprocess
 
 from harness import cell
@@ -18,6 +19,7 @@ DAMAGE = 4  # exit code
 
 class Scrub(cell.Mounting):
     def setUp(self):
+        os.environ['MALLOC_PERTURB_'] = '77'  # so that a use of freed memory shows
         super().setUp()
         self.cell_of(3)
         self.uuid = self.volume('v')['uuid']
@@ -105,6 +107,21 @@ class Scrub(cell.Mounting):
         self.assertEqual(again.end(), 0)
         code, found = self.scrub()
         self.assertEqual((code, found['problems']), (0, 0), found)
+
+    def test_a_node_stops_during_a_scrub(self):
+        """The scrub polls from a timer. A command that does not read its answers must not keep that running without a network."""
+        node = self.nodes[0]
+        home = os.open(node.home, os.O_PATH)
+        self.addCleanup(os.close, home)
+        deaf, scrub = (self.enterContext(socket.socket(socket.AF_UNIX)) for _ in range(2))
+        for peer in deaf, scrub:
+            peer.connect(f'/proc/self/fd/{home}/control')
+        deaf.sendall(b'{"request": "status"}\n' * 200)
+        for _ in range(200):  # the node takes turns, so the other socket is full afterwards
+            node.ask('status')
+        scrub.sendall(b'{"request": "scrub", "volume": "v"}\n')
+        self.assertIn(b'progress', scrub.recv(100))
+        self.assertEqual(node.end(signal.SIGTERM), 0)
 
 
 if __name__ == '__main__':

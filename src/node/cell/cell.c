@@ -101,12 +101,8 @@ static void save_state(struct cell *cell, long pid)
 
 /* --- the stop --- */
 
-static void control_ended(void *ctx)
-{
-    struct cell *cell = ctx;
-    uv_stop(&cell->loop);
-}
-
+/* The loop must not turn again: unfinished requests, such as a scrub, still have timers and jobs
+ * that would use the freed transport. The short answers below are written at once. */
 static void transport_ended(void *ctx)
 {
     struct cell *cell = ctx;
@@ -119,7 +115,7 @@ static void transport_ended(void *ctx)
     home_close(&cell->home);
     for (uint32_t i = 0; i < cell->waiter_count; i++)
         control_finish(cell->waiters[i], "{\"ok\":true,\"stopped\":true}");
-    control_close(cell->control, GRACE_MS, control_ended, cell);
+    _exit(cell->exit_code);
 }
 
 static void registry_ended(void *ctx)
@@ -317,6 +313,5 @@ int cell_run(const struct cell_options *options)
         _exit(1); /* children and connections that were begun end with the process */
     }
     serve(cell);
-    /* Questions to others may be under way still; what they hold goes with the process. */
-    _exit(cell->exit_code);
+    _exit(1); /* a stop ends in transport_ended */
 }
