@@ -193,7 +193,7 @@ complete -c pactfs -n "__fish_seen_subcommand_from volume" -l release -d "a resc
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l from -a "(__pactfs_names nodes)" -d "whose replica moves"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -l cancel -d "stop the move"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -x -l to -d "the code of another cell"
-complete -c pactfs -n "__fish_seen_subcommand_from volume" -l force -d "also if mounts cannot follow"
+complete -c pactfs -n "__fish_seen_subcommand_from volume" -l force -d "also if mounts cannot follow, or the other cell is lost"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -l yes -d "do not ask"
 complete -c pactfs -n "__fish_seen_subcommand_from volume" -l watch -d "until all copies are there"
 complete -c pactfs -n "__fish_seen_subcommand_from demo; and not __fish_seen_subcommand_from $trials" -f -a "$trials"

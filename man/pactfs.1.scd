@@ -41,9 +41,9 @@ pactfs - distributed file system with a consistency contract for each volume
 *pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
 *pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
 *pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*restore* _NAME_++
-*pactfs* *volume* *delete*|*purge* _NAME_ [*--yes*] [*--dry-run*]++
+*pactfs* *volume* *delete* _NAME_ [*--force*]|*purge* _NAME_ [*--yes*] [*--dry-run*]++
 *pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--to* _CODE_|*-* [*--force*] [*--yes*]|_NAME_ *--cancel*++
-*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*] [*--dry-run*]++
+*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*] [*--force*] [*--dry-run*]++
 *pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
 *pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
 *pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
@@ -218,6 +218,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 
 *volume delete*, *volume restore*, *volume purge*
 	Delete a volume after a confirmation, restore it within a day, or erase a deleted one at once.
+	While it imports chunks, *delete* needs *--force*, which states that the old cell is lost for good.
 
 *volume move*
 	Make _NODE_ the primary. If _NODE_ has no replica, move the primary's replica there, or that of *--from*. Programs get no error.
@@ -229,6 +230,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *volume rescue*
 	Promote a stale replica after all current ones are lost: the newest, or that of _NODE_. It shows what will be lost, and asks.
 	With *data = chunks* the volume then deletes no chunk until *--release*. See _docs/guides/disaster-recovery.md_.
+	While another cell imports its chunks, it needs *--force*, which states that this other cell is lost or has deleted the volume.
 
 *explain*
 	Print a volume's guarantees.

@@ -169,7 +169,9 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
     for (size_t i = 0; i < json_array_size(undone); i++)
         complain("node %llu: %s", answer_number(json_array_get(undone, i), "node"),
                  answer_text(json_array_get(undone, i), "why"));
-    if (json_is_false(json_object_get(chunks, "complete")))
+    if (answer_number(chunks, "origin_bytes"))
+        complain("chunks that are still in the volume's old cell were not verified");
+    else if (json_is_false(json_object_get(chunks, "complete")))
         complain("not all copies of chunks were verified: a disk or the primary does not answer");
     else if (json_array_size(undone) == 0)
         complain("not all replicas were compared, as when the primary or the replicas change "
@@ -236,7 +238,7 @@ static int print_volume(struct report *report, json_t *answer)
     if (!complete)
         complain_undone(json_object_get(answer, "undone"), chunks);
     report->unrepaired = answer_number(answer, "left") || answer_number(chunks, "left") ||
-                         answer_number(chunks, "skipped");
+                         answer_number(chunks, "skipped") || answer_number(chunks, "origin_bytes");
     return problems || damaged ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 

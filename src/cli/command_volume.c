@@ -506,7 +506,7 @@ static int replace(const struct arguments *arguments, const struct cell_home *ho
 
 static int do_set(const struct arguments *arguments, const struct cell_home *home)
 {
-    struct contract before, after;
+    struct contract before = {0}, after;
     struct contract_fault fault = {.line = 0};
     json_t *volume =
         cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
@@ -575,6 +575,8 @@ static int do_delete(const struct arguments *arguments, const struct cell_home *
     if (code != EXIT_DONE)
         return code;
     json_t *request = cell_request("volume-delete", "volume", name);
+    if (option_given(arguments, "--force"))
+        json_object_set_new(request, "force", json_true());
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
     if (dry_run(arguments))
         return dry_run_report(arguments, answer, "delete '%s', and erase it a day later", name);
@@ -651,7 +653,12 @@ static const struct verb {
      {"--on", "--dry-run"},
      do_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
-    {"delete", "volume delete NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_delete},
+    {"delete",
+     "volume delete NAME [--yes] [--force]",
+     2,
+     2,
+     {"--yes", "--force", "--dry-run"},
+     do_delete},
     {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_purge},
     {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
     {"move",
@@ -661,10 +668,10 @@ static const struct verb {
      {"--from", "--cancel", "--yes", "--to", "--force", "--dry-run"},
      volume_migrate},
     {"rescue",
-     "volume rescue NAME [--node NODE | --release] [--yes]",
+     "volume rescue NAME [--node NODE | --release] [--yes] [--force]",
      2,
      2,
-     {"--node", "--yes", "--release", "--dry-run"},
+     {"--node", "--yes", "--release", "--force", "--dry-run"},
      volume_rescue},
 };
 #define VERBS (sizeof verbs / sizeof *verbs)

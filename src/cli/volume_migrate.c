@@ -203,7 +203,8 @@ static void show_progress(const json_t *state, char last[32])
     snprintf(last, 32, "%s", phase);
 }
 
-static json_t *outcome(const struct moving *moving, const char *phase)
+/* `state`: the last one that was seen, or NULL. */
+static json_t *outcome(const struct moving *moving, const char *phase, const json_t *state)
 {
     const char *here = moving->home->file.name;
     bool moved = strcmp(phase, "done") == 0, imports = strcmp(phase, "importing") == 0;
@@ -232,6 +233,12 @@ static json_t *outcome(const struct moving *moving, const char *phase)
             SILENT_S, moving->name, here, moving->name);
     json_t *answer = moved ? json_pack("{s:b}", "ok", 1)
                            : json_refusal(stays ? ERR_CONFLICT : ERR_TIMEOUT, why.text);
+    if (imports && json_object_get(state, "remedy"))
+        json_object_set_new(
+            answer, "error",
+            json_sprintf(
+                "'%s' has %s. Keep this cell running; the move continues without this command. %s",
+                moving->name, answer_text(state, "text"), answer_text(state, "remedy")));
     json_t *more = json_pack("{s:b, s:s, s:s, s:s, s:s, s:s}", "moved", moved, "volume",
                              moving->name, "uuid", moving->uuid, "from", here, "to", moving->cell,
                              "cell", left ? moving->cell : here);
@@ -243,6 +250,7 @@ static json_t *outcome(const struct moving *moving, const char *phase)
 static json_t *watch(const struct moving *moving)
 {
     char phase[32] = "", shown[32] = "";
+    json_t *last = NULL;
     struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_S * UINT64_C(1000)};
     while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 && wait_next(&wait)) {
         json_t *answer = ask_source(moving, "migration-state", json_object());
@@ -252,6 +260,10 @@ static json_t *watch(const struct moving *moving)
         if (out && ticket >= moving->ticket)
             snprintf(phase, sizeof phase, "%s",
                      ticket == moving->ticket ? answer_text(state, "phase") : "cancelled");
+        if (out && ticket == moving->ticket) {
+            json_decref(last);
+            last = json_incref(json_object_get(answer, "migration"));
+        }
         if (out && ticket == moving->ticket && !json_get_true(state, "stalled"))
             wait_heard(&wait);
         if (ticket == moving->ticket && json_object_get(state, "bytes") && !moving->json)
@@ -259,7 +271,9 @@ static json_t *watch(const struct moving *moving)
         json_decref(answer);
     }
     backup_progress(NULL);
-    return outcome(moving, phase);
+    json_t *result = outcome(moving, phase, last);
+    json_decref(last);
+    return result;
 }
 
 /* --- the command --- */

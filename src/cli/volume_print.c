@@ -301,6 +301,8 @@ void volume_print(const json_t *volume)
     print_move(json_object_get(volume, "move"));
     if (json_object_get(volume, "migration"))
         printf("move      %s\n", answer_text(json_object_get(volume, "migration"), "text"));
+    if (json_object_get(json_object_get(volume, "migration"), "remedy"))
+        printf("          %s\n", answer_text(json_object_get(volume, "migration"), "remedy"));
     if (!json_object_get(volume, "away"))
         printf("view      %llu\n", answer_number(json_object_get(volume, "view"), "number"));
     print_alone(volume);

@@ -118,6 +118,21 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
                "chunks are gone.\n");
 }
 
+static void print_departure(const char *name, const char *cell)
+{
+    printf("'%s' has left for the cell '%s'. All changes made there are lost here, and that cell "
+           "must never return with the volume. Starting it again instead loses nothing.\n",
+           name, cell);
+}
+
+static json_t *ask_rescue(const struct arguments *arguments, const struct cell_home *home,
+                          json_t *request)
+{
+    if (option_given(arguments, "--force"))
+        json_object_set_new(request, "force", json_true());
+    return cell_ask(home, request, RESCUE_MS);
+}
+
 static int release(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *name = arguments->words[1];
@@ -156,12 +171,14 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
     json_t *request = cell_request("volume-rescue", "volume", name);
     if (node)
         json_object_set_new(request, "node", json_string(node));
-    json_t *seen = cell_ask(home, request, RESCUE_MS);
+    json_t *seen = ask_rescue(arguments, home, request);
     if (!answer_ok(seen))
         return print_answer(seen);
     if (!json) {
         print_copies(json_object_get(seen, "replicas"));
         print_loss(seen, chosen, sizeof chosen);
+        if (json_object_get(seen, "left_for"))
+            print_departure(name, answer_text(seen, "left_for"));
         fflush(stdout);
     }
     if (dry_run(arguments))
@@ -179,7 +196,7 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
                         json_object_get(seen, "node"), "view",
                         json_object_get(json_object_get(seen, "view"), "number"));
     json_decref(seen);
-    json_t *answer = cell_ask(home, request, RESCUE_MS);
+    json_t *answer = ask_rescue(arguments, home, request);
     if (json || !answer_ok(answer))
         return print_answer(answer);
     bool chunks = json_get_true(answer, "chunks");

@@ -306,6 +306,14 @@ static void add_volumes(const json_t *facts, json_t *result)
                 add_volume(facts, result, replica);
 }
 
+static void check_departed(struct findings *f, const json_t *volume)
+{
+    const json_t *move = json_object_get(volume, "migration");
+    f->subject = name_of(volume);
+    if (json_get_true(volume, "elsewhere") && text_is(move, "phase", "importing"))
+        find(f, WARNING, "import-unfinished", "%s", answer_text(move, "text"));
+}
+
 json_t *doctor_diagnose(const json_t *facts)
 {
     struct findings f = {.facts = facts};
@@ -318,8 +326,10 @@ json_t *doctor_diagnose(const json_t *facts)
         check_node(&f, node);
     EACH (home, facts, "homes")
         check_home(&f, home);
-    EACH (volume, facts, "volumes")
+    EACH (volume, facts, "volumes") {
         check_volume(&f, volume);
+        check_departed(&f, volume);
+    }
     for (unsigned i = SEVERITIES; i-- > 0;) {
         if (!state && i != NOTICE && json_array_size(f.lists[i]))
             state = severity_names[i];

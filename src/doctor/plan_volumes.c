@@ -177,6 +177,11 @@ json_t *plan_lost_data(const json_t *facts)
                             name_of(volume), answer_text(chunks, "s3_failure"));
         if (json_get_true(chunks, "searching") || json_is_false(json_object_get(chunks, "counted")))
             return step_new("wait", "Wait: %s is looking for its chunks.", name_of(volume));
+        const json_t *move = json_object_get(volume, "migration");
+        if (answer_number(chunks, "unreadable") && json_get_true(move, "taken_back"))
+            return step_loses(step_new("merge-volumes", "%s: %s. %s", name_of(volume),
+                                       answer_text(move, "text"), answer_text(move, "remedy")),
+                              "the changes that you do not copy");
         if (answer_number(chunks, "unreadable"))
             return restore_files(facts, volume);
     }
@@ -305,6 +310,22 @@ json_t *plan_remove_nodes(const json_t *facts)
 }
 
 /* --- what remains --- */
+
+json_t *plan_imports(const json_t *facts)
+{
+    EACH (volume, facts, "volumes") {
+        const json_t *move = json_object_get(volume, "migration");
+        if (answer_number(volume, "deleted") || !text_is(move, "phase", "importing"))
+            continue;
+        if (!json_object_get(move, "remedy"))
+            return step_new("wait", "Wait, and keep both cells running: %s imports its chunks.",
+                            name_of(volume));
+        json_t *step = step_new("resume-import", "%s", answer_text(move, "remedy"));
+        const char *loses = json_get_string(move, "loses");
+        return loses ? step_loses(step, "%s", loses) : step;
+    }
+    return NULL;
+}
 
 json_t *plan_await_volumes(const json_t *facts)
 {

@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import threading
+import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
@@ -23,10 +24,12 @@ def chunks(node):
     return node.json('volume', 'show', 'v', code=None).get('chunks', {})
 
 
-class Import(site.Case):
+class Cells(site.Case):
+    NODES = 3
+
     def setUp(self):
         super().setUp()
-        self.old, self.new = ([self.machine(f'{name}{number}', disk='600m') for number in range(3)] for name in ('old', 'new'))
+        self.old, self.new = ([self.machine(f'{name}{number}', disk='600m') for number in range(self.NODES)] for name in ('old', 'new'))
         site.together(self.found, (self.old, self.new))
         self.files = {}
         self.pool = ThreadPoolExecutor()
@@ -42,7 +45,7 @@ class Import(site.Case):
 
     def create(self, *keys):
         self.old[0].create('v', '--contract', 'large', *keys)
-        until('the primary knows its disks', lambda: chunks(self.old[0]).get('disks', 0) >= 3)
+        until('the primary knows its disks', lambda: chunks(self.old[0]).get('disks', 0) >= self.NODES)
         self.where = self.old[0].mount('v')
 
     def write(self, name, size=3 * MIB):
@@ -69,6 +72,8 @@ class Import(site.Case):
             self.assertTrue(site.read(f'{where}/{name}') == self.files[name], name)
         node.umount(where)
 
+
+class Import(Cells):
     def assert_independent(self, source, target):
         self.old[0].umount(self.where)
         self.kill(*source)
@@ -157,6 +162,71 @@ class Import(site.Case):
         moving.result()
         old_store.objects.clear()
         self.assert_independent(self.old, self.new)
+
+
+class Stalled(Cells):
+    NODES = 3 if SOAK else 2
+
+    @staticmethod
+    def shown(node):
+        done = node.run('volume', 'show', 'v', code=None)
+        return done.stdout + done.stderr
+
+    def stall_on_damaged_objects(self):
+        """Returns the running command, and a function that repairs the objects."""
+        store = self.s3()
+        self.old[0].add_store('far', store)
+        self.new[0].add_store('far', self.s3())
+        self.create('cold=s3(far)', 'cold-after=0s', f'replicas={self.NODES}')
+        self.write('cold')
+        self.old[0].umount(self.where)
+        self.wait_cold('s3_bytes', 2 * MIB)
+        sound = {key: data for key, data in dict(store.objects).items() if len(data) > 4096}
+        store.objects.update({key: bytes(len(data)) for key, data in sound.items()})
+        moving = self.pool.submit(self.move, self.old, self.new, code=None, timeout=300)
+        until('the new cell imports', lambda: all('MiB of chunks' in self.shown(node) for node in (self.old[0], *self.new)))
+        return moving, lambda: store.objects.update(sound)
+
+    def assert_loss_is_reported(self, old, new):
+        self.assertIn('old cell were not verified', new.run('scrub', 'v', code=1).stderr)
+        for node in old, new:
+            until('the obstacle is shown', lambda node=node: 'cannot be read in the old cell' in self.shown(node))
+            until('doctor has the remedy', lambda node=node: 'scrub v --files' in str(node.json('doctor', code=None)['next']))
+        self.assertIn('too late', new.run('volume', 'move', 'v', '--cancel', '--force', code=1).stderr)
+        self.assertIn('cold', new.run('scrub', 'v', '--files', '--snapshots', code=None).stdout)
+
+    def assert_new_cell_keeps_the_volume(self):
+        for node in self.new:
+            for words in ('delete', 'v', '--yes'), ('delete', 'v', '--yes', '--force'), ('set', 'v', 'data=log', 'cold=none'):
+                self.assertIn('still imports', node.run('volume', *words, code=1).stderr)
+
+    @unittest.skipUnless(SOAK, 'PACTFS_SOAK=1')
+    def test_deleting_the_lost_files_ends_the_move(self):
+        old, new = self.old[0], self.new[0]
+        moving, _ = self.stall_on_damaged_objects()
+        os.unlink(f'{new.mount("v")}/cold')
+        self.assertEqual(moving.result().returncode, 0)
+        until('the volume is retired', lambda: 'volume purge' in old.run('s3', 'remove', 'far', code=1).stderr)
+        old.run('volume', 'purge', 'v', '--yes')
+        until('the store is unused', lambda: old.succeeds('s3', 'remove', 'far'))
+        self.assertIn("moved to the cell 'new'", self.shown(old))
+
+    def test_a_stall_is_explained_and_a_rescue_needs_force(self):
+        old, new = self.old[0], self.new[0]
+        moving, repair = self.stall_on_damaged_objects()
+        self.assert_loss_is_reported(old, new)
+        self.assert_new_cell_keeps_the_volume()
+        new.run('volume', 'set', 'v', 'cold-after=1h')
+        self.assertIn('still needs', old.run('volume', 'rescue', 'v', '--yes', '--force', code=1).stderr)
+        self.kill(*self.new)
+        repair()
+        until('the new cell is silent', lambda: 'is not heard' in self.shown(old))
+        self.assertIn('--force', old.run('volume', 'rescue', 'v', '--yes', code=1).stderr)
+        self.assertIn("has left for the cell 'new'", old.run('volume', 'rescue', 'v', '--yes', '--force').stdout)
+        self.assertEqual(moving.result().returncode, 1)
+        self.assert_has(old)
+        self.up(*self.new)
+        until('the new cell knows', lambda: "the cell 'old' took the volume back" in self.shown(new))
 
 
 if __name__ == '__main__':

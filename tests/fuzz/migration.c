@@ -61,8 +61,9 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         .other = {.number = number, .name = "lab", .address_count = 2, .addresses = {"a:1", "b:2"}},
         .count = 2,
         .replicas = {1, 3}};
-    const struct migration_packet packet = {
-        .word = MIGRATION_ORDER_SERVE, .view = 7, .import = {IMPORT_COUNTED, 1, 2}};
+    const struct migration_packet packet = {.word = MIGRATION_ORDER_SERVE,
+                                            .view = 7,
+                                            .import = {IMPORT_COUNTED, 1, 2, IMPORT_NO_PLACE}};
     if (number < 2)
         return migration_encode(&record, out).len;
     if (number == 2)

@@ -239,13 +239,13 @@ const struct command cell_commands[] = {
      "       volume show NAME [--watch]\n"
      "       volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...\n"
      "       volume label NAME [KEY=VALUE|KEY-]...\n"
-     "       volume delete NAME [--yes] [--dry-run]\n"
+     "       volume delete NAME [--yes] [--force] [--dry-run]\n"
      "       volume purge NAME [--yes] [--dry-run]\n"
      "       volume restore NAME\n"
      "       volume move NAME NODE [--from NODE] [--yes]\n"
      "       volume move NAME --to CODE|- [--force] [--yes]\n"
      "       volume move NAME --cancel\n"
-     "       volume rescue NAME [--node NODE] [--yes] [--dry-run]\n"
+     "       volume rescue NAME [--node NODE] [--yes] [--force] [--dry-run]\n"
      "       volume rescue NAME --release [--yes] [--dry-run]",
      "create, list, show, change and delete volumes of the cell",
      "create: the contract is a preset (strong by default) or a file of KEY = VALUE lines\n"
@@ -254,6 +254,7 @@ const struct command cell_commands[] = {
      "restore undoes it within a day, as NAME-restored if the name is taken. purge: erases a\n"
      "deleted volume now. rescue: when the up-to-date replicas are permanently lost,\n"
      "continues with the newest other one, or with NODE's; it says what is lost, and asks first.\n"
+     "delete and rescue --force: during an import of chunks, the other cell is lost for good.\n"
      "With preset bft, set --on replaces one replica at a time, and needs the owner's key. --json\n"
      "works with all of them.\n"
      "move: makes NODE the primary. If NODE has no replica, the primary's replica moves there, or\n"

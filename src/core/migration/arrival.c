@@ -270,6 +270,7 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
         serve(a, order);
     } else if (order->word == MIGRATION_ORDER_OVER && a->record.state <= MIGRATION_DECIDED &&
                prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE)) {
+        a->swap.next.taken_back = !copying && order->taken_back;
         migration_swap(a->options.registry, &a->swap);
     }
 }

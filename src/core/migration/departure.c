@@ -356,6 +356,8 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
         note_import(d, &report.import);
         if (report.serving)
             finish(d);
+    } else if (current && record->state == MIGRATION_CANCELLED) {
+        order.taken_back = report.import.stage != IMPORT_NONE;
     }
     migration_packet_send(d->options.net, from, &answer, &order);
 }

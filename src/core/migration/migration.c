@@ -59,6 +59,8 @@ struct bytes migration_encode(const struct migration *migration, uint8_t out[MIG
     put_u8(&cursor, (uint8_t)other->address_count);
     for (uint32_t i = 0; i < other->address_count; i++)
         put_text(&cursor, other->addresses[i]);
+    if (migration->taken_back) /* only with chunks, so release 0.3 never reads it */
+        put_u8(&cursor, 1);
     INVARIANT(!cursor.bad);
     return (struct bytes){out, MIGRATION_MAX - cursor_left(&cursor)};
 }
@@ -112,6 +114,10 @@ enum err migration_decode(struct bytes value, struct migration *out)
     get_text(&cursor, out->name, sizeof out->name);
     bool sound = get_replicas(&cursor, out) && get_other(&cursor, &out->other) &&
                  record_name_sound(out->name) && migration_decided(out) == (out->other.number != 0);
+    if (sound && out->state == MIGRATION_DONE && cursor_left(&cursor)) {
+        out->taken_back = get_u8(&cursor) == 1;
+        sound = out->taken_back;
+    }
     return sound && !cursor.bad && cursor_left(&cursor) == 0 ? OK : ERR_DECODE;
 }
 

@@ -60,6 +60,7 @@ struct migration {
     uint64_t serial; /* source: of the certificate with which the target copies */
     int64_t changed; /* when the state was entered, in nanoseconds since 1970 */
     uint8_t mount;   /* the contract's key, which outlives the volume's record */
+    bool taken_back; /* target, DONE: the source was rescued during the import, and serves too */
 };
 
 struct bytes migration_encode(const struct migration *migration, uint8_t out[MIGRATION_MAX]);

@@ -6,15 +6,16 @@
 
 #include "core/base/assert.h"
 
-enum { COPIED = 1, FULL = 2, SERVING = 4 };
+enum { COPIED = 1, FULL = 2, SERVING = 4, TAKEN_BACK = 8 };
 
 struct bytes migration_packet_encode(const struct migration_packet *packet,
                                      uint8_t out[MIGRATION_PACKET_MAX])
 {
     struct cursor cursor = cursor_over(out, MIGRATION_PACKET_MAX);
     put_u8(&cursor, (uint8_t)packet->word);
-    put_u8(&cursor, (uint8_t)((packet->copied ? COPIED : 0) | (packet->full ? FULL : 0) |
-                              (packet->serving ? SERVING : 0)));
+    put_u8(&cursor,
+           (uint8_t)((packet->copied ? COPIED : 0) | (packet->full ? FULL : 0) |
+                     (packet->serving ? SERVING : 0) | (packet->taken_back ? TAKEN_BACK : 0)));
     put_u64(&cursor, packet->ticket);
     put_u64(&cursor, packet->serial);
     put_u64(&cursor, packet->attempt);
@@ -29,6 +30,7 @@ struct bytes migration_packet_encode(const struct migration_packet *packet,
         put_u8(&cursor, (uint8_t)packet->import.stage);
         put_u64(&cursor, packet->import.left_bytes);
         put_u64(&cursor, packet->import.all_bytes);
+        put_u8(&cursor, (uint8_t)packet->import.obstacle);
     }
     INVARIANT(!cursor.bad);
     return (struct bytes){out, MIGRATION_PACKET_MAX - cursor_left(&cursor)};
@@ -43,7 +45,10 @@ static void get_import(struct cursor *cursor, struct migration_import *out)
     out->stage = (enum import_stage)stage;
     out->left_bytes = get_u64(cursor);
     out->all_bytes = get_u64(cursor);
-    cursor->bad = cursor->bad || out->left_bytes > out->all_bytes;
+    uint8_t obstacle = get_u8(cursor);
+    if (obstacle < IMPORT_OBSTACLES)
+        out->obstacle = (enum import_obstacle)obstacle;
+    cursor->bad = cursor->bad || obstacle >= IMPORT_OBSTACLES || out->left_bytes > out->all_bytes;
 }
 
 /* What follows the known fields is a later version's. */
@@ -56,7 +61,8 @@ enum err migration_packet_decode(struct bytes bytes, struct migration_packet *ou
     *out = (struct migration_packet){.word = (enum migration_word)word,
                                      .copied = (flags & COPIED) != 0,
                                      .full = (flags & FULL) != 0,
-                                     .serving = (flags & SERVING) != 0};
+                                     .serving = (flags & SERVING) != 0,
+                                     .taken_back = (flags & TAKEN_BACK) != 0};
     out->ticket = get_u64(&cursor);
     out->serial = get_u64(&cursor);
     out->attempt = get_u64(&cursor);

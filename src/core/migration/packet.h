@@ -6,6 +6,7 @@
 #ifndef PACTFS_CORE_MIGRATION_PACKET_H
 #define PACTFS_CORE_MIGRATION_PACKET_H
 
+#include "core/chunk/cold/import.h"
 #include "core/wire/message.h"
 
 #define MIGRATION_PACKET_MAX 96u
@@ -27,6 +28,7 @@ struct migration_import {
         IMPORT_COUNTED,
     } stage;
     uint64_t left_bytes, all_bytes; /* COUNTED */
+    enum import_obstacle obstacle;  /* likewise */
 };
 
 struct migration_packet {
@@ -36,6 +38,7 @@ struct migration_packet {
     uint64_t attempt;     /* FREEZE: a random number. In a report: the one voted for, or 0 */
     struct stamp stamp;   /* FREEZE, SERVE: the last record. In a report: what is durable */
     uint64_t view, lapse; /* SERVE: of the away view */
+    bool taken_back;      /* OVER: the source was rescued during the import */
     /* reports */
     uint32_t node;       /* the sender's number in its cell */
     uint64_t received;   /* bytes of data, since the sender started */

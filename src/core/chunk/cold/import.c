@@ -32,6 +32,17 @@ static void begin(struct cold *cold, const struct chunk_record *record)
         cooling_note(cold, record->id, TRANSCODE_UNWRITABLE);
 }
 
+void import_note(const struct transcode *job, enum import_obstacle obstacle)
+{
+    if (job->from.encoding == CHUNK_IN_ORIGIN)
+        job->cold->import.obstacle = obstacle;
+}
+
+enum import_obstacle chunk_keeper_import_obstacle(const struct chunk_keeper *k)
+{
+    return k->repair.census.counting.origin_bytes ? k->cold->import.obstacle : IMPORT_UNOBSTRUCTED;
+}
+
 void import_advance(struct cold *cold)
 {
     struct chunk_keeper *k = cold->k;

@@ -6,6 +6,7 @@
 #define PACTFS_CHUNK_COLD_PRIVATE_H
 
 #include "core/chunk/cold/cold.h"
+#include "core/chunk/cold/import.h"
 #include "core/chunk/private.h"
 
 #define TRANSCODES    4u
@@ -61,6 +62,7 @@ struct cooling {
 struct import {
     struct record_scan scan;
     uint64_t next_ns; /* the next pass */
+    enum import_obstacle obstacle;
 };
 
 struct dead_object {
@@ -142,6 +144,8 @@ bool cooling_is_young(const struct cold *cold, uint64_t chunk);
 
 /* Begins jobs, if some are free. */
 void import_advance(struct cold *cold);
+/* How a job has ended; ignored unless it imports. */
+void import_note(const struct transcode *job, enum import_obstacle obstacle);
 
 /* --- transcode.c --- */
 

@@ -102,6 +102,7 @@ static void try_commit(struct transcode *job)
     if (err == OK) {
         cold_doom(job->cold, &now);
         count(job, &now);
+        import_note(job, IMPORT_UNOBSTRUCTED);
     }
     job_end(job, err == OK ? TRANSCODE_DONE : TRANSCODE_SKIPPED);
 }
@@ -148,6 +149,7 @@ static void append_failed(struct transcode *job, const struct chunk_call *call, 
     cold_say(job->cold, "chunk %016" PRIx64 " cannot be written to node %u: %s; it stays as it is",
              job->to.id, call->node, err_text(err));
     placement_avoid(job->cold->k, call);
+    import_note(job, IMPORT_NO_PLACE);
     job_discard(job, TRANSCODE_SKIPPED);
 }
 
@@ -199,6 +201,7 @@ static void stored(struct bucket_call *call, enum err err, const struct bucket_a
     cooling_obstructed(job->cold,
                        "chunk %016" PRIx64 " cannot be written to s3(%s): %s; it stays as it is",
                        job->to.id, call->store, why);
+    import_note(job, IMPORT_S3_FAILS);
     job_discard(job, TRANSCODE_UNWRITABLE);
 }
 
@@ -273,6 +276,7 @@ static void read_done(struct store_read *read)
         return;
     }
     if (read->err != OK) {
+        import_note(job, IMPORT_UNREADABLE);
         job_end(job, TRANSCODE_SKIPPED);
         return;
     }
@@ -357,6 +361,7 @@ enum cold_start transcode_begin(struct cold *cold, const struct chunk_record *re
             cold,
             "fewer than %u failure domains answer and have space: old chunks stay as they are",
             plan.to.copy_count);
+        import_note(&plan, IMPORT_NO_PLACE);
         return COLD_NO_PLACE;
     }
     return begin(&plan);

@@ -113,7 +113,8 @@ struct migration_import import_progress(const struct move *move)
     if (chunks.current && !chunks.counts.origin_bytes)
         return (struct migration_import){.stage = IMPORT_NONE};
     return (struct migration_import){IMPORT_COUNTED, chunks.counts.origin_bytes,
-                                     chunks.counts.bytes};
+                                     chunks.counts.bytes,
+                                     chunk_keeper_import_obstacle(chunks_keeper_of(volume))};
 }
 
 /* --- for the keeper --- */

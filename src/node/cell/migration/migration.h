@@ -18,7 +18,7 @@
  *        this one move, and asks how the move has ended. From the decision until the move is done,
  *        it reads the volume's chunks and the nodes' addresses. It permits nothing else.
  *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
- *        long as a deleted volume's after that. It keeps the pointer for good.
+ *        long as a deleted volume's after that, or until a purge. It keeps the pointer for good.
  *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
  *        is collected or moved, and no node or disk counts as drained.
  */
@@ -44,6 +44,8 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
 /* What has to fill this node's store of the volume instead of a replica manager; or NULL. It lives
  * until the store has been released. */
 struct arrival *migration_arrival(const struct cell_volume *volume, const struct cell *cell);
+/* The name of the cell that the volume has left for, or NULL. */
+const char *migration_left_for(const struct cell *cell, const uint8_t uuid[16]);
 /* Is the volume being copied to another cell? */
 bool migration_departs(const struct cell *cell, const struct cell_volume *volume);
 

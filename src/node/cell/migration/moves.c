@@ -76,6 +76,12 @@ struct move *move_named(const struct cell *cell, const char *name, const struct 
     return last;
 }
 
+const char *migration_left_for(const struct cell *cell, const uint8_t uuid[16])
+{
+    const struct move *move = move_of(cell, uuid);
+    return move_forwards(move) ? move->out.other.name : NULL;
+}
+
 bool migration_departs(const struct cell *cell, const struct cell_volume *volume)
 {
     const struct migration *out = move_out(move_of(cell, volume->record.identity.uuid));

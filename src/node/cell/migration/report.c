@@ -3,7 +3,8 @@
  * report.c: what a node says about a move between cells, and the requests that it refuses for one.
  *
  *     {"direction": "out" | "in", "cell": the other one, "phase", "text": a sentence, "ticket",
- *      "stalled"?, "bytes"?, "live_bytes"?, "replicas", "heard"?}
+ *      "stalled"?, "bytes"?, "live_bytes"?, "replicas", "heard"?, "remedy"?: sentences,
+ *      "loses"?: what its last resort costs, "taken_back"?}
  *
  * Phases: waiting, copying, draining, freezing, deciding, decided, done, cancelled; arriving.
  * With chunks, `importing` takes the place of `decided`, in both cells.
@@ -13,6 +14,7 @@
 
 #include "io/json.h"
 #include "io/json_name.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/report.h"
 #include "node/cell/volumes/host.h"
@@ -102,6 +104,38 @@ static const char *chunks_left(struct migration_import import, char out[LEFT_MAX
     return import.stage == IMPORT_COUNTED ? out : "chunks";
 }
 
+/* Commands have no "pactfs" where a hint would give them the home of the wrong cell. */
+static json_t *remedy_for(enum import_obstacle obstacle, const char *name, const char *target)
+{
+    if (obstacle == IMPORT_UNREADABLE)
+        return json_sprintf("Bring back the old cell's nodes, disks and S3 stores. If the chunks "
+                            "are lost, `scrub %s --files --snapshots` in the cell '%s' names the "
+                            "files; deleting them and their snapshots ends the move.",
+                            name, target);
+    if (obstacle == IMPORT_NO_PLACE)
+        return json_sprintf("Start the nodes of the cell '%s', or add nodes or disks there.",
+                            target);
+    INVARIANT(obstacle == IMPORT_S3_FAILS);
+    return json_sprintf("Repair the S3 store of the cell '%s', or change 'cold' there.", target);
+}
+
+static void add_obstacle(json_t *line, enum import_obstacle obstacle, const char *name,
+                         const char *target)
+{
+    static const char *const causes[IMPORT_OBSTACLES] = {
+        [IMPORT_UNREADABLE] = "some cannot be read in the old cell",
+        [IMPORT_NO_PLACE] = "too few nodes of the new cell answer and have space",
+        [IMPORT_S3_FAILS] = "the new cell's S3 store fails"};
+    if (obstacle == IMPORT_UNOBSTRUCTED)
+        return;
+    json_object_set_new(
+        line, "text",
+        json_sprintf("%s; held up: %s", json_get_string(line, "text"), causes[obstacle]));
+    json_object_set_new(line, "remedy", remedy_for(obstacle, name, target));
+    if (obstacle == IMPORT_UNREADABLE)
+        json_object_set_new(line, "loses", json_string("the files and snapshots that you delete"));
+}
+
 static json_t *lending_json(const struct move *move)
 {
     struct departure_import now = departure_import(move->departure);
@@ -112,6 +146,18 @@ static json_t *lending_json(const struct move *move)
                                      move->out.other.name,
                                      now.silent_ns > STALLED_NS ? "is not heard, and " : "",
                                      chunks_left(now.last, left)));
+    if (now.silent_ns <= STALLED_NS) {
+        add_obstacle(line, now.last.obstacle, move->out.name, move->out.other.name);
+        return line;
+    }
+    json_object_set_new(line, "loses", json_string("with a rescue, the new cell's changes"));
+    json_object_set_new(
+        line, "remedy",
+        json_sprintf(
+            "Start the cell '%s' again, which loses nothing. A rescue here loses all changes "
+            "made there, and that cell must never return with the volume. Only if it is lost "
+            "for good, or has deleted the volume: pactfs volume rescue %s --force",
+            move->out.other.name, move->out.name));
     return line;
 }
 
@@ -120,16 +166,49 @@ static bool is_importing(const struct move *move)
     return move_imports(move) && import_progress(move).stage != IMPORT_NONE;
 }
 
+static bool is_source_silent(const struct move *move)
+{
+    return move->link && arrival_silence(link_arrival(move->link)) > STALLED_NS;
+}
+
+static bool is_taken_back(const struct move *move)
+{
+    return move_in(move) && move->in.taken_back && move->in_revision > move->out_revision;
+}
+
+static json_t *taken_back_json(const struct move *move)
+{
+    json_t *line = line_of(&move->in, "in", "done");
+    json_object_set_new(line, "taken_back", json_true());
+    json_object_set_new(line, "text",
+                        json_sprintf("the cell '%s' took the volume back with a rescue, and has "
+                                     "the files that are unreadable here",
+                                     move->in.other.name));
+    json_object_set_new(line, "remedy",
+                        json_sprintf("The two volumes diverge. Copy the changes made here to the "
+                                     "cell '%s', and then delete the volume here.",
+                                     move->in.other.name));
+    return line;
+}
+
 static json_t *importing_json(const struct move *move)
 {
     struct migration_import now = import_progress(move);
-    bool silent = move->link && arrival_silence(link_arrival(move->link)) > STALLED_NS;
+    bool silent = is_source_silent(move);
     json_t *line = import_line(&move->in, "in", now, silent);
     char left[LEFT_MAX];
     json_object_set_new(line, "text",
                         json_sprintf("importing %s from the cell '%s'%s", chunks_left(now, left),
                                      move->in.other.name,
                                      silent ? ", which does not answer; they cannot be read" : ""));
+    if (silent)
+        json_object_set_new(
+            line, "remedy",
+            json_sprintf("Start the cell '%s' again. If it is lost for good, restore the "
+                         "unreadable files from a backup; see: pactfs scrub %s --files",
+                         move->in.other.name, move->in.name));
+    else
+        add_obstacle(line, now.obstacle, move->in.name, move->cell->file.name);
     return line;
 }
 
@@ -145,6 +224,8 @@ json_t *move_json(const struct move *move)
         return lending_json(move);
     if (is_importing(move))
         return importing_json(move);
+    if (is_taken_back(move))
+        return taken_back_json(move);
     bool left = out && (!in || move_forwards(move) || move->out_revision > move->in_revision);
     const struct migration *record = left ? out : in;
     INVARIANT(record != NULL);
@@ -167,7 +248,8 @@ void migration_report(const struct cell *cell, const struct cell_volume *volume,
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
     if ((move_in(move) || move_out(move)) &&
-        (view_is_away(&volume->view) || migration_departs(cell, volume) || is_importing(move)))
+        (view_is_away(&volume->view) || migration_departs(cell, volume) || is_importing(move) ||
+         is_taken_back(move)))
         json_object_set_new(line, "migration", move_json(move));
     if (!view_is_away(&volume->view))
         return;
@@ -224,6 +306,9 @@ static void refuse_elsewhere(struct ask *ask, const char *name, const struct mov
     if (move_arrives(move))
         snprintf(text, sizeof text, "The volume '%s' is not here yet: it is %s", move->in.name,
                  json_get_string(state, "text"));
+    else if (move_forwards(move) && json_object_get(state, "remedy"))
+        snprintf(text, sizeof text, "The volume '%s' has %s. %s", move->out.name,
+                 json_get_string(state, "text"), json_get_string(state, "remedy"));
     else if (move_forwards(move))
         snprintf(text, sizeof text, "The volume '%s' has %s. See: pactfs where %s", move->out.name,
                  json_get_string(state, "text"), move->out.name);
@@ -237,6 +322,56 @@ static void refuse_elsewhere(struct ask *ask, const char *name, const struct mov
     ask_finish(ask, answer);
 }
 
+/* A target that imports has acknowledged writes, so its silence alone does not permit a rescue. */
+static bool may_rescue(const struct ask *ask, const struct move *move)
+{
+    return !is_in_touch(move) && (!move_lends_chunks(move) || json_get_true(ask->json, "force"));
+}
+
+/* MN3 */
+static bool may_purge(const struct move *move, const struct cell_volume *volume)
+{
+    return volume && volume->record.deleted && move->out.state == MIGRATION_DONE &&
+           !move_arrives(move);
+}
+
+static bool sets_unsafe_contract(const struct ask *ask, const struct cell_volume *volume)
+{
+    const char *text = json_get_string(ask->json, "contract");
+    struct contract after;
+    struct contract_fault fault;
+    return is_request(ask, "volume-set") && text &&
+           contract_parse(bytes_from(text), &after, &fault) == OK &&
+           ((after.data != DATA_CHUNKS && !cell_returns(volume)) || migration_refuses(&after));
+}
+
+/* A deleted volume would never release the source. The primary knows best how the import stands. */
+static bool import_intercepts(struct ask *ask, const struct move *move,
+                              const struct cell_volume *volume)
+{
+    const char *name = volume->record.name, *source = move->in.other.name;
+    bool deletes = is_request(ask, "volume-delete");
+    bool answers = move->link && !is_source_silent(move);
+    uint32_t primary = volume->view.primary;
+    if (volume->record.deleted || (!deletes && !sets_unsafe_contract(ask, volume)))
+        return false;
+    if (primary != ask->cell->file.node && node_alive(ask->cell, primary))
+        ask_forward(ask, primary, RESCUE_MS);
+    else if (deletes ? answers : is_importing(move))
+        ask_fail(ask, ERR_BUSY,
+                 "The volume '%s' still imports chunks from the cell '%s', so it cannot %s yet. "
+                 "See: pactfs volume show %s",
+                 name, source, deletes ? "be deleted" : "get this contract", name);
+    else if (deletes && !json_get_true(ask->json, "force"))
+        ask_fail(ask, ERR_BUSY,
+                 "The volume '%s' still imports chunks from the cell '%s', which is not heard. "
+                 "Start that cell. Only if it is lost for good: pactfs volume delete %s --force",
+                 name, source, name);
+    else
+        return false;
+    return true;
+}
+
 bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume)
 {
     const struct cell *cell = ask->cell;
@@ -248,7 +383,9 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
     }
     const struct move *move = move_named(cell, name, volume);
     bool forwards = move_forwards(move), arrives = move_arrives(move);
-    if ((forwards || arrives) && is_request(ask, "volume-rescue") && !is_in_touch(move))
+    if ((forwards || arrives) && is_request(ask, "volume-rescue") && may_rescue(ask, move))
+        return false;
+    if (forwards && is_request(ask, "volume-purge") && may_purge(move, volume))
         return false;
     if (arrives && is_request(ask, "volume-rescue") && !move->link && volume) {
         ask_forward(ask, running_replica(move), RESCUE_MS);
@@ -258,6 +395,8 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
         refuse_elsewhere(ask, name, move);
         return true;
     }
+    if (volume && move_imports(move) && import_intercepts(ask, move, volume))
+        return true;
     if (!volume || !migration_departs(cell, volume) ||
         !(is_request(ask, "volume-set") || is_request(ask, "volume-delete") ||
           is_request(ask, "volume-relocate") || is_request(ask, "migration-offer") ||

@@ -280,6 +280,11 @@ void request_migration_cancel(struct ask *ask)
                  "It is too late to cancel: '%s' has moved to the cell '%s'. To bring it back, run "
                  "pactfs invite --volume here, and move it from there.",
                  out->name, out->other.name);
+    } else if (move_imports(move) && !volume_of(ask->cell, move->uuid)->record.move.to) {
+        ask_fail(ask, ERR_CONFLICT,
+                 "It is too late to cancel: '%s' is here, and imports its chunks from the cell "
+                 "'%s'. If that stalls, see: pactfs volume show %s",
+                 move->in.name, move->in.other.name, move->in.name);
     } else if (!out || out->state != MIGRATION_COPYING) {
         ask_fail(ask, ERR_NOENT, "The volume '%s' is not moving to another cell.",
                  out ? out->name : move->in.name);

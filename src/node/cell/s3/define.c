@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/membership/away.h"
 #include "io/control/schema.h"
 #include "io/json.h"
 #include "node/cell/s3/private.h"
@@ -63,7 +64,15 @@ struct defining {
 static enum err check_unnamed(struct defining *d)
 {
     for (const struct cell_volume *v = d->edit.cell->volumes; v; v = v->next)
-        if (s3_is_named(v, d->call.store))
+        if (s3_is_named(v, d->call.store) && view_is_away(&v->view))
+            return err_say(&d->error, ERR_BUSY,
+                           "The volume '%s' has cold = s3(%s), and %s: pactfs volume %s %s",
+                           v->record.name, d->call.store,
+                           v->record.deleted
+                               ? "is in another cell. Its old data stays here for a day, or until"
+                               : "is moving between cells. Wait for that; see",
+                           v->record.deleted ? "purge" : "show", v->record.name);
+        else if (s3_is_named(v, d->call.store))
             return err_say(&d->error, ERR_BUSY, "The volume '%s' has cold = s3(%s). %s",
                            v->record.name, d->call.store,
                            v->record.deleted

@@ -152,9 +152,10 @@ static void finish(struct rescue *rescue, enum err err)
     }
     if (err == OK)
         ask_finish(rescue->ask,
-                   json_pack("{s:b, s:b, s:I, s:O, s:o}", "ok", 1, "chunks", rescue->chunks, "node",
-                             (json_int_t)rescue->chosen->node, "replicas", rows, "view",
-                             report_view(rescue->next.number ? &rescue->next : &rescue->view)));
+                   json_pack("{s:b, s:b, s:I, s:O, s:o, s:s*}", "ok", 1, "chunks", rescue->chunks,
+                             "node", (json_int_t)rescue->chosen->node, "replicas", rows, "view",
+                             report_view(rescue->next.number ? &rescue->next : &rescue->view),
+                             "left_for", migration_left_for(rescue->ask->cell, rescue->uuid)));
     else if (rescue->why.text[0])
         ask_fail(rescue->ask, err, "%s", rescue->why.text);
     else
