@@ -93,6 +93,21 @@ static void crash_under_load_is_detected_at_once(void **state)
     assert_false(survives_stall(m, SUSPECT * 6 / 10));
 }
 
+/* Nobody hears this node, and TCP gives up before the margin has run out. */
+static void connections_that_time_out_are_no_crashes(void **state)
+{
+    struct manager *m = *state;
+    starve_backup(m);
+    m->alive[2] = m->alive[3] = false;
+    manager_pass(m, 2 * SUSPECT);
+    assert_null(manager_got(m, 2, MESSAGE_RESIGN));
+    rm_lost(m->manager, 2);
+    rm_lost(m->manager, 3);
+    manager_pass(m, SUSPECT);
+    assert_int_equal(m->view.count, 3);
+    assert_non_null(manager_got(m, 2, MESSAGE_RESIGN));
+}
+
 static void starved_primary_is_patient_with_others(void **state)
 {
     struct manager *m = *state;
@@ -308,6 +323,7 @@ int starvation_run(void)
         TEST(timeout_grows_with_stalls_and_is_bounded),
         TEST(timeout_shrinks_after_the_load),
         TEST(crash_under_load_is_detected_at_once),
+        TEST(connections_that_time_out_are_no_crashes),
         TEST(starved_primary_is_patient_with_others),
         TEST(many_short_stalls_prepare_for_a_long_one),
         TEST(own_stall_ends_no_session),

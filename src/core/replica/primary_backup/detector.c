@@ -108,14 +108,20 @@ static bool hears_nobody(const struct primary *p)
     return silence_since(p, p->detector.received) > p->timing.suspect * 7 / 10;
 }
 
-/* FD4. A member that resigned, or whose connection broke, will not take over. */
+/* A connection that breaks after a silence has timed out, which may be this node's fault. */
+static bool has_crashed(const struct peer *peer, uint64_t lately)
+{
+    return peer->lost && peer->lost <= peer->heard + lately;
+}
+
+/* FD4. A member that has resigned or crashed will not take over. */
 static bool others_may_do_better(const struct primary *p)
 {
     uint64_t lately = p->timing.suspect / 2;
     uint32_t silent = 0, heard = 1;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if (!view_has(&p->group.view, peer->node) || peer->resigned || peer->lost)
+        if (!view_has(&p->group.view, peer->node) || peer->resigned || has_crashed(peer, lately))
             continue;
         if (silence_since(p, peer->heard) > lately)
             silent++;
