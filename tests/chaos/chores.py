@@ -2,6 +2,7 @@
 """An administrator's commands. Each is tried for its effect: exit code 0 has to mean that it did what it says."""
 import json
 import os
+import re
 import shutil
 
 import content
@@ -11,6 +12,7 @@ from activity import Activity, Wrong
 from deployment import Local
 
 DAMAGE_FOUND = 4
+REPLACED_CHUNKS = r'all replicas are the same chunks: [^;]*; \d+ were missing or damaged, and are replaced'
 
 
 class Refused(Exception):
@@ -109,13 +111,19 @@ def quota(chores, folder):
     expect('quota', f'{folder}/file', chores.put(folder, 3 << 20))
 
 
+def found_only_wiped_chunks(chores, said):
+    """A scrub that comes before the node's own inventory has to report the chunks that the fault has deleted."""
+    return bool(chores.round.fault.forgets and re.search(REPLACED_CHUNKS, said))
+
+
 def scrub(chores, _folder):
     try:
         chores.pactfs('scrub', chores.deployment.volume, admin=True)
     except Refused as refusal:
-        if refusal.failure.code == DAMAGE_FOUND:
+        if refusal.failure.code != DAMAGE_FOUND:
+            raise
+        if not found_only_wiped_chunks(chores, refusal.failure.said):
             raise Wrong('scrub reports damage', str(refusal)) from None
-        raise
 
 
 def move(chores, folder):
