@@ -288,6 +288,24 @@ class PageCache(Mounting):
         self.assertEqual(subprocess.run(['test', '-e', f'{here}/stuck/stuck'], timeout=cell.PATIENCE_S, check=False).returncode, 1)
         self.assert_requests('a lease after the stuck recall', lambda: os.stat(here), 0)
 
+    def test_a_name_times_out_while_its_removal_waits(self):
+        """The kernel takes the directory that it had found for dead, although another machine has moved that away."""
+        here, there = self.reader.where, self.writer.where
+        os.mkdir(f'{there}/folder')
+        self.rest(there)
+        self.addCleanup(os.close, os.open(f'{here}/folder', os.O_PATH))  # so that the kernel does not forget it
+        self.assert_requests('a name', lambda: os.stat(f'{here}/folder'), 0)
+        self.reader.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.reader.process.send_signal, signal.SIGCONT)
+        removal = subprocess.Popen(['rmdir', f'{here}/folder'])
+        self.wait_for('the removal waits', lambda: b'request_wait_answer' in ps('wchan:40=', removal.pid))
+        os.rename(f'{there}/folder', f'{there}/moved')
+        os.mkdir(f'{there}/folder')
+        self.reader.process.send_signal(signal.SIGCONT)
+        self.assertEqual(removal.wait(cell.PATIENCE_S), 0)
+        os.mkdir(f'{here}/moved/new')
+        self.assertEqual(os.listdir(f'{there}/moved'), ['new'])
+
     def test_a_change_overtakes_a_round(self):
         """The stopped notifier gives the kernel the first change's size when the second change is over."""
         fd = self.open()

@@ -168,6 +168,9 @@ uint64_t kernel_directory(const struct kernel_call *call, uint64_t parent, struc
     uint64_t ino = known_name_cached(call->cache, parent, name);
     if (!ino && thread && thread->name == hash_of(parent, name))
         ino = thread->last;
+    const struct known_name *known = known_name(call->cache, parent, name);
+    if (!ino && known) /* it has timed out while the request was waiting; records.c, KN1 */
+        ino = known->ino;
     const struct known_inode *inode = known_inode(call->cache, ino);
     return inode && inode->is_dir ? ino : 0;
 }
