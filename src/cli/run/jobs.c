@@ -11,7 +11,7 @@
 #include "admin/hint.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
-#include "cli/run/queue.h"
+#include "cli/run/run.h"
 #include "io/json.h"
 #include "io/json_name.h"
 

@@ -3,25 +3,17 @@
  * move.c: pactfs jobs --move. It puts the file `move` into the running attempt. The worker answers
  * by ending the attempt with a checkpoint, or by replacing that file with `refused` (J8).
  */
-#include <ctype.h>
 #include <errno.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
-#include "cli/run/queue.h"
+#include "cli/run/run.h"
 
 #define POLL_MS  50
 #define IMAGE_MS 3600000 /* to write or to read a checkpoint */
 #define START_MS 3000    /* for a free worker to take the job */
-
-void add_machine_name(struct fields *fields, const char *key, const char *name)
-{
-    fields_add(fields, key, name);
-    for (char *at = fields->list[fields->count - 1].value; *at; at++)
-        *at = (char)tolower((unsigned char)*at);
-}
 
 /* For a job that was submitted or moved a moment ago. */
 static void await_start(struct job *job, struct fields *status)

@@ -11,8 +11,9 @@
 
 #include "admin/hint.h"
 #include "cli/cli.h"
-#include "cli/run/queue.h"
+#include "cli/run/run.h"
 #include "core/base/assert.h"
+#include "jobs/worker/serve.h"
 
 /* --- the description --- */
 
@@ -249,4 +250,9 @@ int command_run(const struct arguments *arguments)
         code = enqueue(&queue, &job, arguments, id);
     fields_free(&job);
     return code == EXIT_DONE ? follow(&queue, id, arguments) : code;
+}
+
+int command_job_init(const struct arguments *arguments)
+{
+    return sandbox_init(arguments);
 }

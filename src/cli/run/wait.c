@@ -11,7 +11,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
-#include "cli/run/queue.h"
+#include "cli/run/run.h"
 #include "io/os/clock.h"
 
 #define POLL_LEAST_MS 5u

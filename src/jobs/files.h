@@ -4,8 +4,8 @@
  * and follows no symbolic link. Descriptors are the caller's, and have O_CLOEXEC. Failures give -1
  * or false, with errno.
  */
-#ifndef PACTFS_CLI_RUN_FILES_H
-#define PACTFS_CLI_RUN_FILES_H
+#ifndef PACTFS_JOBS_FILES_H
+#define PACTFS_JOBS_FILES_H
 
 #include <sys/types.h>
 

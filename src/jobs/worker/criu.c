@@ -17,8 +17,8 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include "cli/run/worker.h"
 #include "core/base/assert.h"
+#include "jobs/worker/worker.h"
 
 #define IMAGE_NAME_MAX 64u
 

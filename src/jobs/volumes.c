@@ -7,9 +7,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/run/queue.h"
 #include "io/fuse/volume_attribute.h"
 #include "io/os/mountinfo.h"
+#include "jobs/queue.h"
 
 bool volume_holding(const char *path, struct mounted_volume *out)
 {

@@ -2,7 +2,7 @@
  *
  * files.c: see files.h.
  */
-#include "cli/run/files.h"
+#include "jobs/files.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -12,15 +12,13 @@
  * attempt has stdout, stderr, out/, and `status` with the fields worker, node and moves, and at its
  * end exit, error or cancelled, or the wish of a move.
  */
-#ifndef PACTFS_CLI_RUN_QUEUE_H
-#define PACTFS_CLI_RUN_QUEUE_H
+#ifndef PACTFS_JOBS_QUEUE_H
+#define PACTFS_JOBS_QUEUE_H
 
 #include "admin/admin.h"
-#include "cli/run/files.h"
 #include "core/jobs/match.h"
 #include "core/jobs/state.h"
-
-#define EXIT_NO_RESULT 125 /* the job was cancelled or has failed, and has no exit code */
+#include "jobs/files.h"
 
 /* volumes.c */
 struct mounted_volume {
@@ -47,6 +45,8 @@ enum queue_access {
 /* An exit code. The descriptors stay open until the process ends. */
 int queue_open(struct queue *queue, const char *name, enum queue_access access);
 void queue_new_id(char id[JOB_ID_LEN + 1]);
+/* Adds a machine's name, in lower case as nodes have it. */
+void add_machine_name(struct fields *fields, const char *key, const char *name);
 
 struct queue_workers {
     struct fields *list;
@@ -95,19 +95,5 @@ enum job_fit job_best_fit(const struct job *job, const struct queue_workers *wor
                           const struct fields *wish);
 /* Prints the "why" of job_json. */
 void print_why(FILE *stream, const json_t *job);
-
-/* wait.c: passes on the job's output and exit code, or with `json` prints job_json. `attached`:
- * SIGINT and SIGTERM cancel it. */
-int job_wait(struct job *job, bool json, bool attached);
-/* Copies stdout and stderr in an attempt's directory to ours. An exit code. */
-int job_print_output(const struct job *job, int dir);
-
-/* move.c: `jobs --move`; `to` may be NULL. */
-int job_move(struct job *job, const char *to, bool json);
-/* Adds a machine's name, in lower case as nodes have it. */
-void add_machine_name(struct fields *fields, const char *key, const char *name);
-
-/* worker.c: `run --serve`. */
-int worker_serve(const struct arguments *arguments);
 
 #endif

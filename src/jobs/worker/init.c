@@ -17,12 +17,12 @@
 #include <unistd.h>
 
 #include "admin/wait.h"
-#include "cli/cli.h"
-#include "cli/run/worker.h"
 #include "core/base/assert.h"
 #include "io/os/clock.h"
 #include "io/os/process.h"
 #include "io/whole_file.h"
+#include "jobs/worker/serve.h"
+#include "jobs/worker/worker.h"
 
 #define HANDLER_MS  3000u
 #define JOB_PATH    "/usr/local/bin:/usr/bin:/bin"
@@ -256,7 +256,7 @@ static bool command_has_ended(const struct init *init, int children)
     return false;
 }
 
-int command_job_init(const struct arguments *arguments)
+int sandbox_init(const struct arguments *arguments)
 {
     struct init init = {.user = (uid_t)strtoul(arguments->words[0], NULL, 10),
                         .group = (gid_t)strtoul(arguments->words[1], NULL, 10),

@@ -11,12 +11,12 @@
  * CRIU runs inside the sandbox. The job then shares all its namespaces with CRIU, which has no
  * mounts to dump: it could not dump those of FUSE. A new sandbox with the same paths restores it.
  */
-#ifndef PACTFS_CLI_RUN_WORKER_H
-#define PACTFS_CLI_RUN_WORKER_H
+#ifndef PACTFS_JOBS_WORKER_WORKER_H
+#define PACTFS_JOBS_WORKER_WORKER_H
 
 #include <signal.h>
 
-#include "cli/run/queue.h"
+#include "jobs/queue.h"
 
 /* The worker's signals to an attempt. */
 #define SIGNAL_VACATE SIGUSR1 /* save the job if it can be saved; after a failure it goes on */

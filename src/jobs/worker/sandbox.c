@@ -16,10 +16,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/run/worker.h"
 #include "core/base/assert.h"
 #include "io/json.h"
 #include "io/os/process.h"
+#include "jobs/worker/worker.h"
 
 #define SWEEP_AFTER_S 10 /* a new directory is locked by then */
 

@@ -2,8 +2,9 @@
  *
  * queue.c: the directories of a queue and of its jobs. See queue.h.
  */
-#include "cli/run/queue.h"
+#include "jobs/queue.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -95,6 +96,13 @@ void queue_new_id(char id[JOB_ID_LEN + 1])
     INVARIANT(getrandom(&noise, sizeof noise, 0) == sizeof noise);
     uint64_t ms = clock_ns(CLOCK_REALTIME) / 1000000;
     snprintf(id, JOB_ID_LEN + 1, "%016llx", (unsigned long long)(ms << 20 | (noise & 0xfffff)));
+}
+
+void add_machine_name(struct fields *fields, const char *key, const char *name)
+{
+    fields_add(fields, key, name);
+    for (char *at = fields->list[fields->count - 1].value; *at; at++)
+        *at = (char)tolower((unsigned char)*at);
 }
 
 void queue_workers(const struct queue *queue, bool tidy, struct queue_workers *out)

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "admin/wait.h"
-#include "cli/run/worker.h"
 #include "core/base/assert.h"
 #include "io/os/clock.h"
+#include "jobs/worker/worker.h"
 
 #define POLL_MS  200
 #define SAVE_S   60u /* for a program to write its checkpoint */

@@ -6,10 +6,10 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
-#include "cli/run/queue.h"
 #include "core/labels/labels.h"
 #include "io/json.h"
 #include "io/json_name.h"
+#include "jobs/queue.h"
 
 enum job_fit job_best_fit(const struct job *job, const struct queue_workers *workers,
                           const struct fields *wish)

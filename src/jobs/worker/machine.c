@@ -16,11 +16,11 @@
 #include "admin/cell_client.h"
 #include "admin/mounts.h"
 #include "admin/volume_state.h"
-#include "cli/run/worker.h"
 #include "core/contract/duration.h"
 #include "core/labels/labels.h"
 #include "io/json.h"
 #include "io/os/process.h"
+#include "jobs/worker/worker.h"
 #include "node/discovery/homes.h"
 
 #define ASK_MS       1000

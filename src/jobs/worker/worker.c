@@ -3,7 +3,7 @@
  * worker.c: pactfs run --serve. A worker with a free slot goes through the waiting jobs, oldest
  * first, and takes one whose lock it gets (receiver-initiated load sharing).
  */
-#include "cli/run/worker.h"
+#include "jobs/worker/worker.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +23,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/os/clock.h"
+#include "jobs/worker/serve.h"
 #include "node/worker_notes.h"
 
 #define POLL_MS       40

@@ -1,0 +1,2 @@
+cli_sources += files('explain.c', 'files.c', 'queue.c', 'volumes.c')
+subdir('worker')
