@@ -40,34 +40,34 @@ The presets *vm* and *bft* are experimental.
 	one replica on one machine, without a cell (pactfs up). Its values: replicate=primary, replicas=1, read=primary, write=primary, share=unix, access=cache, cache=write-back, versions=none, server=stateful, mount=explicit
 
 *strong*
-	primary-backup; linearisable, with client caches. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
+	primary-backup; linearisable, with client caches. Its values: replicate=primary, replicas=3, min-replicas=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-ack
 
 *mirror*
-	quorum consensus of two replicas and a witness. Its values: replicate=quorum, replicas=3, witness=1, least=1, read=quorum(2), write=quorum(2), share=unix, access=cache, cache=write-through+invalidate, failover=500ms, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
+	quorum consensus of two replicas and a witness. Its values: replicate=quorum, replicas=3, witness=1, min-replicas=1, read=quorum(2), write=quorum(2), share=unix, access=cache, cache=write-through+invalidate, failover=500ms, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-ack
 
 *fast-read*
-	read-one/write-all: every replica answers reads. Its values: replicate=write-all, replicas=3, least=3, read=one, write=all, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
+	read-one/write-all: every replica answers reads. Its values: replicate=write-all, replicas=3, min-replicas=3, read=one, write=all, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-ack
 
 *config*
-	active replication: local reads, even in a network partition. Its values: replicate=active, replicas=3, least=2, read=one, write=all-available, share=unix, access=remote, failover=2s, replace=10m, versions=none, server=stateless, mount=explicit, durable=answered, order=total
+	active replication: local reads, even in a network partition. Its values: replicate=active, replicas=3, min-replicas=2, read=one, write=all-available, share=unix, access=remote, failover=2s, replace=10m, versions=none, server=stateless, mount=explicit, durable=on-ack, order=total
 
 *offline*
-	strong, with disconnected operation for clients. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered, apart=yes
+	strong, with disconnected operation for clients. Its values: replicate=primary, replicas=3, min-replicas=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-ack, offline=yes
 
 *edge*
-	lazy replication by gossip: every replica accepts writes. Its values: replicate=gossip, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, propagate=push-pull
+	lazy replication by gossip: every replica accepts writes. Its values: replicate=gossip, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=on-ack, propagate=push-pull
 
 *bft*
-	Byzantine fault tolerance (PBFT): one of four replicas may be faulty. Its values: replicate=byzantine, replicas=4, read=latest, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, order=total
+	Byzantine fault tolerance (PBFT): one of four replicas may be faulty. Its values: replicate=byzantine, replicas=4, read=latest, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=on-ack, order=total
 
 *calendar*
-	edge, with one commit order (Bayou). Its values: replicate=bayou, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=answered, propagate=push-pull
+	edge, with one commit order (Bayou). Its values: replicate=bayou, replicas=3, read=one, write=gossip, share=unix, access=remote, failover=2s, versions=none, server=stateless, mount=explicit, durable=on-ack, propagate=push-pull
 
 *vm*
-	strong for disk images: write-through, and on disk at each flush. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=synced
+	strong for disk images: write-through, and on disk at each flush. Its values: replicate=primary, replicas=3, min-replicas=2, read=primary, write=primary, share=unix, access=cache, cache=write-through+invalidate, failover=2s, replace=10m, versions=none, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-fsync
 
 *large*
-	strong with data = chunks: large files are spread over all nodes. Its values: replicate=primary, replicas=3, least=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, data=chunks, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=answered
+	strong with data = chunks: large files are spread over all nodes. Its values: replicate=primary, replicas=3, min-replicas=2, read=primary, write=primary, share=unix, access=cache, cache=write-back, failover=2s, replace=10m, versions=none, data=chunks, server=stateful, mount=explicit, isolate=optimistic, commit=2pc, durable=on-ack
 
 ; end generated presets
 # KEYS
@@ -85,7 +85,7 @@ The presets *vm* and *bft* are experimental.
 *votes* = nodes and their votes, as alpha:2 beta:1
 	The votes of single nodes; the others have one each. It is fixed when the volume is created.
 
-*least* = a number, as 2
+*min-replicas* = a number, as 2
 	The fewest replicas that must have a write.
 
 *read* = primary, one, quorum(2), latest
@@ -134,7 +134,7 @@ The presets *vm* and *bft* are experimental.
 	The age at which a chunk is cold.
 
 *domain* = node, rack
-	The failure domain: what two copies do not share.
+	The failure domain: what two replicas do not share.
 
 *server* = stateful, stateless
 	Whether replicas keep state about their clients. It is fixed when the volume is created.
@@ -148,8 +148,8 @@ The presets *vm* and *bft* are experimental.
 *commit* = 2pc, 3pc
 	The commit protocol of transactions over several volumes.
 
-*durable* = answered, synced
-	Whether an acknowledged write is on the disks, or in memory until fsync. It is fixed when the volume is created.
+*durable* = on-ack, on-fsync
+	Whether a write is on the disks when it is acknowledged, or after fsync. It is fixed when the volume is created.
 
 *conflict* = abort, ignore, keep-both, serial
 	What close does after a concurrent change, with share = session.
@@ -157,7 +157,7 @@ The presets *vm* and *bft* are experimental.
 *guests* = none, read
 	Whether guests may read the volume.
 
-*apart* = no, yes, yes(90d)
+*offline* = no, yes, yes(90d)
 	Whether clients may work offline, and for how long.
 
 *order* = total, causal, fifo
@@ -170,6 +170,9 @@ The presets *vm* and *bft* are experimental.
 	The gossip style, with replicate = gossip or bayou.
 
 ; end generated keys
+The older names *least* (*min-replicas*), *apart* (*offline*), *answered* (*on-ack*) and *synced* (*on-fsync*) still work. Stored
+contracts and *--json* output use them.
+
 # THE KEYS IN DETAIL
 
 ## replicate
@@ -201,17 +204,17 @@ data.
 For *quorum* only: 0 to 15 votes for each named node, separated by blanks or commas. A node that *votes* or *witness* names
 always has a replica, and *replace* is then *never*.
 
-## least
+## min-replicas
 
 1 to *replicas*; by default half of them, rounded up. With fewer members in the view, writes wait and reads continue. A
-durable write is on all disks while no replica is away, and never on fewer than *least*.
+durable write is on all disks while no replica is away, and never on fewer than *min-replicas*.
 
-So *replicas* minus *least* replicas can fail while writes continue, and *least* minus 1 disks can be destroyed at any time
-without losing a durable write. With 3 replicas and *least = 2*, writes continue on two disks after one failure. After a
+So *replicas* minus *min-replicas* replicas can fail while writes continue, and *min-replicas* minus 1 disks can be destroyed at any time
+without losing a durable write. With 3 replicas and *min-replicas = 2*, writes continue on two disks after one failure. After a
 second failure they wait until a replica is back or replaced. A new view also needs a majority of the registry.
 
-With *quorum*, *least* counts the replicas with data, and defaults to half of those. In *mirror* a write can therefore be on
-one disk only, and is lost if that disk fails before the other replica has caught up. With *least = 2* it is on both disks,
+With *quorum*, *min-replicas* counts the replicas with data, and defaults to half of those. In *mirror* a write can therefore be on
+one disk only, and is lost if that disk fails before the other replica has caught up. With *min-replicas = 2* it is on both disks,
 and writes wait while one is away.
 
 ## read
@@ -267,7 +270,7 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
 names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
-overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix* and *apart = no*; before
+overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix* and *offline = no*; before
 Linux 6.6 fewer names are cached. On *edge* and *calendar* it caches only names and listings.
 New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
 
@@ -282,7 +285,7 @@ fifths of this time after it last heard from the others, and a replica that is s
 *auto*, or a duration longer than two fifths of *failover* and at most 1m: how long clients keep their caches through a pause. Set
 it, to 30s for example, on a volume that is mostly read. Changes then wait up to 1.25 times as long after the primary is lost, and
 for a client that has failed, as do its locks. A planned handover takes that long, too. The key is legal in *strong*, *vm*,
-*mirror* and *fast-read*, with leases and *apart = no*.
+*mirror* and *fast-read*, with leases and *offline = no*.
 
 ## replace
 
@@ -295,7 +298,7 @@ A duration of at least *failover*, or *never*. The default is 10m.
   shows past states. They reach back as far as the answering replica has kept versions: not before this was chosen, and not
   before a repair that copied files.
 - *close(30d)*: the same, and each close after a write makes a numbered version for *pactfs versions*. *close* alone means 30
-  days. Not with *apart = yes* or *replicate = active*.
+  days. Not with *offline = yes* or *replicate = active*.
 - *close\*20*, *close(1d)\*20*: the last 20 numbered versions (1 to 100) of each existing file stay, however old they are.
 
 ## snapshots
@@ -363,8 +366,8 @@ It says who decides a transaction over several volumes when its client fails dur
 
 ## durable
 
-- *answered*: the members of the view acknowledge a write when it is on their disks.
-- *synced*: they acknowledge it from memory, and write it to disk on *fsync* or within a second. With many small files this
+- *on-ack*: the members of the view acknowledge a write when it is on their disks.
+- *on-fsync*: they acknowledge it from memory, and write it to disk on *fsync* or within a second. With many small files this
   is about twice as fast. Unsynced writes are lost only if all members fail at once. It implies
   *cache = write-through+invalidate*, and is refused with *write-back*.
 
@@ -382,7 +385,7 @@ With *share = session* only. It applies when another machine has changed a file 
 With *read*, machines that joined with a code from *pactfs invite --guest* can read the volume as the user nobody. Their
 mounts are always *nosuid* and *nodev*. With *none* they do not see that the volume exists.
 
-## apart
+## offline
 
 With *yes*, a machine can hoard the volume (*pactfs take*), work on its copy while the cell is unreachable, and reintegrate
 its changes afterwards. It should be back within 90 days, or the time in parentheses; later, its changes go into a directory
@@ -426,7 +429,7 @@ The sections above describe *primary*. The other schemes differ as follows.
   another. Nobody waits for a dead or slow replica while the others have enough votes, unless it was the primary.
 - *write-all*, *available*, *virtual-partition*: *read* is *one*, and a machine with a replica reads large files from its own
   disk, or everything with *access = remote*. A write needs all replicas with *write-all*, all reachable ones and a majority
-  with *virtual-partition*, and all reachable ones with *available*. *least* follows from that, and can be raised with the
+  with *virtual-partition*, and all reachable ones with *available*. *min-replicas* follows from that, and can be raised with the
   last two. *cache* is *write-through+invalidate* or *write-through+update*, *share* is *unix* or *immutable*, and *server*
   is *stateful*. With the last two, a view change aborts running transactions.
 - *active*: by default a write waits for the disks of all reachable replicas, *access* is *remote*, *server* is *stateless*,
@@ -453,11 +456,11 @@ The sections above describe *primary*. The other schemes differ as follows.
 
 *pactfs volume set NAME KEY=VALUE...* changes a volume that is in use.
 
-- *replicas* changes at once; the cell then adds or removes one replica after another. *least* stays unless you change it
+- *replicas* changes at once; the cell then adds or removes one replica after another. *min-replicas* stays unless you change it
   too.
 - *replace*, *versions*, *size*, *mount* and *guests* take effect at once. With *versions = close*, numbering starts about a
   minute later.
-- *least*, *read*, *isolate*, *snapshots* and *apart* take effect as each replica reopens the volume: one at a time, the
+- *min-replicas*, *read*, *isolate*, *snapshots* and *offline* take effect as each replica reopens the volume: one at a time, the
   primary last, with a pause of *failover* and a second between two.
 - *commit* applies to transactions that begin afterwards.
 - *access*, *cache* and *conflict* apply to mounts that are made afterwards.
@@ -466,7 +469,7 @@ To change any other key, create a new volume and copy the files. *preset* and *r
 replicated. Two values of *failover* at once could produce two primaries. A restarting replica has to know which *durable*
 the others relied on. Clients' state depends on *server*, and open files on *share*.
 
-Keys on which all replicas must always agree are fixed too: *replicas*, *witness*, *votes*, *least*, *read* and *write* with
+Keys on which all replicas must always agree are fixed too: *replicas*, *witness*, *votes*, *min-replicas*, *read* and *write* with
 *quorum*; *read*, *order*, *sync* and *cache* with *active*; *replicas* with *byzantine*.
 
 # EXAMPLE

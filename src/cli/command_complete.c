@@ -74,7 +74,7 @@ static int print_table(void)
     struct contract_key key;
     for (enum contract_preset preset = 0; preset < PRESETS; preset++) {
         struct contract contract = contract_of(preset);
-        contract_print(&contract, text, sizeof text);
+        contract_print_plain(&contract, text, sizeof text);
         json_array_append_new(
             presets, json_pack("{s:s, s:s, s:s}", "name", contract_preset_name(preset), "meaning",
                                contract_preset_meaning(preset), "contract", text));

@@ -27,8 +27,8 @@ static void print_keys(void)
         printf("   %-10s %s\n", contract_preset_name(preset), contract_preset_meaning(preset));
     printf("\nKEY=VALUE (pactfs(5) says which go with which preset; set takes those with a *):\n");
     for (unsigned place = 0; contract_next_key(PRESETS, &place, &key);) {
-        printf(" %c %-10s %s\n", key.changes ? '*' : ' ', key.name, key.meaning);
-        print_wrapped("                ", key.values);
+        printf(" %c %-12s %s\n", key.changes ? '*' : ' ', key.name, key.meaning);
+        print_wrapped("                  ", key.values);
     }
 }
 

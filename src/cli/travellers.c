@@ -90,7 +90,7 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
     if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
         return false;
     if (err == ERR_NOTSUP)
-        complain("machines cannot hoard '%s': its contract does not say apart = yes, or its "
+        complain("machines cannot hoard '%s': its contract does not say offline = yes, or its "
                  "primary is on a node with an earlier version of PactFS",
                  volume);
     else if (err != OK)

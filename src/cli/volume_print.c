@@ -23,7 +23,7 @@ static bool part_is(const json_t *replica, const char *part)
     return strcmp(answer_text(replica, "part"), part) == 0;
 }
 
-/* "strong: 3 replicas, least 2, read primary, failover 2s, replace 10m" */
+/* "strong: 3 replicas, min-replicas 2, read primary, failover 2s, replace 10m" */
 static void print_contract(const json_t *volume)
 {
     struct contract c;
@@ -38,7 +38,7 @@ static void print_contract(const json_t *volume)
                                      : "primary");
     if (c.read == READ_QUORUM)
         snprintf(read, sizeof read, "quorum(%u)", c.read_votes);
-    printf("contract  %s: %u replicas, least %u, read %s, failover %s, replace %s",
+    printf("contract  %s: %u replicas, min-replicas %u, read %s, failover %s, replace %s",
            contract_name(&c), c.replicas, c.least, read, duration_print(c.failover_ns, a),
            c.replace_ns ? duration_print(c.replace_ns, b) : "never");
     if (c.witnesses)

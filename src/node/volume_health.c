@@ -160,7 +160,7 @@ static bool lacks_votes(struct subject *s)
                       all, write);
     if (votes && number(votes, "copies") < s->contract.least)
         return decide(s, HEALTH_UNAVAILABLE,
-                      "CHANGES WAIT: %llu replicas with data are reachable, least = %u",
+                      "CHANGES WAIT: %llu replicas with data are reachable, min-replicas = %u",
                       number(votes, "copies"), s->contract.least);
     return false;
 }
@@ -181,8 +181,8 @@ static bool calls_wait(struct subject *s)
     if (!serves(s->report))
         return decide(s, HEALTH_UNAVAILABLE, "NO PRIMARY answers: calls wait");
     if (there < s->contract.least || !json_get_true(s->report, "writes"))
-        return decide(s, HEALTH_UNAVAILABLE, "CHANGES WAIT: %u of %u replicas, least = %u", there,
-                      s->contract.replicas, s->contract.least);
+        return decide(s, HEALTH_UNAVAILABLE, "CHANGES WAIT: %u of %u replicas, min-replicas = %u",
+                      there, s->contract.replicas, s->contract.least);
     return false;
 }
 

@@ -308,7 +308,7 @@ class Contracts(Shown):
                 (['--contract', path], 'line 2'),
                 (['--contract', path + '2'], 'neither a preset'),
                 (['--contract', 'local', '--nodes', '3'], 'leave --nodes'),
-                (['--nodes', '1'], 'least = 2')):
+                (['--nodes', '1'], 'min-replicas = 2')):
             self.bad('demo', *words, '--dir', self.dir, '--mount', self.mount, says=[says])
         for words in (['--nodes', '8'], ['--nodes', 'x'], ['--mounts', '0']):
             self.bad('demo', *words, '--dir', self.dir, '--mount', self.mount, code=2, says=['whole number from 1'])

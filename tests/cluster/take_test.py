@@ -419,7 +419,7 @@ class Take(unittest.TestCase):
         self.node.run('volume', 'create', 'plain', 'replicas=2', '--home', self.node.home)
         self.assertIn('mount it first', self.refused('take', 'plain'))
         plain = self.laptop.mount('plain', 'plain')
-        self.assertIn('apart=yes', self.refused('take', 'plain'))
+        self.assertIn('offline=yes', self.refused('take', 'plain'))
         write(f'{plain}/file', 'from before\n')
         self.node.run('volume', 'set', 'plain', 'apart=yes', '--home', self.node.home)
         self.laptop.umount(plain)

@@ -53,6 +53,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         "replicate = gossip\n",
         "preset = offline\nreplicas = 2\n",
         "preset = strong\npage-cache = on\n",
+        "preset = strong\nmin-replicas = 2\nleast = 2\noffline = no\ndurable = on-fsync\n",
         "preset = strong\napart = yes\ncache = write-through+update\n",
         "preset = strong\nreplicas = 5\nleast = 3\nread = one\nfailover = 500ms\nreplace = 1h\n",
         "preset = strong\nreplicas = 2\nreplace = never\naccess = remote\n",

@@ -59,7 +59,7 @@ static int check_size(const struct demo *demo, const struct contract *contract)
                         "--nodes and --mounts out");
     if (demo->node_count < contract->least)
         return complain("changes would wait for ever: the contract wants them on %u replicas "
-                        "(least = %u), and --nodes %u has no place for so many",
+                        "(min-replicas = %u), and --nodes %u has no place for so many",
                         contract->least, contract->least, demo->node_count);
     return EXIT_DONE;
 }

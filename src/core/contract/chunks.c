@@ -14,9 +14,9 @@ static const char *obstacle(const struct contract *c)
     if (c->server == SERVER_STATELESS)
         return "it is not built for server = stateless";
     if (c->durable == DURABLE_SYNCED)
-        return "it is built for durable = answered, not for durable = synced";
+        return "it is built for durable = on-ack, not for durable = on-fsync";
     if (c->apart)
-        return "an offline client (apart = yes) copies the log, and would lack the chunks";
+        return "an offline client (offline = yes) copies the log, and would lack the chunks";
     if (c->access == ACCESS_WHOLE_FILE)
         return "it is not built for access = whole-file";
     if (c->share == SHARE_SESSION || c->share == SHARE_TRANSACTION)
@@ -101,7 +101,7 @@ void chunks_explain(struct speaker *s, const struct contract *c)
     if (c->least < c->replicas)
         say(s,
             "While fewer than %u nodes answer, a new chunk gets a copy on each, and at least %u "
-            "(least). It has only those until repair adds the others.",
+            "(min-replicas). It has only those until repair adds the others.",
             c->replicas, c->least);
     explain_cold(s, &c->cold);
 }

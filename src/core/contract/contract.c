@@ -11,9 +11,11 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/keys.h"
 #include "core/contract/lease.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
+#include "core/contract/spelling.h"
 #include "core/contract/votes.h"
 
 #define VALUE_MAX VOTES_TEXT_MAX
@@ -356,19 +358,36 @@ static bool has_value(const struct contract *c, enum rule_key key)
     return key != KEY_CONFLICT || c->share == SHARE_SESSION;
 }
 
-size_t contract_print(const struct contract *contract, char *buf, size_t size)
+enum spelling { SPELLING_PLAIN, SPELLING_STORED };
+
+static size_t print_lines(const struct contract *contract, enum spelling spelling, char *buf,
+                          size_t size)
 {
     size_t used = 0;
-    for (unsigned key = 0; key < KEY_BUILT; key++) {
-        char value[VALUE_MAX];
-        if (!scheme_of(contract)->column[key].legal || !has_value(contract, (enum rule_key)key))
+    for (enum rule_key key = 0; key < KEY_BUILT; key++) {
+        char text[VALUE_MAX];
+        if (!scheme_of(contract)->column[key].legal || !has_value(contract, key))
             continue;
-        int n = snprintf(buf + used, size - used, "%s = %s\n", rules[key].key,
-                         value_of(contract, (enum rule_key)key, value));
+        const char *name = rules[key].key, *value = value_of(contract, key, text);
+        if (spelling == SPELLING_STORED) {
+            name = spelling_stored_key(key);
+            value = spelling_stored_value(key, value);
+        }
+        int n = snprintf(buf + used, size - used, "%s = %s\n", name, value);
         INVARIANT(n > 0 && (size_t)n < size - used);
         used += (size_t)n;
     }
     return used;
+}
+
+size_t contract_print(const struct contract *contract, char *buf, size_t size)
+{
+    return print_lines(contract, SPELLING_STORED, buf, size);
+}
+
+size_t contract_print_plain(const struct contract *contract, char *buf, size_t size)
+{
+    return print_lines(contract, SPELLING_PLAIN, buf, size);
 }
 
 __attribute__((format(printf, 2, 3))) static enum err refuse(struct contract_fault *fault,
@@ -438,8 +457,9 @@ enum err contract_change_legal(const struct contract *before, const struct contr
     if (chunks_change_obstacle(before, after))
         return refuse(fault, "%s", chunks_change_obstacle(before, after));
     if (before->apart && !after->apart)
-        return refuse(fault, "'apart = yes' cannot be taken back while the volume lives: a machine "
-                             "may be away, and come back with changes");
+        return refuse(fault,
+                      "'offline = yes' cannot be taken back while the volume lives: a machine "
+                      "may be away, and come back with changes");
     if (before->share != after->share)
         return refuse(fault,
                       "'share' cannot be changed while the volume lives: programs that have files "

@@ -17,7 +17,7 @@ void explain_apart(struct speaker *s, const struct contract *c)
     char text[DURATION_TEXT_MAX];
     say(s,
         "A machine that has hoarded the volume (pactfs take) continues in disconnected operation "
-        "(apart = yes): after %s its programs read and write its own copy, which has everything "
+        "(offline = yes): after %s its programs read and write its own copy, which has everything "
         "that they had seen before.",
         patience(c, text));
     if (c->cache == CACHE_WRITE_BACK)

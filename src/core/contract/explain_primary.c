@@ -199,7 +199,8 @@ static void say_written_back(struct speaker *s, const struct contract *c)
     say(s,
         "When fsync returns, all that was changed on that mount before is on the disk of every "
         "member of the view: of all %u replicas while none is away, and never of fewer than %u "
-        "(least = %u). Other calls may return before (cache = write-back): what they changed "
+        "(min-replicas = %u). Other calls may return before (cache = write-back): what they "
+        "changed "
         "follows at once, in their order, 16 MiB at most.",
         c->replicas, c->least, c->least);
     explain_write_back_loss(s, c);
@@ -226,9 +227,10 @@ static void say_synced(struct speaker *s, const struct contract *c)
 {
     say(s,
         "When a call that changes something returns, every member of the view has the change in "
-        "memory (durable = synced). When fsync returns, all that was changed on that mount before "
+        "memory (durable = on-fsync). When fsync returns, all that was changed on that mount "
+        "before "
         "is on the disk of every member: of all %u replicas while none is away, and never of fewer "
-        "than %u (least = %u). Without fsync it gets there within a second.",
+        "than %u (min-replicas = %u). Without fsync it gets there within a second.",
         c->replicas, c->least, c->least);
     say(s, "What was not synced is lost only when all members of the view fail, are partitioned or "
            "restart within that second; then the next fsync on a mount that had changed something "
@@ -240,7 +242,7 @@ static void say_answered(struct speaker *s, const struct contract *c)
     say(s,
         "When a call that changes something returns (write, create, rename, remove and all "
         "others, not only fsync), the change is on the disk of every member of the view: of all "
-        "%u replicas while none is away, and never of fewer than %u (least = %u).",
+        "%u replicas while none is away, and never of fewer than %u (min-replicas = %u).",
         c->replicas, c->least, c->least);
     say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync on; "
            "before, they may be in the memory of that machine alone.");
@@ -283,7 +285,8 @@ static void say_losses(struct speaker *s, const struct contract *c)
             "or one after another, and no answered change is lost with them.",
             c->replicas, c->replicas - 1);
     if (c->least == 1)
-        say(s, "While others are away, one replica alone takes changes (least = 1): if its disk is "
+        say(s, "While others are away, one replica alone takes changes (min-replicas = 1): if its "
+               "disk is "
                "lost before another has caught up, what was answered meanwhile is lost.");
     else if (!code_limits)
         say(s,
@@ -303,8 +306,9 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct t
             "programs; meanwhile they wait. This needs a majority of the registry's nodes.",
             spared, plural(spared, "replica may", "replicas may"), t->failover);
     else
-        say(s, "Changes wait while any replica is away (least = replicas), until it is back or "
-               "another has taken its place.");
+        say(s,
+            "Changes wait while any replica is away (min-replicas = replicas), until it is back or "
+            "another has taken its place.");
     chunks_explain(s, c);
     if (c->by_rack)
         say(s, "Copies are placed in different racks, by the nodes' label rack (domain = rack).");
@@ -384,7 +388,8 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
     else if (!state->serves)
         say(s, "Calls wait: no primary answers.");
     else if (!state->writes)
-        say(s, "Reads are answered; changes wait, because the view has %u %s and least = %u.",
+        say(s,
+            "Reads are answered; changes wait, because the view has %u %s and min-replicas = %u.",
             there, plural(there, "member", "members"), c->least);
     else
         say(s, "It answers. View %llu has %u of %u replicas.", (unsigned long long)state->view,
@@ -460,7 +465,8 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     else
         say(s,
             "While all %u replicas are there, any %u may be lost without losing an answered "
-            "change; when a machine fails, changes wait until it is back or replaced (least = "
+            "change; when a machine fails, changes wait until it is back or replaced (min-replicas "
+            "= "
             "replicas).",
             contract->replicas, losses);
     if (contract->cold.kind == COLD_S3)

@@ -40,7 +40,7 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
     s->topic = EXPLAIN_DURABLE;
     say(s,
         "When %s, replicas with %u of %u votes have %s on their disks, and the data is on %u %s at "
-        "least (least = %u). The others follow.",
+        "least (min-replicas = %u). The others follow.",
         at_fsync   ? "fsync returns"
         : at_close ? "close or fsync returns"
                    : "a call that changes something returns (write, create, rename, remove and all "
@@ -106,7 +106,7 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct q
     else
         say(s,
             "There are replicas without which calls wait until they are back: the others have too "
-            "few votes, or too few replicas with data (least = %u).",
+            "few votes, or too few replicas with data (min-replicas = %u).",
             c->least);
     if (c->cache == CACHE_WRITE_BACK)
         say(s,

@@ -82,7 +82,8 @@ void explain_closed(struct speaker *s, const struct contract *c)
 {
     say(s,
         "When close%s returns, what was written into a file is on the disk of every member of the "
-        "view: of all %u replicas while none is away, and never of fewer than %u (least = %u). "
+        "view: of all %u replicas while none is away, and never of fewer than %u (min-replicas = "
+        "%u). "
         "Before, it is in %s.",
         c->share == SHARE_SESSION ? ", or fsync," : "", c->replicas, c->least, c->least,
         c->access == ACCESS_WHOLE_FILE
@@ -90,7 +91,7 @@ void explain_closed(struct speaker *s, const struct contract *c)
             : "the memories of this machine and of the primary");
     if (c->durable == DURABLE_SYNCED)
         say(s, "Names and attributes are in the memories of all members when the call returns that "
-               "changes them (durable = synced), and on their disks with fsync, or within a "
+               "changes them (durable = on-fsync), and on their disks with fsync, or within a "
                "second.");
     else
         say(s, "Names and attributes are there when the call returns that changes them.");

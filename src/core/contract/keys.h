@@ -26,6 +26,10 @@ const char *contract_preset_meaning(enum contract_preset preset);
 #define CONTRACT_LIST_MAX 160u
 const char *contract_preset_list(char buf[CONTRACT_LIST_MAX]);
 
+/* contract.c: as contract_print, with the plain names (spelling.h). For readers only: older nodes
+ * refuse this text. */
+size_t contract_print_plain(const struct contract *contract, char *buf, size_t size);
+
 /* parse.c: has the text nothing but blank lines and comments? The parser takes such a text for the
  * default preset; a file that a user names is more likely a mistake then. */
 bool contract_text_empty(struct bytes text);

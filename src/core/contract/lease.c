@@ -14,7 +14,7 @@ static const char *obstacle(const struct contract *c)
     if (c->cache == CACHE_EXPIRE)
         return "clients have no leases (cache = expire)";
     if (c->apart)
-        return "an offline client changes files without waiting for a lease (apart = yes)";
+        return "an offline client changes files without waiting for a lease (offline = yes)";
     return NULL;
 }
 

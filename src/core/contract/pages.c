@@ -36,6 +36,6 @@ const char *contract_pages_obstacle(const struct contract *c)
     if (c->share == SHARE_IMMUTABLE)
         return "finished files of share = immutable are always cached";
     if (c->share != SHARE_UNIX || c->apart)
-        return "an open file can keep an older version, unless share = unix and apart = no";
+        return "an open file can keep an older version, unless share = unix and offline = no";
     return NULL;
 }

@@ -20,6 +20,7 @@
 #include "core/contract/pages.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
+#include "core/contract/spelling.h"
 #include "core/contract/votes.h"
 #include "core/membership/view.h"
 
@@ -80,12 +81,13 @@ static enum err check_word(struct reading *r, enum rule_key key, const struct li
     const struct scheme *scheme = judge(r, key);
     const char *reason = scheme->column[key].reason, *first = scheme_first(scheme, key);
     const char *legal[RULE_VALUES + 1] = {NULL};
+    const char *value = spelling_plain_value(key, line->value);
     char why[256];
     size_t count = 0;
     for (*place = 0; *place < RULE_VALUES; ++*place) {
         if (!scheme_allows(scheme, key, *place))
             continue;
-        if (strcmp(rule->values[*place], line->value) == 0)
+        if (strcmp(rule->values[*place], value) == 0)
             return OK;
         legal[count++] = rule->values[*place];
     }
@@ -525,7 +527,7 @@ static enum err split(struct reading *r, struct bytes text, struct line *out)
 
 static enum err unknown_key(struct reading *r, const char *key)
 {
-    char all[400];
+    char all[420];
     size_t used = 0;
     const char *near = rule_nearest(key);
     if (near)
@@ -537,6 +539,22 @@ static enum err unknown_key(struct reading *r, const char *key)
                                                       : ", ",
                                  rules[i].key);
     return contract_refuse(r, "there is no key '%s'; the keys are %s", key, all);
+}
+
+/* A key may stand under both of its names, if both lines mean the same. */
+static enum err take_again(struct reading *r, enum rule_key key, const struct line *line)
+{
+    char before[CONTRACT_PRINT_MAX], after[CONTRACT_PRINT_MAX];
+    if (strcmp(r->spelled[key], line->key) == 0)
+        return contract_refuse(r, "'%s' is given twice; leave one of them out", line->key);
+    contract_print(&r->contract, before, sizeof before);
+    enum err err = take_value(r, key, line);
+    contract_print(&r->contract, after, sizeof after);
+    if (err != OK || strcmp(before, after) == 0)
+        return err;
+    return contract_refuse(
+        r, "'%s' and '%s' are the same key, and their values differ; leave one of them out",
+        r->spelled[key], line->key);
 }
 
 static enum err take_line(struct reading *r, const struct line *line)
@@ -552,11 +570,13 @@ static enum err take_line(struct reading *r, const struct line *line)
     uint64_t bit = UINT64_C(1) << key;
     bool word = r->number == 0;
     if ((word ? r->worded : r->seen) & bit)
-        return contract_refuse(r, "'%s' is given twice; leave one of them out", line->key);
+        return take_again(r, key, line);
     if (key == KEY_PRESET && (r->seen || r->worded))
         return contract_refuse(r, "'preset' must be the first key; move it to the front");
     *(word ? &r->worded : &r->seen) |= bit;
     r->where[key] = r->number;
+    r->spelled[key] =
+        strcmp(line->key, rules[key].key) == 0 ? rules[key].key : spelling_stored_key(key);
     if (!judge(r, key)->column[key].legal)
         return contract_refuse(r, "'%s' cannot be chosen: %s; leave it out", line->key,
                                judge(r, key)->column[key].reason);

@@ -52,9 +52,10 @@ enum rule_key {
 struct scheme;
 
 struct reading {
-    uint32_t number;       /* of the line, from 1; 0: a word on top of the text */
-    uint64_t seen, worded; /* a bit for each key: in the text, among the words */
-    uint32_t where[RULES]; /* the line that said it last */
+    uint32_t number;            /* of the line, from 1; 0: a word on top of the text */
+    uint64_t seen, worded;      /* a bit for each key: in the text, among the words */
+    const char *spelled[RULES]; /* the name by which it was said last; static */
+    uint32_t where[RULES];      /* the line that said it last */
     /* What keys may say depends on the scheme, and the line that chooses it may stand behind them:
      * everything is read twice. NULL: for the first time, for the scheme alone. */
     const struct scheme *scheme;

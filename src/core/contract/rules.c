@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/contract/nearest.h"
+#include "core/contract/spelling.h"
 
 const struct rule rules[RULES] = {
     [KEY_PRESET] = {"preset",
@@ -36,7 +37,7 @@ const struct rule rules[RULES] = {
                    {"alpha:2 beta:1"},
                    {NULL}},
     [KEY_LEAST] =
-        {"least", "the fewest replicas that must have a write", RULE_NUMBER, {"2"}, {NULL}},
+        {"min-replicas", "the fewest replicas that must have a write", RULE_NUMBER, {"2"}, {NULL}},
     [KEY_READ] = {"read",
                   "which replicas answer a read",
                   RULE_WORD,
@@ -107,7 +108,7 @@ const struct rule rules[RULES] = {
     [KEY_COLD_AFTER] =
         {"cold-after", "the age at which a chunk is cold", RULE_DURATION, {"1h"}, {NULL}},
     [KEY_DOMAIN] = {"domain",
-                    "the failure domain: what two copies do not share",
+                    "the failure domain: what two replicas do not share",
                     RULE_WORD,
                     {"node", "rack"},
                     {NULL}},
@@ -132,9 +133,9 @@ const struct rule rules[RULES] = {
                     {"2pc", "3pc"},
                     {NULL}},
     [KEY_DURABLE] = {"durable",
-                     "whether an acknowledged write is on the disks, or in memory until fsync",
+                     "whether a write is on the disks when it is acknowledged, or after fsync",
                      RULE_WORD,
-                     {"answered", "synced"},
+                     {"on-ack", "on-fsync"},
                      {NULL}},
     [KEY_CONFLICT] = {"conflict",
                       "what close does after a concurrent change, with share = session",
@@ -143,7 +144,7 @@ const struct rule rules[RULES] = {
                       {NULL}},
     [KEY_GUESTS] =
         {"guests", "whether guests may read the volume", RULE_WORD, {"none", "read"}, {NULL}},
-    [KEY_APART] = {"apart",
+    [KEY_APART] = {"offline",
                    "whether clients may work offline, and for how long",
                    RULE_WORD,
                    {"no", "yes", "yes(90d)"},
@@ -221,25 +222,29 @@ enum err scheme_check_least(struct reading *r)
     r->number = r->where[KEY_LEAST];
     if (c->least <= c->replicas)
         return OK;
-    return contract_refuse(r,
-                           "'least = %u' is not legal: there are only %u replicas, so no write "
-                           "would ever be answered; the nearest legal line is 'least = %u'",
-                           c->least, c->replicas, c->replicas);
+    return contract_refuse(
+        r,
+        "'min-replicas = %u' is not legal: there are only %u replicas, so no write "
+        "would ever be answered; the nearest legal line is 'min-replicas = %u'",
+        c->least, c->replicas, c->replicas);
 }
 
 enum rule_key rule_find(const char *key)
 {
     unsigned found = 0;
-    while (found < RULES && strcmp(rules[found].key, key) != 0)
+    while (found < RULES && strcmp(rules[found].key, key) != 0 &&
+           strcmp(spelling_stored_key((enum rule_key)found), key) != 0)
         found++;
     return (enum rule_key)found;
 }
 
 const char *rule_nearest(const char *key)
 {
-    const char *words[KEY_BUILT + 1];
-    for (size_t i = 0; i < KEY_BUILT; i++)
-        words[i] = rules[i].key;
-    words[KEY_BUILT] = NULL;
-    return nearest_word(key, words);
+    const char *words[2 * KEY_BUILT + 1] = {NULL};
+    for (size_t i = 0; i < KEY_BUILT; i++) {
+        words[2 * i] = rules[i].key;
+        words[2 * i + 1] = spelling_stored_key((enum rule_key)i);
+    }
+    const char *near = nearest_word(key, words);
+    return near ? rules[rule_find(near)].key : NULL;
 }

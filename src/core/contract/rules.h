@@ -101,7 +101,7 @@ bool scheme_allows(const struct scheme *scheme, enum rule_key key, unsigned plac
 /* The first value that the key may have, which is the default of words; NULL: it has none. */
 const char *scheme_first(const struct scheme *scheme, enum rule_key key);
 
-/* RULES: there is no such key. */
+/* By either of its names (spelling.h). RULES: there is no such key. */
 enum rule_key rule_find(const char *key);
 /* The key nearest to one that is not there, or NULL; only of those that can be chosen. */
 const char *rule_nearest(const char *key);

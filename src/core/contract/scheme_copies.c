@@ -50,16 +50,17 @@ static enum err check_least(struct reading *r)
     if (!meant || said == c->least)
         return OK;
     if (said > c->replicas)
-        return contract_refuse(r,
-                               "'least = %u' is not legal: there are only %u replicas, so no write "
-                               "would ever be answered; the nearest legal line is 'least = %u'",
-                               said, c->replicas, c->replicas);
-    return contract_refuse(r,
-                           "'least = %u' is not legal with 'replicate = %s': a write needs %s "
-                           "replicas; the nearest legal line is 'least = %u'",
-                           said, rules[KEY_REPLICATE].values[c->replicate],
-                           c->replicate == REPLICATE_WRITE_ALL ? "all" : "more than half of the",
-                           least);
+        return contract_refuse(
+            r,
+            "'min-replicas = %u' is not legal: there are only %u replicas, so no write "
+            "would ever be answered; the nearest legal line is 'min-replicas = %u'",
+            said, c->replicas, c->replicas);
+    return contract_refuse(
+        r,
+        "'min-replicas = %u' is not legal with 'replicate = %s': a write needs %s "
+        "replicas; the nearest legal line is 'min-replicas = %u'",
+        said, rules[KEY_REPLICATE].values[c->replicate],
+        c->replicate == REPLICATE_WRITE_ALL ? "all" : "more than half of the", least);
 }
 
 static enum err check_cache(struct reading *r)

@@ -47,7 +47,7 @@ static enum err check_durable(struct reading *r)
     }
     r->number = r->where[KEY_DURABLE];
     return contract_refuse(
-        r, "'durable = synced' is not legal with 'cache = write-back', which answers "
+        r, "'durable = on-fsync' is not legal with 'cache = write-back', which answers "
            "before the replicas have anything; the nearest legal line is 'cache = "
            "write-through+invalidate'");
 }
@@ -133,10 +133,11 @@ static enum err check_server(struct reading *r)
 static enum err not_apart(struct reading *r, enum rule_key key, const char *value, const char *why)
 {
     r->number = r->where[key];
-    return contract_refuse(r,
-                           "'%s = %s' is not legal with 'apart = yes': %s; the nearest legal line "
-                           "is '%s = %s'",
-                           rules[key].key, value, why, rules[key].key, rules[key].values[0]);
+    return contract_refuse(
+        r,
+        "'%s = %s' is not legal with 'offline = yes': %s; the nearest legal line "
+        "is '%s = %s'",
+        rules[key].key, value, why, rules[key].key, rules[key].values[0]);
 }
 
 /* A machine goes on with its copy when that has all that its programs have seen. */
@@ -163,7 +164,7 @@ static enum err check_apart(struct reading *r)
         return not_apart(r, KEY_CACHE, "expire",
                          "programs would have seen what the machine's copy does not have");
     if (c->durable == DURABLE_SYNCED)
-        return not_apart(r, KEY_DURABLE, "synced",
+        return not_apart(r, KEY_DURABLE, "on-fsync",
                          "a machine's copy could have what all replicas have forgotten");
     return OK;
 }
@@ -193,7 +194,7 @@ static enum err check_whole_file(struct reading *r)
     if (unleased)
         return not_whole_file(r, unleased, "a cached file is valid only under the primary's lease");
     if (c->apart)
-        return not_whole_file(r, "apart = yes",
+        return not_whole_file(r, "offline = yes",
                               "pactfs take keeps such a volume's files on the local disk");
     if (c->share == SHARE_UNIX && reading_named(r, KEY_SHARE))
         return not_whole_file(r, "share = unix",

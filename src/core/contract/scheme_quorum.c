@@ -109,10 +109,11 @@ static enum err check_least(struct reading *r)
     r->number = r->where[KEY_LEAST];
     if (c->least <= copies)
         return OK;
-    return contract_refuse(r,
-                           "'least = %u' is not legal: only %u replicas have the data, so no write "
-                           "would ever be answered; the nearest legal line is 'least = %u'",
-                           c->least, copies, copies);
+    return contract_refuse(
+        r,
+        "'min-replicas = %u' is not legal: only %u replicas have the data, so no write "
+        "would ever be answered; the nearest legal line is 'min-replicas = %u'",
+        c->least, copies, copies);
 }
 
 /* A spare node has no name here, and one vote. */

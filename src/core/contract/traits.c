@@ -98,7 +98,7 @@ static const struct {
                                  "That is for volumes with replicate = bayou"},
     [FEATURE_CONFLICTS] =
         {"has no conflicts",
-         "They arise with apart = yes, or replicate = gossip, bayou or available-optimistic"},
+         "They arise with offline = yes, or replicate = gossip, bayou or available-optimistic"},
     [FEATURE_OFFLINE] = {"cannot be hoarded", "Use a volume with preset offline for that"},
     [FEATURE_MOVE] = {"has no primary that could be moved",
                       "pactfs volume show lists its replicas"},

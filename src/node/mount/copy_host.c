@@ -491,7 +491,7 @@ static void told(struct connection *connection, const json_t *answered)
         if (contract_offers(&connection->contract, FEATURE_OFFLINE, name, &why) == OK)
             err_say(&why, ERR_CONTRACT,
                     "the contract of '%s' does not let machines hoard it. Change it with: pactfs "
-                    "volume set %s apart=yes",
+                    "volume set %s offline=yes",
                     name, name);
         not_taken(host, ERR_CONTRACT, why.text);
         return;

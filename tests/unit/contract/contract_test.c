@@ -124,8 +124,8 @@ static void refuses(void **state)
         {"preset = strong\nreplicas = two", 2, "whole number"},
         {"preset = strong\nreplicas = -3", 2, "whole number"},
         {"preset = strong\nreplicas = 4294967299", 2, "whole number"},
-        {"preset = strong\nleast = 4", 2, "'least = 3'"},
-        {"preset = strong\nleast = 3\n\nreplicas = 2", 2, "'least = 2'"},
+        {"preset = strong\nleast = 4", 2, "'min-replicas = 3'"},
+        {"preset = strong\nleast = 3\n\nreplicas = 2", 2, "'min-replicas = 2'"},
         {"preset = strong\nleast = 0", 2, "'least = 1'"},
         {"preset = strong\nread = on", 2, "'read = one'"},
         {"preset = strong\nread = quorum", 2, "'read = primary'"},
@@ -355,11 +355,11 @@ static void refuses_apart(void **state)
         {"preset = strong\nreplicate = quorum\napart = yes", 3, "each change needs votes"},
         {"preset = strong\napart = yes(5m)", 2, "for an hour at least"},
         {"preset = strong\napart = yes(long)", 2, "is not a duration"},
-        {"preset = offline\nread = one", 2, "is not legal with 'apart = yes'"},
-        {"preset = offline\nshare = session", 2, "is not legal with 'apart = yes'"},
-        {"preset = offline\naccess = remote", 2, "is not legal with 'apart = yes'"},
-        {"preset = offline\nserver = stateless", 2, "is not legal with 'apart = yes'"},
-        {"preset = offline\ndurable = synced", 2, "is not legal with 'apart = yes'"},
+        {"preset = offline\nread = one", 2, "is not legal with 'offline = yes'"},
+        {"preset = offline\nshare = session", 2, "is not legal with 'offline = yes'"},
+        {"preset = offline\naccess = remote", 2, "is not legal with 'offline = yes'"},
+        {"preset = offline\nserver = stateless", 2, "is not legal with 'offline = yes'"},
+        {"preset = offline\ndurable = synced", 2, "is not legal with 'offline = yes'"},
         {"preset = offline\ncache = expire(5s)", 2, "'cache = expire' is not legal with"},
     };
     struct contract_fault fault;
@@ -446,8 +446,44 @@ static void composes(void **state)
     assert_int_equal(c.conflict, CONFLICT_ABORT);
     /* What the text says counts with the words: least stays. */
     assert_int_equal(compose("preset = strong\nleast = 3", two, &c, &fault), ERR_CONTRACT);
-    assert_non_null(strstr(fault.text, "'least = 2'"));
+    assert_non_null(strstr(fault.text, "'min-replicas = 2'"));
     assert_int_equal(fault.line, 2);
+}
+
+/* Both names mean the same, and the stored text has the one that older nodes know. */
+static void takes_both_spellings(void **state)
+{
+    (void)state;
+    static const char *const none[] = {NULL}, *const three[] = {"Min-Replicas=3", NULL};
+    static const char *const differ[] = {"offline=yes", "apart=yes(30d)", NULL};
+    static const char *const pairs[][2] = {{"min-replicas = 3\n", "least = 3\n"},
+                                           {"offline = yes(30d)\n", "apart = yes(30d)\n"},
+                                           {"durable = on-fsync\n", "durable = synced\n"},
+                                           {"durable = on-ack\n", "durable = answered\n"}};
+    char given[128], text[CONTRACT_PRINT_MAX];
+    struct contract c;
+    struct contract_fault fault;
+    for (size_t i = 0; i < 2 * sizeof pairs / sizeof *pairs; i++) {
+        snprintf(given, sizeof given, "preset = strong\n%s", pairs[i / 2][i % 2]);
+        assert_int_equal(compose(given, none, &c, &fault), OK);
+        contract_print_plain(&c, text, sizeof text);
+        assert_non_null(strstr(text, pairs[i / 2][0]));
+        contract_print(&c, text, sizeof text);
+        assert_non_null(strstr(text, pairs[i / 2][1]));
+        assert_null(strstr(text, pairs[i / 2][0]));
+    }
+    assert_int_equal(compose("preset = strong\nleast = 1", three, &c, &fault), OK);
+    assert_int_equal(c.least, 3);
+    assert_int_equal(compose("preset = strong\napart = yes\noffline = yes(90d)", none, &c, &fault),
+                     OK);
+    assert_int_equal(compose("preset = strong\nleast = 1\nmin-replicas = 3", none, &c, &fault),
+                     ERR_CONTRACT);
+    assert_non_null(strstr(fault.text, "'least' and 'min-replicas' are the same key"));
+    assert_int_equal(fault.line, 3);
+    assert_int_equal(compose("preset = strong", differ, &c, &fault), ERR_CONTRACT);
+    assert_non_null(strstr(fault.text, "'offline' and 'apart' are the same key"));
+    assert_int_equal(compose("preset = strong\nleest = 1", none, &c, &fault), ERR_CONTRACT);
+    assert_non_null(strstr(fault.text, "did you mean 'min-replicas'"));
 }
 
 /* Where nobody names a preset, it is that of the place where contracts are read. */
@@ -478,9 +514,10 @@ static void lists_keys(void **state)
             assert_string_equal(key.values, "none, write(7d), close(30d)");
     }
     assert_string_equal(
-        is, "replicate replicas* witness votes least* read* write share access* cache* page-cache* "
+        is, "replicate replicas* witness votes min-replicas* read* write share access* cache* "
+            "page-cache* "
             "failover lease replace* versions* snapshots* size* data* cold* cold-after* domain* "
-            "server mount* isolate* commit* durable conflict* guests* apart* ");
+            "server mount* isolate* commit* durable conflict* guests* offline* ");
     for (unsigned place = 0; contract_next_key(PRESET_LOCAL, &place, &key);)
         assert_string_equal(key.name, "size");
 }
@@ -683,14 +720,14 @@ static void explains_strong(void **state)
     struct contract c = contract_of(PRESET_STRONG);
     struct explain_state s = {.running = false, .patience_ms = 600000};
     says(tell(&c, &s, &h),
-         (const char *[]){"linearisable", "any 2 of them", "least = 2", "within 2s", "800ms", "1s",
-                          "on 2 disks at least", "Up to 1 replica may", "10m",
+         (const char *[]){"linearisable", "any 2 of them", "min-replicas = 2", "within 2s", "800ms",
+                          "1s", "on 2 disks at least", "Up to 1 replica may", "10m",
                           "wait for 10m at most", "mmap", "state is not known", NULL},
-         (const char *[]){"sequentially", "least = 1", NULL});
+         (const char *[]){"sequentially", "min-replicas = 1", NULL});
     c.cache = CACHE_INVALIDATE;
     c.durable = DURABLE_SYNCED;
     says(tell(&c, &s, &h),
-         (const char *[]){"in memory (durable = synced)", "within a second", "the next fsync",
+         (const char *[]){"in memory (durable = on-fsync)", "within a second", "the next fsync",
                           "for 10s at most", NULL},
          (const char *[]){"everything that was answered", NULL});
     c.durable = DURABLE_ANSWERED;
@@ -750,7 +787,7 @@ static void explains_strong_now(void **state)
                               .replica_count = 3,
                               .problems = 4};
     says(tell(&c, &s, &h),
-         (const char *[]){"changes wait, because the view has 1 member and least = 2",
+         (const char *[]){"changes wait, because the view has 1 member and min-replicas = 2",
                           "alpha is the primary",
                           "beta is being brought up to date: 7 MiB, about "
                           "90 s",
@@ -809,6 +846,7 @@ int main(void)
         cmocka_unit_test(apart),
         cmocka_unit_test(presets),
         cmocka_unit_test(composes),
+        cmocka_unit_test(takes_both_spellings),
         cmocka_unit_test(lists_keys),
         cmocka_unit_test(refuses_words),
         cmocka_unit_test(changes),

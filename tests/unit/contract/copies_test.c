@@ -77,12 +77,12 @@ static void refuses(void **state)
         uint32_t line;
         const char *says;
     } illegal[] = {
-        {"preset = fast-read\nleast = 2", 2, "'least = 3'"},
+        {"preset = fast-read\nleast = 2", 2, "'min-replicas = 3'"},
         {"preset = fast-read\nwrite = all-available", 2, "'write = all'"},
         {"preset = fast-read\nreplicate = available\nwrite = all", 3, "'write = all-available'"},
-        {"preset = fast-read\nreplicate = available\nleast = 4", 3, "'least = 3'"},
+        {"preset = fast-read\nreplicate = available\nleast = 4", 3, "'min-replicas = 3'"},
         {"preset = strong\nreplicate = virtual-partition\nreplicas = 4\nleast = 2", 4,
-         "'least = 3'"},
+         "'min-replicas = 3'"},
         {"preset = fast-read\nread = primary", 2, "'read = one'"},
         {"preset = fast-read\ncache = write-back", 2, "'cache = write-through+invalidate'"},
         {"preset = fast-read\ncache = expire(5s)", 2, "'cache = write-through+invalidate'"},
