@@ -136,10 +136,18 @@ class Labels(Case):
 
 @unittest.skipUnless(SLAPD and shutil.which('ldapmodify'), 'slapd and ldap-utils are not installed')
 class Ldap(Case):
-    def configure(self, directory, base, password=PASSWORD):
+    def setUp(self):
+        super().setUp()
+        self.refusing = socket.socket()  # it holds a port, and never listens
+        self.addCleanup(self.refusing.close)
+        self.refusing.bind(('127.0.0.1', 0))
+
+    def configure(self, directory, base, password=PASSWORD, more='starttls = no'):
+        """The first server of the list is down."""
         path = os.path.join(self.nodes[0].home, 'ldap.conf')
         with open(path + '.new', 'w', encoding='utf-8') as file:
-            file.write(f'uri = {directory.uri}\nmap = {base}\nbind = {ADMIN}\npassword = {password}\nstarttls = no\nwhere = !private\n')
+            file.write(f'uri = ldaps://127.0.0.1:{self.refusing.getsockname()[1]}, {directory.uri}\nmap = {base}\nbind = {ADMIN}\n'
+                       f'password = {password}\n{more}\nwhere = !private\n')
         os.rename(path + '.new', path)
 
     def trouble(self, words):
@@ -159,6 +167,8 @@ class Ldap(Case):
         directory.run('ldapadd', ldif=self.pactfs('volume', 'list', '--ldif', '--map', other))
         self.assertEqual(directory.entries(other), {'work': {'project=apollo', 'note=' + TEXT}})
 
+        self.configure(directory, base, 'Wr0ng', more='')
+        self.trouble('For a server without TLS')  # and not the verdict on a password that it was sent
         self.configure(directory, base, 'Wr0ng')
         self.trouble('Invalid credentials')
         troubled = self.pactfs('status')

@@ -46,7 +46,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         INVARIANT(selector_matches(text.data, labels.data));
     if (selector_matches(text.data, "a=b\n") && text.data[0])
         INVARIANT(selector_check(text.data, NULL) == OK);
-    INVARIANT(ldap_settings_parse(input, &settings, &error) == OK || error.text[0]);
+    struct ldap_server server;
+    enum err err = ldap_settings_parse(input, &settings, &error);
+    INVARIANT(err == OK || error.text[0]);
+    for (uint32_t i = 0; err == OK && ldap_settings_server(&settings, i, &server); i++)
+        INVARIANT(server.starttls || server.uri[4] != ':' || settings.starttls == LDAP_STARTTLS_NO);
     check_value(text.data);
     check_map(input, text_string(&labels));
     text_free(&labels);

@@ -193,14 +193,22 @@ static enum err take_condition(struct bytes term, struct condition *out, struct 
     return take_value(trimmed(equals + 1, term.len - before - 1), &out->label, error);
 }
 
+/* KEY==VALUE means KEY=VALUE, as in kubectl. A label's value may itself begin with '=', so that
+ * reading holds too. */
+static bool is_wanted(const char *value, const char *wanted)
+{
+    if (!wanted[0] || strcmp(value, wanted) == 0)
+        return true;
+    return wanted[0] == '=' && strcmp(value, wanted + 1 + strspn(wanted + 1, " ")) == 0;
+}
+
 static bool holds(const struct condition *condition, const char *labels)
 {
     const struct label *wanted = &condition->label;
     struct label label;
     while (labels_next(&labels, &label))
         if (strcmp(label.key, wanted->key) == 0)
-            return (!wanted->value[0] || strcmp(label.value, wanted->value) == 0) !=
-                   condition->negated;
+            return is_wanted(label.value, wanted->value) != condition->negated;
     return condition->negated;
 }
 

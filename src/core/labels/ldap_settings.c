@@ -4,6 +4,9 @@
  */
 #include "core/labels/ldap_settings.h"
 
+#include <stdio.h>
+
+#include "core/base/assert.h"
 #include "core/base/saved.h"
 #include "core/labels/ldif.h"
 
@@ -53,10 +56,66 @@ static char *unquote(char *value)
     return value + 1;
 }
 
-static bool begins(const char *text, const char *prefix)
+/* --- servers --- */
+
+static size_t separator_at(const char *at)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0;
+    return *at == ',' || *at == ';' ? 1 : blank_at(at);
 }
+
+/* Copies the list's next URI, and advances. */
+static bool next_uri(const char **at, char uri[LDAP_VALUE_MAX])
+{
+    size_t len = 0;
+    while (separator_at(*at))
+        *at += separator_at(*at);
+    for (; **at && !separator_at(*at); (*at)++)
+        uri[len++] = **at;
+    INVARIANT(len < LDAP_VALUE_MAX);
+    uri[len] = '\0';
+    return len > 0;
+}
+
+static bool has_scheme(const char *uri, const char *scheme)
+{
+    char prefix[16];
+    snprintf(prefix, sizeof prefix, "%.*s", (int)strlen(scheme), uri);
+    return ldif_compare(prefix, scheme) == 0;
+}
+
+static bool is_one_uri(const char *uri)
+{
+    return (has_scheme(uri, "ldap://") || has_scheme(uri, "ldaps://") ||
+            has_scheme(uri, "ldapi://")) &&
+           !strstr(strchr(uri, '/'), "://");
+}
+
+static bool is_uri_list(const char *list)
+{
+    char uri[LDAP_VALUE_MAX];
+    bool valid = false;
+    while (next_uri(&list, uri))
+        if (!(valid = is_one_uri(uri)))
+            break;
+    return valid;
+}
+
+bool ldap_settings_server(const struct ldap_settings *settings, uint32_t index,
+                          struct ldap_server *out)
+{
+    const char *at = settings->uri;
+    for (uint32_t i = 0; i <= index; i++)
+        if (!next_uri(&at, out->uri))
+            return false;
+    INVARIANT(is_one_uri(out->uri));
+    if (has_scheme(out->uri, "ldap://"))
+        out->starttls = settings->starttls != LDAP_STARTTLS_NO;
+    else
+        out->starttls = settings->starttls == LDAP_STARTTLS_YES && has_scheme(out->uri, "ldapi://");
+    return true;
+}
+
+/* --- lines --- */
 
 static enum err take(enum key key, const char *value, struct ldap_settings *out,
                      struct store_error *why)
@@ -71,14 +130,15 @@ static enum err take(enum key key, const char *value, struct ldap_settings *out,
                        LDAP_VALUE_MAX - 1);
     if (fields[key])
         memcpy(fields[key], value, strlen(value) + 1);
-    if (key == KEY_URI && !begins(value, "ldap://") && !begins(value, "ldaps://") &&
-        !begins(value, "ldapi://"))
-        return err_say(why, ERR_USAGE, "'uri' must begin with ldap://, ldaps:// or ldapi://.");
+    if (key == KEY_URI && !is_uri_list(value))
+        return err_say(why, ERR_USAGE,
+                       "Each server in 'uri' must begin with ldap://, ldaps:// or ldapi://; "
+                       "separate them by blanks.");
     if (key == KEY_OPTIONS && value[strspn(value, OPTION_LETTERS)])
         return err_say(why, ERR_USAGE, "'options' are mount options without blanks, as ro,nosuid.");
     if (key == KEY_STARTTLS) {
-        out->starttls = ldif_compare(value, "yes") == 0;
-        if (!out->starttls && ldif_compare(value, "no") != 0)
+        out->starttls = ldif_compare(value, "no") == 0 ? LDAP_STARTTLS_NO : LDAP_STARTTLS_YES;
+        if (ldif_compare(value, "yes") != 0 && ldif_compare(value, "no") != 0)
             return err_say(why, ERR_USAGE, "'starttls' is yes or no.");
     }
     if (key == KEY_MAP)
@@ -145,7 +205,5 @@ enum err ldap_settings_parse(struct bytes saved, struct ldap_settings *out,
     if (given[KEY_BIND] != given[KEY_PASSWORD])
         return err_say(error, ERR_USAGE,
                        LDAP_SETTINGS_FILE " needs both 'bind' and 'password', or neither.");
-    if (!given[KEY_STARTTLS]) /* a password must not travel unencrypted by default */
-        out->starttls = begins(out->uri, "ldap://");
     return OK;
 }

@@ -11,11 +11,18 @@
 
 #define LDAP_SETTINGS_FILE "ldap.conf"
 
+enum ldap_starttls { LDAP_STARTTLS_DEFAULT, LDAP_STARTTLS_YES, LDAP_STARTTLS_NO };
+
 struct ldap_settings {
     struct ldap_map map;
-    char uri[LDAP_VALUE_MAX];
+    char uri[LDAP_VALUE_MAX];                            /* a list of servers */
     char bind[LDAP_VALUE_MAX], password[LDAP_VALUE_MAX]; /* both "": SASL EXTERNAL */
     char where[LDAP_VALUE_MAX];                          /* a selector of volumes, or "" */
+    enum ldap_starttls starttls;
+};
+
+struct ldap_server {
+    char uri[LDAP_VALUE_MAX];
     bool starttls;
 };
 
@@ -23,5 +30,10 @@ struct ldap_settings {
  * and never quotes the password. */
 enum err ldap_settings_parse(struct bytes saved, struct ldap_settings *out,
                              struct store_error *error);
+
+/* The server at `index` of the list; false if there is none. Whether to use StartTLS is decided for
+ * each: an ldap:// server goes without only with starttls = no. */
+bool ldap_settings_server(const struct ldap_settings *settings, uint32_t index,
+                          struct ldap_server *out);
 
 #endif

@@ -50,13 +50,22 @@ static void changes(void **state)
 static void selectors(void **state)
 {
     static const char labels[] = "note=a,b *)(\nproject=apollo\nunc=\\\\host\\\n";
-    static const char *const hit[] = {
-        "",           "project=apollo",  " PROJECT = apollo , !tier", "project",
-        "tier!=cold", "project!=gemini", "unc=\\\\host\\ ,project",   "note=a\\,b *)("};
-    static const char *const miss[] = {"project=Apollo", "project=apoll", "project=*",
-                                       "!project",       "project,tier",  "note=a",
-                                       "project!=apollo"};
-    static const char *const invalid[] = {",", " ", "a=", "!a=b", "!", "=b", "a b", "a=\n"};
+    static const char *const hit[] = {"",
+                                      "project=apollo",
+                                      " PROJECT = apollo , !tier",
+                                      "project",
+                                      "project==apollo",
+                                      "project == apollo",
+                                      "project!==gemini",
+                                      "tier!=cold",
+                                      "project!=gemini",
+                                      "unc=\\\\host\\ ,project",
+                                      "note=a\\,b *)("};
+    static const char *const miss[] = {"project=Apollo",  "project=apoll",   "project=*",
+                                       "!project",        "project,tier",    "note=a",
+                                       "project!=apollo", "project==gemini", "project!==apollo"};
+    static const char *const invalid[] = {",", " ",  "a=",  "a in (b)", "!a=b",
+                                          "!", "=b", "a b", "a=\n"};
     (void)state;
     for (size_t i = 0; i < COUNT(hit); i++)
         assert_true(selector_matches(hit[i], labels));
@@ -166,6 +175,9 @@ static void settings(void **state)
         {"password = Se#cr #et", "double quotes"},
         {"where = a=", "no value"},
         {"options = ro :other", "blanks"},
+        {"uri = ldaps://a b", "Each server"},
+        {"uri = ldaps://a|ldap://b", "Each server"},
+        {"uri = ,", "Each server"},
         {"starttls = maybe", "yes or no"},
         {"bind = a\nbind = b", "twice"},
         {"uri = ldaps://h\nmap = ou=m,o=x\nbind = cn=a", "'password'"}};
@@ -178,7 +190,7 @@ static void settings(void **state)
     assert_string_equal(read.password, "Se#cr=et");
     assert_string_equal(read.map.name, "auto.x");
     assert_string_equal(read.map.schema->entry_class, "nisObject");
-    assert_true(read.starttls);
+    assert_int_equal(read.starttls, LDAP_STARTTLS_DEFAULT);
     for (size_t i = 0; i < COUNT(bad); i++) {
         assert_int_equal(ldap_settings_parse(bytes_from(bad[i][0]), &read, &error), ERR_USAGE);
         assert_non_null(strstr(error.text, bad[i][1]));
@@ -186,10 +198,39 @@ static void settings(void **state)
     }
 }
 
+/* In each outcome, '+' marks a server that gets StartTLS. */
+static void starttls_for_each_server(void **state)
+{
+    static const char *const samples[][2] = {
+        {"uri = ldap://a", "+ldap://a "},
+        {"uri = ldaps://a ldap://b", "ldaps://a +ldap://b "},
+        {"uri = ldapi://,LDAP://b;\tLdapS://c\xc2\xa0ldap://d,",
+         "ldapi:// +LDAP://b LdapS://c +ldap://d "},
+        {"uri = ldap://a, ldaps://b\nstarttls = YES", "+ldap://a ldaps://b "},
+        {"uri = ldaps://a ldap://b\nstarttls = no", "ldaps://a ldap://b "}};
+    struct text file = {0}, got = {0};
+    struct ldap_settings read;
+    struct ldap_server server;
+    struct store_error error;
+    (void)state;
+    for (size_t i = 0; i < COUNT(samples); i++) {
+        text_clear(&file);
+        text_clear(&got);
+        text_add(&file, "map = ou=m,o=x\n%s", samples[i][0]);
+        assert_int_equal(ldap_settings_parse(bytes_from(file.data), &read, &error), OK);
+        for (uint32_t k = 0; ldap_settings_server(&read, k, &server); k++)
+            text_add(&got, "%s%s ", server.starttls ? "+" : "", server.uri);
+        assert_string_equal(text_string(&got), samples[i][1]);
+    }
+    text_free(&file);
+    text_free(&got);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(changes),
                                        cmocka_unit_test(selectors),
+                                       cmocka_unit_test(starttls_for_each_server),
                                        cmocka_unit_test(placement_by_labels),
                                        cmocka_unit_test(ldif_values),
                                        cmocka_unit_test(map_changes),

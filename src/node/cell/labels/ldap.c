@@ -32,6 +32,7 @@
 /* Result codes of LDAP, with which the programs exit. */
 #define SIZE_LIMIT_EXCEEDED 4
 #define NO_SUCH_OBJECT      32
+#define SERVER_DOWN         255
 
 struct ldap_sync {
     struct cell *cell;
@@ -39,6 +40,8 @@ struct ldap_sync {
     bool configured, valid; /* the file exists; `settings` are its contents */
     uint64_t file_sum;
     /* a round: one search, then one modification if needed */
+    struct ldap_server server;
+    uint32_t server_index; /* in the list; a round tries them in order */
     struct helper program;
     struct env_timer timer;
     bool modifying;
@@ -112,6 +115,7 @@ static void make_plan(struct ldap_sync *sync, const struct bytes *found, struct 
 static void round_failed(struct ldap_sync *sync, const char *sentence)
 {
     set_trouble(sync, sentence);
+    sync->server_index = 0;
     sync->current = false;
     sync->retry_ns = sync->retry_ns ? 2 * sync->retry_ns : RETRY_NS;
     if (sync->retry_ns > RETRY_MAX_NS)
@@ -119,8 +123,21 @@ static void round_failed(struct ldap_sync *sync, const char *sentence)
     sync->due_ns = cell_now(sync->cell) + sync->retry_ns;
 }
 
+/* The next tick tries the next server, if there is one. */
+static void server_failed(struct ldap_sync *sync, const char *sentence)
+{
+    struct ldap_server next;
+    if (!ldap_settings_server(&sync->settings, sync->server_index + 1, &next)) {
+        round_failed(sync, sentence);
+        return;
+    }
+    sync->server_index++;
+    sync->due_ns = 0;
+}
+
 static void round_done(struct ldap_sync *sync)
 {
+    sync->server_index = 0;
     if (sync->modifying || !sync->current)
         journal("LDAP: %s has %u entries of this cell", sync->settings.map.dn, sync->entries);
     set_trouble(sync, sync->left_out.text);
@@ -135,9 +152,9 @@ static void start(struct ldap_sync *sync, const char *program, const char *const
     const struct ldap_settings *settings = &sync->settings;
     const char *const simple[] = {"-x", "-D", settings->bind, "-y", "/dev/stdin", NULL};
     const char *const external[] = {"-Q", "-Y", "EXTERNAL", NULL};
-    const char *words[WORDS_MAX] = {program, "-H", settings->uri};
+    const char *words[WORDS_MAX] = {program, "-H", sync->server.uri};
     uint32_t count = 3;
-    if (settings->starttls)
+    if (sync->server.starttls)
         words[count++] = "-ZZ";
     for (const char *const *word = settings->bind[0] ? simple : external; *word; word++)
         words[count++] = *word;
@@ -159,6 +176,8 @@ static void start(struct ldap_sync *sync, const char *program, const char *const
 static void search(struct ldap_sync *sync)
 {
     const struct ldap_map *map = &sync->settings.map;
+    bool listed = ldap_settings_server(&sync->settings, sync->server_index, &sync->server);
+    INVARIANT(listed);
     sync->modifying = false;
     start(sync, "ldapsearch",
           (const char *const[]){"-LLL", "-E", "pr=500/noprompt", "-s", "one", "-b", map->dn,
@@ -201,11 +220,14 @@ static void explain_failure(struct ldap_sync *sync, int code, const char *output
         err_say(&error, ERR_IO,
                 "The server does not list the whole map: raise its size limit for this account.");
     else
-        err_say(&error, ERR_IO, "%.100s: %.*s%s%.*s%s", sync->settings.uri,
-                (int)strcspn(line, "\n"), line, more[0] ? ": " : "", (int)strcspn(more, "\n"), more,
+        err_say(&error, ERR_IO, "%.100s: %.*s%s%.*s%s", sync->server.uri, (int)strcspn(line, "\n"),
+                line, more[0] ? ": " : "", (int)strcspn(more, "\n"), more,
                 strstr(line, "ldap_start_tls") ? ". For a server without TLS, set starttls = no."
                                                : ".");
-    round_failed(sync, error.text);
+    if (code == SERVER_DOWN || strstr(line, "ldap_start_tls"))
+        server_failed(sync, error.text);
+    else
+        round_failed(sync, error.text);
 }
 
 static void ended(struct ldap_sync *sync, int code)
@@ -251,8 +273,10 @@ static void poll_program(struct env_timer *timer)
         ended(sync, code);
     } else if (now - sync->heard_ns > SILENT_NS || file.st_size > OUTPUT_MAX) { /* LD1 */
         abandon(sync);
-        round_failed(sync, file.st_size > OUTPUT_MAX ? "The map is larger than 64 MiB."
-                                                     : "The server does not answer.");
+        if (file.st_size > OUTPUT_MAX)
+            round_failed(sync, "The map is larger than 64 MiB.");
+        else
+            server_failed(sync, "The server does not answer.");
     } else {
         sync->cell->env->ops->timer_start(sync->cell->env, timer, POLL_NS);
     }
@@ -271,6 +295,7 @@ static void read_settings(struct ldap_sync *sync)
     if (sum != sync->file_sum) {
         abandon(sync);
         sync->file_sum = sum;
+        sync->server_index = 0;
         sync->configured = number != ENOENT;
         sync->valid = text && ldap_settings_parse((struct bytes){(const uint8_t *)text, len},
                                                   &sync->settings, &error) == OK;
