@@ -14,6 +14,7 @@
 
 #include "admin/admin.h"
 #include "admin/format.h"
+#include "admin/output_list.h"
 #include "core/base/assert.h"
 #include "core/base/utf8.h"
 #include "core/metrics/shown.h"
@@ -90,7 +91,7 @@ static const char *error_name(int code)
 }
 
 /* jansson escapes the control characters below U+0020, but neither DEL nor those from U+0080. */
-static void write_document(const char *text, FILE *stream)
+static void write_line(const char *text, FILE *stream)
 {
     while (*text) {
         uint32_t code = 0;
@@ -103,7 +104,41 @@ static void write_document(const char *text, FILE *stream)
         text += len;
     }
     fputc('\n', stream);
+}
+
+static void write_document(const char *text, FILE *stream)
+{
+    write_line(text, stream);
     fflush(stream);
+}
+
+void output_list_add(FILE *spool, json_t *element)
+{
+    char *text = allocated(json_dumps(element, 0));
+    write_line(text, spool);
+    free(text);
+    json_decref(element);
+}
+
+bool output_list_print(const char *name, FILE *spool)
+{
+    FILE *stream = output.document ? output.document : stdout;
+    const char *before = "\n    ";
+    char *line = NULL;
+    size_t size = 0;
+    INVARIANT(!output.printed); /* O2 */
+    (fprintf)(stream, "{\n  \"%s\": [", name);
+    for (ssize_t len;
+         !ferror(stream) && (len = getline(&line, &size, spool)) > 0 && line[len - 1] == '\n';
+         before = ",\n    ") {
+        fputs(before, stream);
+        fwrite(line, 1, (size_t)len - 1, stream);
+    }
+    bool whole = feof(spool) || ferror(stream); /* output_json_end reports the latter */
+    free(line);
+    write_document(whole ? "\n  ],\n  \"ok\": true\n}" : "\n  ],\n  \"ok\": false\n}", stream);
+    output.printed = true;
+    return whole;
 }
 
 void print_json(json_t *json)

@@ -45,6 +45,34 @@ class Records(volume.Case):
             self.assertEqual(self.records('get', 'db', 'k', '--raw'), value)
         self.assertEqual(json.loads(self.records('get', 'db', 'k', '--json')), {'ok': True, 'key': 'k', 'value_hex': '00ff'})
 
+    def test_scan_then_load_changes_no_value(self):
+        values = {'cr': b'a\r\nb\rc\r', 'empty': b'', 'bytes': b'\0\xff', 'quotes': b'a,"b"', 'long': b'x\r' * (1 << 20)}
+        for key, value in values.items():
+            self.records('put', 'db', key, '--stdin', feed=value)
+        self.records('load', 'copy', '--no-header', feed=self.records('scan', 'db'))
+        self.assertEqual({key: self.records('get', 'copy', key, '--raw') for key in values}, values)
+
+    def test_a_key_column_that_is_not_the_first_is_named(self):
+        for options, noted in ((['--header'], True), (['--key', 'key'], False)):
+            done = subprocess.run([os.path.abspath(volume.BINARY), 'records', 'load', 'db', *options], input=b'song,key\nhelp,A\n',
+                                  capture_output=True, cwd=self.top, timeout=volume.TIMEOUT, check=True)
+            self.assertEqual(b"from column 2, which is named 'key'" in done.stderr, noted)
+        self.assertEqual(json.loads(self.records('load', 'db', '--header', '--json', feed=b'song,key\nhelp,A\n'))['key_column'], 2)
+
+    def test_scan_json_does_not_grow_with_the_records(self):
+        self.records('load', 'db', '--no-header', feed=b''.join(b'k%d\t%d\n' % (i, i) for i in range(200000)))
+        peaks = []
+        for limit in ('50000', '200000'):
+            with subprocess.Popen(
+                    [os.path.abspath(volume.BINARY), 'records', 'scan', 'db', '--json', '--limit', limit], cwd=self.top, stdout=subprocess.PIPE,
+                    env={**os.environ, 'ASAN_OPTIONS': 'quarantine_size_mb=0'}) as scan:
+                first = scan.stdout.read(1)  # it has read all records, and now waits for the pipe
+                with open(f'/proc/{scan.pid}/status', encoding='ascii') as status:
+                    peaks.append(next(int(line.split()[1]) for line in status if line.startswith('VmHWM')))
+                self.assertEqual(len(json.loads(first + scan.stdout.read())['records']), int(limit))
+        self.assertLess(peaks[1] - peaks[0], 16 << 10, 'KiB')
+        self.assertEqual(self.keys('--prefix', 'none'), [])
+
     def test_a_doubtful_first_row_is_named(self):
         for table, options, noted in ((b'name,line1\na,b\n', [], True), (b'name,line1\na,b\n', ['--no-header'], False), (b'a,1\nb,c\n', [], False)):
             done = subprocess.run([os.path.abspath(volume.BINARY), 'records', 'load', 'db', *options], input=table, capture_output=True,

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
- * import.c: any bytes as a table, with options from the first byte. The records are text (IM3), and
- * a record that is written as a row is read back as it was.
+ * import.c: any bytes as a table, with options from the first byte. The keys are text (IM3), and
+ * a record that is written as a row is read back as it was (EX1).
  */
 #include "core/import/import.h"
 
 #include "core/base/assert.h"
-#include "core/base/utf8.h"
+#include "core/base/same_bytes.h"
+#include "core/import/export.h"
 #include "fuzz.h"
 
 static size_t read_bytes(void *ctx, uint8_t *into, size_t room)
@@ -18,29 +19,19 @@ static size_t read_bytes(void *ctx, uint8_t *into, size_t room)
     return len;
 }
 
-static void check_field(struct bytes field, struct bytes again)
-{
-    for (size_t at = 0, len; at < field.len; at += len) {
-        len = utf8_decode(field.data + at, field.len - at, NULL);
-        INVARIANT(len && field.data[at]);
-    }
-    INVARIANT(field.len == again.len && memcmp(field.data, again.data, field.len) == 0);
-}
-
 static void check_record(const struct import_record *record)
 {
     struct text line = {0};
-    struct csv_row row = {0};
-    csv_add_field(&line, record->key, '\t');
-    text_add(&line, "\t");
-    csv_add_field(&line, record->value, '\t');
-    INVARIANT(csv_read((struct bytes){(const uint8_t *)line.data, line.len}, true,
-                       (struct csv_dialect){.separator = '\t'}, &row) == CSV_ROW);
-    INVARIANT(record->key.len && row.count == 2 && row.len == line.len);
-    check_field(record->key, csv_field(&row, 0));
-    check_field(record->value, csv_field(&row, 1));
+    struct import_record again;
+    INVARIANT(record->key.len && export_text_length(record->key) == record->key.len);
+    export_add_row(&line, record->key, record->value);
+    struct bytes rest = {(const uint8_t *)line.data, line.len};
+    struct import *import = import_new(
+        &(struct import_options){.header = IMPORT_HEADER_NO, .read = read_bytes, .ctx = &rest});
+    INVARIANT(import_next(import, &again));
+    INVARIANT(same_bytes(record->key, again.key) && same_bytes(record->value, again.value));
+    import_free(import);
     text_free(&line);
-    text_free(&row.storage);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -81,6 +72,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         SEED("\4\xef\xbb\xbfsep=;\nn;ID;bin\n1,5;\xc3\xa4;\n2;b;\"\\\"\n\x1a"),
         SEED("\0\xff\xfe"
              "a\0\t\0\x34\xd8\x1e\xdd\r\0\n\0"),
+        SEED("\0k\thex\"00ff\"\n"),
         SEED("\x0btitle\na \"b\nc d\n"),
         SEED("\x20"
              "a|1|2\rb|3|4"),

@@ -45,7 +45,7 @@ static void in_pieces(struct bytes raw, size_t size, struct text *whole)
 /* With `exact`, the pieces make no difference at all. */
 static void exactly(struct bytes raw, size_t size)
 {
-    struct saved saved = {.exact = true};
+    struct saved saved = {.returns = SAVED_RETURNS_DROPPED};
     struct text whole = {0};
     uint8_t piece[SAVED_ROOM(32)];
     size_t done = 0;

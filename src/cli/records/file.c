@@ -21,7 +21,7 @@
 
 #include "admin/wait.h"
 #include "cli/records/private.h"
-#include "core/base/utf8.h"
+#include "core/import/export.h"
 #include "core/lock/attribute.h"
 #include "io/os/mountinfo.h"
 
@@ -218,10 +218,7 @@ int records_end(struct records *file, int code)
 
 bool records_is_text(struct bytes bytes)
 {
-    for (size_t at = 0, len; at < bytes.len; at += len)
-        if (!bytes.data[at] || !(len = utf8_decode(bytes.data + at, bytes.len - at, NULL)))
-            return false;
-    return true;
+    return export_text_length(bytes) == bytes.len;
 }
 
 int records_bind(sqlite3_stmt *statement, int parameter, struct bytes bytes)

@@ -22,6 +22,7 @@ struct loading {
     sqlite3_stmt *sorted;
     uint64_t count; /* of distinct keys */
     uint64_t doubtful_line;
+    uint32_t named_key; /* see import_named_key */
 };
 
 /* --- the command line --- */
@@ -93,7 +94,7 @@ static int say_fault(const struct loading *l, const struct import_fault *fault)
 static bool store(sqlite3_stmt *insert, struct bytes key, struct bytes value)
 {
     sqlite3_bind_text(insert, 1, (const char *)key.data, (int)key.len, SQLITE_STATIC);
-    sqlite3_bind_text(insert, 2, (const char *)value.data, (int)value.len, SQLITE_STATIC);
+    records_bind(insert, 2, value);
     return sqlite3_step(insert) == SQLITE_DONE && sqlite3_reset(insert) == SQLITE_OK;
 }
 
@@ -116,6 +117,7 @@ static int stage(struct loading *l)
     }
     int code = stored ? say_fault(l, import_fault(import)) : staging_failed(l);
     l->doubtful_line = import_doubtful_line(import);
+    l->named_key = import_named_key(import);
     import_free(import);
     sqlite3_finalize(insert);
     if (code == EXIT_DONE &&
@@ -195,6 +197,10 @@ int records_load(const struct arguments *arguments)
     sqlite3_close(l.staging);
     if (l.input && l.input != stdin)
         fclose(l.input);
+    if (code == EXIT_DONE && l.named_key)
+        complain("note: the keys are taken from column %u, which is named 'key', and not from the "
+                 "first; --key COLUMN chooses the column and omits this note",
+                 l.named_key);
     if (code == EXIT_DONE && dry_run(arguments))
         return dry_run_report(arguments, NULL,
                               "load %llu records into %s, replacing those with the same keys",
@@ -204,7 +210,8 @@ int records_load(const struct arguments *arguments)
                  "and use --header; --no-header omits this note",
                  (unsigned long long)l.doubtful_line);
     if (code == EXIT_DONE && option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:I, s:o*}", "ok", 1, "loaded", (json_int_t)l.count,
+        print_json(json_pack("{s:b, s:I, s:o*, s:o*}", "ok", 1, "loaded", (json_int_t)l.count,
+                             "key_column", l.named_key ? json_integer(l.named_key) : NULL,
                              "possible_header_line",
                              l.doubtful_line ? json_integer((json_int_t)l.doubtful_line) : NULL));
     else if (code == EXIT_DONE)

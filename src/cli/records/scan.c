@@ -7,8 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/output_list.h"
 #include "cli/records/private.h"
-#include "core/import/csv.h"
+#include "core/import/export.h"
 #include "core/metrics/shown.h"
 
 /* --- output --- */
@@ -101,26 +102,24 @@ int records_get(const struct arguments *arguments)
 /* --- scan --- */
 
 struct listing {
-    json_t *records; /* with --json; else the lines go to `spool` */
     FILE *spool;
-    bool terminal;
+    bool json, terminal;
     struct text line;
 };
 
 static void list_record(struct listing *listing, struct bytes key, struct bytes value)
 {
-    if (listing->records) {
-        json_array_append_new(listing->records, with_record(json_object(), key, value));
+    if (listing->json) {
+        output_list_add(listing->spool, with_record(json_object(), key, value));
         return;
     }
     text_clear(&listing->line);
-    for (int i = 0; i < 2; i++) {
-        if (listing->terminal)
-            text_add_shown(&listing->line, i ? value : key);
-        else
-            csv_add_field(&listing->line, i ? value : key, '\t');
+    for (int i = 0; listing->terminal && i < 2; i++) {
+        text_add_shown(&listing->line, i ? value : key);
         text_add_bytes(&listing->line, i ? "\n" : "\t", 1);
     }
+    if (!listing->terminal)
+        export_add_row(&listing->line, key, value);
     fwrite(listing->line.data, 1, listing->line.len, listing->spool);
 }
 
@@ -150,20 +149,21 @@ static int list_range(const struct records *file, const struct arguments *argume
     return step == SQLITE_DONE ? EXIT_DONE : records_failed(file);
 }
 
+static int spool_failed(void)
+{
+    return complain("the records cannot be kept in a temporary file: %s", strerror(errno));
+}
+
 static int print_listing(const struct listing *listing)
 {
     char piece[65536];
-    if (listing->records) {
-        print_json(json_pack("{s:b, s:O}", "ok", 1, "records", listing->records));
-        return EXIT_DONE;
-    }
-    if (fseek(listing->spool, 0, SEEK_SET) == 0)
-        for (size_t len; !ferror(listing->spool) && !ferror(stdout) &&
-                         (len = fread(piece, 1, sizeof piece, listing->spool));)
-            fwrite(piece, 1, len, stdout);
-    return ferror(listing->spool)
-               ? complain("the records cannot be kept in a temporary file: %s", strerror(errno))
-               : flush_output();
+    if (ferror(listing->spool) || fseek(listing->spool, 0, SEEK_SET) != 0)
+        return spool_failed();
+    if (listing->json)
+        return output_list_print("records", listing->spool) ? EXIT_DONE : spool_failed();
+    for (size_t len; !ferror(stdout) && (len = fread(piece, 1, sizeof piece, listing->spool));)
+        fwrite(piece, 1, len, stdout);
+    return ferror(listing->spool) ? spool_failed() : flush_output();
 }
 
 int records_scan(const struct arguments *arguments)
@@ -171,12 +171,11 @@ int records_scan(const struct arguments *arguments)
     static const struct option_range range = {"--limit", 1, INT64_MAX};
     uint64_t limit = INT64_MAX;
     struct records file;
-    struct listing listing = {.terminal = isatty(STDOUT_FILENO)};
+    struct listing listing = {.json = option_given(arguments, "--json"),
+                              .terminal = isatty(STDOUT_FILENO)};
     if (!option_number(arguments, &range, &limit))
         return EXIT_USAGE;
-    if (option_given(arguments, "--json"))
-        listing.records = json_array();
-    else if (!(listing.spool = tmpfile()))
+    if (!(listing.spool = tmpfile()))
         return complain("no temporary file can be made: %s", strerror(errno));
     int code = records_find(&file, arguments, RECORDS_READ);
     if (code == EXIT_DONE)
@@ -187,9 +186,7 @@ int records_scan(const struct arguments *arguments)
     code = records_end(&file, code);
     if (code == EXIT_DONE)
         code = print_listing(&listing);
-    if (listing.spool)
-        fclose(listing.spool);
-    json_decref(listing.records);
+    fclose(listing.spool);
     text_free(&listing.line);
     return code;
 }

@@ -36,8 +36,10 @@ static size_t plain_utf8(struct saved *saved, const uint8_t *raw, size_t len, ui
         return 0;
     if (out != raw)
         memmove(out, raw, len);
+    if (saved->returns == SAVED_RETURNS_KEPT)
+        return len;
     saved->returned = out[len - 1] == '\r';
-    if (saved->exact)
+    if (saved->returns == SAVED_RETURNS_DROPPED)
         return drop_returns(out, len);
     uint8_t *end = out + len;
     for (uint8_t *at = out; (at = memchr(at, '\r', (size_t)(end - at))); at++)
@@ -49,6 +51,8 @@ static size_t plain_utf8(struct saved *saved, const uint8_t *raw, size_t len, ui
 
 static size_t put_letter(struct saved *saved, uint32_t letter, uint8_t *out)
 {
+    if (saved->returns == SAVED_RETURNS_KEPT)
+        return utf8_encode(letter, out);
     bool second = saved->returned && letter == '\n';
     saved->returned = letter == '\r';
     return second ? 0 : utf8_encode(letter == '\r' ? '\n' : letter, out);
@@ -127,9 +131,9 @@ bool saved_whole(const struct saved *saved)
     return !saved->odd && !saved->high;
 }
 
-static bool whole_text(struct bytes raw, bool exact, struct text *plain)
+static bool whole_text(struct bytes raw, enum saved_returns returns, struct text *plain)
 {
-    struct saved saved = {.form = SAVED_NEW, .exact = exact};
+    struct saved saved = {.form = SAVED_NEW, .returns = returns};
     uint8_t *out = allocated(malloc(SAVED_ROOM(raw.len)));
     text_add_bytes(plain, out, saved_decode(&saved, raw.data, raw.len, out));
     free(out);
@@ -138,10 +142,10 @@ static bool whole_text(struct bytes raw, bool exact, struct text *plain)
 
 bool saved_text(struct bytes raw, struct text *plain)
 {
-    return whole_text(raw, false, plain);
+    return whole_text(raw, SAVED_RETURNS_BLANK, plain);
 }
 
 bool saved_text_exact(struct bytes raw, struct text *plain)
 {
-    return whole_text(raw, true, plain);
+    return whole_text(raw, SAVED_RETURNS_DROPPED, plain);
 }

@@ -6,8 +6,9 @@
  * Law
  *   S1  What is plain already stays as it is.
  *   S2  The letters of a text and the numbers of its lines stay what they are; the '\r' of "\r\n"
- *       becomes a blank at the line's end, so that large texts need not be moved. With `exact` it
- *       is dropped, for texts in which such a blank would mean something.
+ *       becomes a blank at the line's end, so that large texts need not be moved. It can be
+ *       dropped instead, for texts in which such a blank would mean something; or every '\r' can be
+ *       kept, for readers that find the line ends themselves.
  *   S3  Nothing is refused here: what is no letter comes out as bytes that are no UTF-8, where
  *       whoever reads the text can name their place.
  */
@@ -19,12 +20,14 @@
 
 enum saved_form { SAVED_NEW = 0, SAVED_UTF8, SAVED_UTF16_BIG, SAVED_UTF16_LITTLE };
 
+enum saved_returns { SAVED_RETURNS_BLANK = 0, SAVED_RETURNS_DROPPED, SAVED_RETURNS_KEPT };
+
 /* Zero it to begin. */
 struct saved {
     enum saved_form form;
-    bool exact;    /* may be set before the first piece: S2 */
-    bool returned; /* the last letter was '\r' */
-    bool odd;      /* the first byte of a letter of UTF-16 waits for its second */
+    enum saved_returns returns; /* may be set before the first piece: S2 */
+    bool returned;              /* the last letter was '\r' */
+    bool odd;                   /* the first byte of a letter of UTF-16 waits for its second */
     uint8_t first;
     uint32_t high; /* the first half of a pair of surrogates, or 0 */
 };

@@ -18,7 +18,7 @@ static int peek(const struct reader *r)
 
 static bool ends_field(const struct reader *r)
 {
-    return peek(r) < 0 || peek(r) == '\n' || peek(r) == r->dialect.separator;
+    return peek(r) < 0 || peek(r) == '\n' || peek(r) == '\r' || peek(r) == r->dialect.separator;
 }
 
 static void skip_spaces(struct reader *r)
@@ -66,12 +66,21 @@ static enum csv_result read_field(struct reader *r)
         result = read_quoted(r);
     else
         read_bare(r);
+    if (row->count == 0)
+        row->stray_first = row->stray_quote;
     if (row->count == CSV_FIELDS_MAX)
         return row->storage.len > before ? CSV_TOO_WIDE : result;
     row->ends[row->count++] = (uint32_t)row->storage.len;
     if (row->storage.len > before)
         row->filled = row->count;
     return result;
+}
+
+size_t csv_line_end(struct bytes text)
+{
+    if (!text.len || (text.data[0] != '\r' && text.data[0] != '\n'))
+        return 0;
+    return text.data[0] == '\r' && text.len > 1 && text.data[1] == '\n' ? 2 : 1;
 }
 
 enum csv_result csv_read(struct bytes text, bool last, struct csv_dialect dialect,
@@ -84,8 +93,10 @@ enum csv_result csv_read(struct bytes text, bool last, struct csv_dialect dialec
     row->stray_quote = false;
     while ((result = read_field(&r)) == CSV_ROW && peek(&r) == dialect.separator)
         r.at++;
-    row->len = r.at + (result == CSV_ROW && peek(&r) == '\n');
-    return !last && (result == CSV_OPEN_QUOTE || peek(&r) < 0) ? CSV_MORE : result;
+    const struct bytes rest = {text.data + r.at, text.len - r.at};
+    row->len = r.at + (result == CSV_ROW ? csv_line_end(rest) : 0);
+    bool open = result == CSV_OPEN_QUOTE || rest.len == 0 || (rest.len == 1 && peek(&r) == '\r');
+    return !last && open ? CSV_MORE : result;
 }
 
 struct bytes csv_field(const struct csv_row *row, uint32_t index)
@@ -103,10 +114,14 @@ void csv_add_field(struct text *out, struct bytes field, uint8_t separator)
         field.len && (field.data[0] == ' ' || field.data[field.len - 1] == ' ' ||
                       field.data[0] == '"' || memchr(field.data, separator, field.len) ||
                       memchr(field.data, '\n', field.len) || memchr(field.data, '\r', field.len));
-    if (!quoted) {
+    if (quoted)
+        csv_add_quoted(out, field);
+    else
         text_add_bytes(out, field.data, field.len);
-        return;
-    }
+}
+
+void csv_add_quoted(struct text *out, struct bytes field)
+{
     text_add_bytes(out, "\"", 1);
     for (size_t i = 0; i < field.len; i++) {
         text_add_bytes(out, field.data + i, 1);

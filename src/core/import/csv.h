@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * csv.h: one row of a CSV or TSV text, read and written. The format is RFC 4180 with any separator,
- * and lines that end with '\n'. Spaces around a field are not a part of it, unless they are inside
+ * and rows that end with LF, CR LF or CR; inside quotes these are data. Spaces around a field are not a part of it, unless they are inside
  * its quotes. A quote is special only at the beginning of a field.
  */
 #ifndef PACTFS_IMPORT_CSV_H
@@ -24,6 +24,7 @@ struct csv_row {
     uint32_t count;                /* of fields; at least 1 */
     uint32_t filled;               /* without the empty ones at the end */
     bool stray_quote;              /* a field without quotes around it has one */
+    bool stray_first;              /* and that is the first field */
     size_t len;                    /* of its source, with the line end; at a fault, up to there */
 };
 
@@ -41,6 +42,11 @@ enum csv_result csv_read(struct bytes text, bool last, struct csv_dialect dialec
 /* Empty beyond the row's fields. It is valid until the row is read again. */
 struct bytes csv_field(const struct csv_row *row, uint32_t index);
 
+/* The length of the line end that `text` begins with, or 0. */
+size_t csv_line_end(struct bytes text);
+
+/* Adds a field in quotes. */
+void csv_add_quoted(struct text *out, struct bytes field);
 /* Adds a field, in quotes if csv_read would not return it otherwise. */
 void csv_add_field(struct text *out, struct bytes field, uint8_t separator);
 

@@ -11,11 +11,12 @@
 #include "core/base/assert.h"
 #include "core/base/same_bytes.h"
 #include "core/base/saved.h"
-#include "core/base/utf8.h"
+#include "core/import/export.h"
 #include "core/import/private.h"
 
-#define PIECE 65536u
-#define BOM   "\xef\xbb\xbf" /* a byte-order mark inside, where files were concatenated */
+#define PIECE  65536u
+#define WINDOW (1u << 20)     /* bytes in which a row is looked for at first */
+#define BOM    "\xef\xbb\xbf" /* a byte-order mark inside, where files were concatenated */
 
 struct import {
     struct import_options options;
@@ -23,6 +24,7 @@ struct import {
     struct saved saved;
     struct text plain; /* read and decoded, but from `at` on not parsed yet */
     size_t at;
+    size_t window; /* it grows for a long row, up to IMPORT_ROW_MAX */
     uint64_t line; /* at `at` */
     bool begun, ended, any;
     struct csv_row row, header; /* header.count 0: there is none */
@@ -58,22 +60,22 @@ static bool begins(struct bytes text, const char *prefix)
     return text.len >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
 
-/* Afterwards the longest row that is permitted lies in the buffer. */
+/* Afterwards a whole window lies in the buffer. */
 static void fill(struct import *im)
 {
-    if (im->ended || im->plain.len - im->at > IMPORT_ROW_MAX)
+    if (im->ended || im->plain.len - im->at > im->window)
         return;
     if (im->at)
         memmove(im->plain.data, im->plain.data + im->at, im->plain.len - im->at);
     im->plain.len -= im->at;
     im->at = 0;
-    while (!im->ended && im->plain.len <= (size_t)2 * IMPORT_ROW_MAX) {
+    while (!im->ended && im->plain.len <= im->window + WINDOW) {
         size_t len = im->options.read(im->options.ctx, im->raw, PIECE);
         text_add_bytes(&im->plain, im->decoded,
                        saved_decode(&im->saved, im->raw, len, im->decoded));
         im->ended = len < PIECE;
     }
-    INVARIANT(im->plain.len <= (size_t)2 * IMPORT_ROW_MAX + sizeof im->decoded); /* IM4 */
+    INVARIANT(im->plain.len <= (size_t)IMPORT_ROW_MAX + WINDOW + sizeof im->decoded); /* IM4 */
     if (im->ended && !saved_whole(&im->saved))
         fail(im, 0, "the table ends in the middle of a UTF-16 character; save it again");
     if (im->ended && im->plain.len && im->plain.data[im->plain.len - 1] == '\x1a')
@@ -82,19 +84,11 @@ static void fill(struct import *im)
 
 static void pass(struct import *im, size_t len)
 {
-    const uint8_t *at = unparsed(im).data, *end = at + len;
-    for (; (at = memchr(at, '\n', (size_t)(end - at))); at++)
-        im->line++;
+    const struct bytes text = unparsed(im);
+    for (size_t i = 0; i < len; i++) /* CR LF counts at its LF */
+        im->line +=
+            text.data[i] <= '\r' && csv_line_end((struct bytes){text.data + i, text.len - i}) == 1;
     im->at += len;
-}
-
-/* The length of the beginning that is UTF-8 without NUL. */
-static size_t text_length(struct bytes text)
-{
-    size_t at = 0, len = 1;
-    for (; len && at < text.len && text.data[at]; at += len)
-        len = text.data[at] < 0x80 ? 1 : utf8_decode(text.data + at, text.len - at, NULL);
-    return at;
 }
 
 /* --- rows --- */
@@ -104,12 +98,28 @@ static bool row_fault(struct import *im, enum csv_result result)
     if (result == CSV_OPEN_QUOTE || result == CSV_MORE)
         return fail(im, result == CSV_MORE ? im->row_line : im->line,
                     "a quote is never closed%s; if quotes are ordinary text, add --no-quotes",
-                    result == CSV_MORE ? ", or the row is longer than 1 MiB" : "");
+                    result == CSV_MORE ? ", or the row is longer than 130 MiB" : "");
     if (result == CSV_AFTER_QUOTE)
         return fail(im, im->line,
                     "text follows a closing quote; double each quote inside a quoted field, or add "
                     "--no-quotes");
     return fail(im, im->row_line, "the row has more than %u fields", CSV_FIELDS_MAX);
+}
+
+/* Reads the row at `at`, with as large a window as it needs. */
+static enum csv_result read_window(struct import *im, struct csv_row *row)
+{
+    for (;; fill(im)) {
+        struct bytes text = unparsed(im);
+        bool last = im->ended && text.len <= im->window;
+        text.len = text.len < im->window ? text.len : im->window;
+        enum csv_result result = csv_read(text, last, im->options.dialect, row);
+        if (result != CSV_MORE || im->window == IMPORT_ROW_MAX) {
+            im->window = WINDOW;
+            return result;
+        }
+        im->window = 2 * im->window < IMPORT_ROW_MAX ? 2 * im->window : IMPORT_ROW_MAX;
+    }
 }
 
 /* The next that is not empty. */
@@ -119,13 +129,11 @@ static bool read_row(struct import *im, struct csv_row *row)
         fill(im);
         if (begins(unparsed(im), BOM))
             im->at += strlen(BOM);
-        struct bytes text = unparsed(im);
-        bool last = im->ended && text.len <= IMPORT_ROW_MAX;
-        if (!text.len || im->fault.text[0])
+        if (!unparsed(im).len || im->fault.text[0])
             return false;
-        text.len = text.len < IMPORT_ROW_MAX ? text.len : IMPORT_ROW_MAX;
-        enum csv_result result = csv_read(text, last, im->options.dialect, row);
-        size_t good = text_length((struct bytes){text.data, row->len});
+        enum csv_result result = read_window(im, row);
+        const struct bytes text = unparsed(im);
+        size_t good = export_text_length((struct bytes){text.data, row->len});
         im->row_line = im->line;
         pass(im, good);
         if (good < row->len && result != CSV_MORE)
@@ -168,14 +176,20 @@ static void skip_lines(struct import *im)
 {
     for (fill(im); im->line <= im->options.skip && unparsed(im).len; fill(im)) {
         struct bytes text = unparsed(im);
-        const uint8_t *end = memchr(text.data, '\n', text.len);
-        pass(im, end ? (size_t)(end - text.data) + 1 : text.len);
+        size_t len = 0, end = 0;
+        while (len < text.len && len < WINDOW - 1 &&
+               !(end = csv_line_end((struct bytes){text.data + len, text.len - len})))
+            len++;
+        pass(im, len + end);
     }
     struct bytes text = unparsed(im);
-    if (begins(text, "sep=") && text.len > 5 && text.data[4] != '\n' && text.data[5] == '\n') {
+    if (!begins(text, "sep=") || text.len <= 5 || csv_line_end((struct bytes){text.data + 4, 1}))
+        return;
+    size_t end = csv_line_end((struct bytes){text.data + 5, text.len - 5});
+    if (end) {
         if (!im->options.dialect.separator) /* Excel's way to name it */
             im->options.dialect.separator = text.data[4];
-        pass(im, 6);
+        pass(im, 5 + end);
     }
 }
 
@@ -260,12 +274,23 @@ static bool choose_header(struct import *im, const struct survey *survey, size_t
     return true;
 }
 
+/* The sample has a whole line, and a whole first row of TSV, however long that is. */
+static struct sample take_sample(struct import *im)
+{
+    const struct csv_dialect given = im->options.dialect;
+    if (!given.separator)
+        im->options.dialect.separator = '\t';
+    read_window(im, &im->row);
+    im->options.dialect = given;
+    return (struct sample){unparsed(im), im->ended, &im->row};
+}
+
 static bool begin(struct import *im)
 {
     uint8_t rival = 0;
     im->begun = true;
     skip_lines(im);
-    const struct sample sample = {unparsed(im), im->ended, &im->row};
+    const struct sample sample = take_sample(im);
     if (begins(sample.text, "PK\3\4") || begins(sample.text, "\xd0\xcf\x11\xe0"))
         return fail(im, 0, "this is a workbook or an archive; save the table as CSV");
     struct csv_dialect *dialect = &im->options.dialect;
@@ -333,7 +358,10 @@ bool import_next(struct import *im, struct import_record *out)
     if (!out->key.len)
         return fail(im, im->row_line, "the key, in column %u, is empty", im->key + 1);
     out->value = im->width == 2 ? csv_field(&im->row, 1 - im->key) : join_columns(im);
-    INVARIANT(text_length(out->key) == out->key.len && !im->fault.text[0]); /* IM2, IM3 */
+    if (im->width == 2 && im->row.stray_quote && !im->row.stray_first &&
+        !im->options.dialect.no_quotes && export_decode(out->value, &im->value))
+        out->value = (struct bytes){(const uint8_t *)im->value.data, im->value.len};
+    INVARIANT(export_text_length(out->key) == out->key.len && !im->fault.text[0]); /* IM2, IM3 */
     im->any = true;
     return true;
 }
@@ -343,7 +371,8 @@ struct import *import_new(const struct import_options *options)
     struct import *im = allocated(malloc(sizeof *im));
     memset(im, 0, offsetof(struct import, raw));
     im->options = *options;
-    im->saved.exact = true;
+    im->saved.returns = SAVED_RETURNS_KEPT;
+    im->window = WINDOW;
     im->line = 1;
     return im;
 }
@@ -356,6 +385,11 @@ const struct import_fault *import_fault(const struct import *im)
 uint64_t import_doubtful_line(const struct import *im)
 {
     return im->doubtful_line;
+}
+
+uint32_t import_named_key(const struct import *im)
+{
+    return !im->options.key && im->key ? im->key + 1 : 0;
 }
 
 void import_free(struct import *im)

@@ -6,11 +6,11 @@
  * JSON object of strings, or an array where the table has no header.
  *
  * Invariants
- *   IM1  The records do not depend on the encoding (saved.h), the line ends, the separator, quotes
- *        that are not needed, empty rows, or empty columns at the end.
+ *   IM1  The records do not depend on the encoding (saved.h), the rows' ends, the separator, quotes
+ *        that are not needed, empty rows, or empty columns at the end. A quoted line end is data.
  *   IM2  Every row that is not empty, skipped or the header becomes a record, or else is a fault
  *        with its line. Where the first rows allow two readings, that is a fault too.
- *   IM3  Keys and values are UTF-8 without NUL, and no key is empty.
+ *   IM3  Keys and values are UTF-8 without NUL, except the values of export.h's hex form. No key is empty.
  *   IM4  Memory does not grow with the number of rows.
  */
 #ifndef PACTFS_IMPORT_IMPORT_H
@@ -18,7 +18,8 @@
 
 #include "core/import/csv.h"
 
-#define IMPORT_ROW_MAX (1u << 20) /* bytes */
+/* Bytes. A value of 64 MiB fits, also in hex or with each byte a doubled quote. */
+#define IMPORT_ROW_MAX (130u << 20)
 
 enum import_header { IMPORT_HEADER_UNKNOWN, IMPORT_HEADER_YES, IMPORT_HEADER_NO };
 
@@ -52,6 +53,9 @@ bool import_next(struct import *import, struct import_record *out);
 const struct import_fault *import_fault(const struct import *import);
 /* The line of a first row that was taken as a record, although it could be a header; or 0. */
 uint64_t import_doubtful_line(const struct import *import);
+/* The column, from 1, that became the key because the header calls it "key", if it is not the
+ * first; or 0. */
+uint32_t import_named_key(const struct import *import);
 void import_free(struct import *import);
 
 #endif

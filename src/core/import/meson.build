@@ -1,1 +1,1 @@
-core_sources += files('csv.c', 'import.c', 'survey.c')
+core_sources += files('csv.c', 'export.c', 'import.c', 'survey.c')

@@ -21,6 +21,7 @@ struct survey {
     uint32_t width;        /* the most fields that a row has filled */
     uint32_t narrowest;    /* the fewest fields of a row */
     uint32_t stray_quotes; /* rows with one */
+    bool stray_first;      /* one is in a first field */
     bool broken;
     bool decimal_commas; /* every comma stands between digits */
     bool title_likely;   /* the first row has one field, and most others have more */

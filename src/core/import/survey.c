@@ -54,6 +54,7 @@ static struct kinds survey_row(struct survey *survey, const struct csv_row *row)
     survey->width = row->filled > survey->width ? row->filled : survey->width;
     survey->narrowest = row->count < survey->narrowest ? row->count : survey->narrowest;
     survey->stray_quotes += row->stray_quote && !survey->dialect.no_quotes;
+    survey->stray_first |= row->stray_first && !survey->dialect.no_quotes;
     for (uint32_t i = 0; i < row->filled; i++) {
         struct bytes field = csv_field(row, i);
         survey->decimal_commas &= has_only_decimal_commas(field);
@@ -107,6 +108,8 @@ static uint32_t rank(const struct survey *survey)
         return separator == '\t' ? 10 : 9;
     if (!fits)
         return 0;
+    if (separator == '\t' && survey->split && !survey->stray_first)
+        return 8; /* no row's first tab can lie inside another dialect's quotes */
     return 1 + (survey->split ? 4u : 0) + (survey->stray_quotes ? 0 : 2u) + (separator == '\t');
 }
 

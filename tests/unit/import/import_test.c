@@ -5,11 +5,14 @@
  */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
 
+#include "core/base/same_bytes.h"
 #include "core/base/utf8.h"
+#include "core/import/export.h"
 #include "core/import/import.h"
 
 static size_t read_bytes(void *ctx, uint8_t *into, size_t room)
@@ -116,13 +119,15 @@ static void save(struct text *out, const struct text *plain, enum encoding encod
 static void every_spelling_loads_the_same(void **state)
 {
     static const char *const line_ends[] = {"\n", "\r\n", "\r"};
-    static const char records[] =
-        "007=1e3;Müller, Anna=a;b|c\td;5\" nail=\"hi\";two\nlines= pad ;empty=;";
+    char records[128];
     struct text plain = {0}, saved = {0}, got = {0};
     (void)state;
     for (const char *separator = ",;\t|"; *separator; separator++)
         for (unsigned habits = 0; habits < HABITS; habits++)
             for (unsigned form = 0; form < 3 * ENCODINGS; form++) {
+                snprintf(records, sizeof records,
+                         "007=1e3;Müller, Anna=a;b|c\td;5\" nail=\"hi\";two%slines= pad ;empty=;",
+                         line_ends[form % 3]);
                 spell(&plain, *separator, habits);
                 save(&saved, &plain, (enum encoding)(form / 3), line_ends[form % 3]);
                 load(bytes_in(&saved), (struct import_options){0}, &got);
@@ -146,6 +151,10 @@ static void tables_and_faults(void **state)
         {"a,b\t1,5\nc,d\t2,5\n", "a,b=1,5;c,d=2,5;", {.skip = 0}},
         {"a,\"x;y\"\nb,\"z;w\"\n", "a=x;y;b=z;w;", {.skip = 0}},
         {"a\t5\" x,y\nb\tz,w\n", "a=5\" x,y;b=z,w;", {.skip = 0}},
+        {"a,\"x\ty\"\nb,\"z\tw\"\n", "a=x\ty;b=z\tw;", {.skip = 0}},
+        {"a,\"1\r\"\r\nb,\"\r\n2\"\r", "a=1\r;b=\r\n2;", {.skip = 0}},
+        {"title\r\nmore\rsep=:\r\na:1\r\n", "a=1;", {.skip = 2}},
+        {"a\thex\"41\"\n", "a=hex\"41\";", {.skip = 0}},
         {"a,\nb,\n", "a=;b=;", {.skip = 0}},
         {"anna,Oslo\n", "anna=Oslo;", {.skip = 0}},
         {"name,city\nanna,Oslo\n", "1: this row looks like a header", {.skip = 0}},
@@ -207,7 +216,7 @@ static void a_large_table(void **state)
     (void)state;
     for (unsigned i = 0; i < 200000; i++) {
         text_add(&table, "ä%u;\"€\r\n%u\"\r\n", i, i % 7);
-        text_add(&wanted, "ä%u=€\n%u;", i, i % 7);
+        text_add(&wanted, "ä%u=€\r\n%u;", i, i % 7);
     }
     load(bytes_in(&table), (struct import_options){0}, &got);
     assert_true(strcmp(got.data, wanted.data) == 0);
@@ -219,12 +228,54 @@ static void a_large_table(void **state)
     text_free(&got);
 }
 
+static void comes_back(struct bytes key, struct bytes value)
+{
+    struct text row = {0};
+    struct import_record record;
+    export_add_row(&row, key, value);
+    struct bytes table = bytes_in(&row);
+    struct import *import = import_new(
+        &(struct import_options){.header = IMPORT_HEADER_NO, .read = read_bytes, .ctx = &table});
+    if (!import_next(import, &record) || !same_bytes(record.key, key) ||
+        !same_bytes(record.value, value))
+        fail_msg("%.200s: %s", row.data, import_fault(import)->text);
+    assert_false(import_next(import, &record));
+    import_free(import);
+    text_free(&row);
+}
+
+/* EX1. A table of one row gives the detection of the separator the least to go by. */
+static void an_export_loads_the_same(void **state)
+{
+    static const char *const pieces[] = {"",       "a",        "1",    " ",      ",",
+                                         ";",      "|",        "\t",   "\"",     "\r",
+                                         "\n",     "\x1a",     "sep=", "PK\3\4", "\xef\xbb\xbf",
+                                         ",\"b\"", "hex\"ff\""};
+    const size_t n = sizeof pieces / sizeof *pieces;
+    struct text key = {0}, value = {0};
+    (void)state;
+    for (size_t i = 0; i < n * n * n * n; i++) {
+        text_clear(&key);
+        text_clear(&value);
+        text_add(&key, "%s%s", pieces[i % n], pieces[i / n % n]);
+        text_add(&value, "%s%s", pieces[i / n / n % n], pieces[i / n / n / n]);
+        if (key.len)
+            comes_back(bytes_in(&key), bytes_in(&value));
+    }
+    comes_back(bytes_from("k"), (struct bytes){(const uint8_t *)"\0\xff\r", 3});
+    text_add(&value, "%*s,\r", 5 << 20, "");
+    comes_back(bytes_from("k"), bytes_in(&value));
+    text_free(&key);
+    text_free(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_spelling_loads_the_same),
         cmocka_unit_test(tables_and_faults),
         cmocka_unit_test(a_large_table),
+        cmocka_unit_test(an_export_loads_the_same),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
