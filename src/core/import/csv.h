@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
  * csv.h: one row of a CSV or TSV text, read and written. The format is RFC 4180 with any separator,
- * and rows that end with LF, CR LF or CR; inside quotes these are data. Spaces around a field are not a part of it, unless they are inside
- * its quotes. A quote is special only at the beginning of a field.
+ * and rows that end with LF, CR LF or CR; inside quotes these are data. Spaces around a field are
+ * not a part of it, unless they are inside its quotes. A quote is special only at the beginning of
+ * a field.
  */
 #ifndef PACTFS_IMPORT_CSV_H
 #define PACTFS_IMPORT_CSV_H

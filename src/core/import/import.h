@@ -10,7 +10,8 @@
  *        that are not needed, empty rows, or empty columns at the end. A quoted line end is data.
  *   IM2  Every row that is not empty, skipped or the header becomes a record, or else is a fault
  *        with its line. Where the first rows allow two readings, that is a fault too.
- *   IM3  Keys and values are UTF-8 without NUL, except the values of export.h's hex form. No key is empty.
+ *   IM3  Keys and values are UTF-8 without NUL, except the values of export.h's hex form.
+ *        No key is empty.
  *   IM4  Memory does not grow with the number of rows.
  */
 #ifndef PACTFS_IMPORT_IMPORT_H

@@ -109,7 +109,7 @@ static uint32_t rank(const struct survey *survey)
     if (!fits)
         return 0;
     if (separator == '\t' && survey->split && !survey->stray_first)
-        return 8; /* no row's first tab can lie inside another dialect's quotes */
+        return 10; /* no row's first tab can lie inside another dialect's quotes */
     return 1 + (survey->split ? 4u : 0) + (survey->stray_quotes ? 0 : 2u) + (separator == '\t');
 }
 

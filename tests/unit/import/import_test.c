@@ -247,10 +247,10 @@ static void comes_back(struct bytes key, struct bytes value)
 /* EX1. A table of one row gives the detection of the separator the least to go by. */
 static void an_export_loads_the_same(void **state)
 {
-    static const char *const pieces[] = {"",       "a",        "1",    " ",      ",",
-                                         ";",      "|",        "\t",   "\"",     "\r",
-                                         "\n",     "\x1a",     "sep=", "PK\3\4", "\xef\xbb\xbf",
-                                         ",\"b\"", "hex\"ff\""};
+    static const char *const pieces[] = {"",       "a",      "1",        " ",      ",",
+                                         ";",      "|",      "\t",       "\"",     "\r",
+                                         "\n",     "\x1a",   "sep=",     "PK\3\4", "\xef\xbb\xbf",
+                                         ",\"b\"", ";\"b\"", "hex\"ff\""};
     const size_t n = sizeof pieces / sizeof *pieces;
     struct text key = {0}, value = {0};
     (void)state;
